@@ -204,9 +204,15 @@ export class LocalLogs {
   /** A shard takes no write before the catalogue has the count. A placed one also waits until that has its log ID, as do its moves. */
   #shardGate(group: number): Gate {
     const { catalogue, clock } = this.#options;
-    const logId = (): string | null => this.slotOf(group).logId;
+    // A restored replica has data before it has a log ID. Unlike an empty one, it needs the main group's confirmation.
+    const logId = (): string | null => {
+      const slot = this.slotOf(group);
+      return slot.logId ?? (slot.component.position().appliedIndex > 0 ? 'pending' : null);
+    };
     const mayBeReplaced = (call: GatedCall): boolean =>
       call !== 'changeMembers' && !catalogue.isConfirmed(group, logId());
+    // Reads wait too: the replica may have been restored from the wrong backup.
+    const isUnfounded = (): boolean => !catalogue.isFounded(group, logId()) && this.slotOf(group).isOpen;
     const enterLater = async (
       call: GatedCall,
       { timeoutMs = gateTimeoutMs, signal }: GateOptions,
@@ -214,13 +220,15 @@ export class LocalLogs {
       const deadline = new Deadline(clock, timeoutMs, signal);
       if (call === 'write' && catalogue.awaitsCount) await catalogue.get(deadline);
       if (mayBeReplaced(call)) await catalogue.whenConfirmed(group, logId, deadline);
-      if (call !== 'read' && this.slotOf(group).isOpen) await catalogue.whenFounded(group, logId, deadline);
+      if (isUnfounded()) await catalogue.whenFounded(group, logId, deadline);
+      // The replica may have had no log ID before that wait.
+      if (mayBeReplaced(call)) await catalogue.whenConfirmed(group, logId, deadline);
       await this.#gate.enter(call, { timeoutMs: deadline.leftMs, signal });
     };
     const mustWait = (call: GatedCall): boolean =>
       mayBeReplaced(call) ||
       (call === 'write' && catalogue.awaitsCount) ||
-      (call !== 'read' && !catalogue.isFounded(group, logId()));
+      isUnfounded();
     return {
       ...this.#gate,
       mayBeReplaced: () => mayBeReplaced('read'),

@@ -8,7 +8,7 @@ import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it } from 'vitest';
 import { PlacedCluster } from '../placed-cluster.ts';
 
-const started = (count = 5): Promise<PlacedCluster> => PlacedCluster.started(5, { count, replicas: 3 });
+const started = (count = 2): Promise<PlacedCluster> => PlacedCluster.started(5, { count, replicas: 3 });
 const fileOf = (cluster: PlacedCluster, name: string): Readable => Readable.from([cluster.backups.get(name)]);
 const groupsIn = async (cluster: PlacedCluster, name: string): Promise<number[]> =>
   (await verifyBackup(fileOf(cluster, name))).map(({ groupId }) => groupId);
@@ -105,6 +105,19 @@ it('keeps the snapshots of other hosts for a slow reader, and fails if such a ho
     message: expect.stringContaining(`from ${nodeId}`),
   });
   expect(cluster.backups.has('failed')).toBe(false);
+});
+
+it('streams the snapshot of a replica that has moved and been deleted since the cut', async () => {
+  const cluster = await started(2);
+  const { groupId, nodeId } = await remoteSource(cluster);
+  await cluster.queryShard('n1', groupId, 'ADD sent 7');
+  cluster.backupDelay = async () => {
+    cluster.at('n1').removeNode(nodeId).catch(() => undefined);
+    while (cluster.hostsOf(groupId).includes(nodeId)) await cluster.world.wait(10);
+  };
+  await cluster.world.settle(cluster.at('n1').backup('file'));
+  expect(await verifyBackup(fileOf(cluster, 'file'))).toContainEqual(expect.objectContaining({ groupId, nodeId }));
+  expect(await sumsIn(cluster, 'file')).toEqual([7, 0]);
 });
 
 it('takes another replica if a host dies during its snapshot', async () => {

@@ -120,10 +120,12 @@ describe('a restore', () => {
     const cluster = new PlacedCluster(shards);
     for (const id of ['n1', 'n2']) await startOn(cluster, id, await restored(id, { hosts: nodes(6) }));
     for (const id of ['n4', 'n5']) await startOn(cluster, id, await restored(id, { hosts }, file));
+    const stale = cluster.at('n5').query('GET a', { group: 4, consistency: 'stale', timeoutMs: 500 });
+    expect((await cluster.outcome(stale)).code).toMatch(/^MANAGER_/);
     await expectValues(cluster, 'n1', { 3: 4 });
     expect(await cluster.queryShard('n1', 4, 'GET a', 8000)).toMatch(/^MANAGER_/);
     expect(await cluster.queryShard('n4', 4, 'ADD a 1', 2000)).toMatch(/^MANAGER_/);
-    console.log(await cluster.failing('n4'), await cluster.failing('n1'), [...new Set(cluster.warnings)]);
+    expect((await cluster.failing('n1'))['strangers']).toContain('log ID mismatch with n4, n5');
     for (const id of ['n4', 'n5']) {
       cluster.world.crash(id);
       cluster.wipe(id);
