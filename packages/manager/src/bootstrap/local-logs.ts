@@ -226,9 +226,7 @@ export class LocalLogs {
       await this.#gate.enter(call, { timeoutMs: deadline.leftMs, signal });
     };
     const mustWait = (call: GatedCall): boolean =>
-      mayBeReplaced(call) ||
-      (call === 'write' && catalogue.awaitsCount) ||
-      isUnfounded();
+      mayBeReplaced(call) || (call === 'write' && catalogue.awaitsCount) || isUnfounded();
     return {
       ...this.#gate,
       mayBeReplaced: () => mayBeReplaced('read'),

@@ -112,11 +112,16 @@ it('streams the snapshot of a replica that has moved and been deleted since the 
   const { groupId, nodeId } = await remoteSource(cluster);
   await cluster.queryShard('n1', groupId, 'ADD sent 7');
   cluster.backupDelay = async () => {
-    cluster.at('n1').removeNode(nodeId).catch(() => undefined);
+    cluster
+      .at('n1')
+      .removeNode(nodeId)
+      .catch(() => undefined);
     while (cluster.hostsOf(groupId).includes(nodeId)) await cluster.world.wait(10);
   };
   await cluster.world.settle(cluster.at('n1').backup('file'));
-  expect(await verifyBackup(fileOf(cluster, 'file'))).toContainEqual(expect.objectContaining({ groupId, nodeId }));
+  expect(await verifyBackup(fileOf(cluster, 'file'))).toContainEqual(
+    expect.objectContaining({ groupId, nodeId }),
+  );
   expect(await sumsIn(cluster, 'file')).toEqual([7, 0]);
 });
 

@@ -38,7 +38,7 @@ export async function importEngine(options: ImportEngineOptions): Promise<void> 
   const meta = { index: 1, term: 1, sessions: [], configuration: votersOnly(voters) };
   await writeNewFolder(dataDir, async (target) => {
     const engine = await EngineHandle.open(path, open);
-    const log = new NewLog(target, 0, meta.term, { dataDir, nodeId, voters });
+    const log = new NewLog(target, 0, meta.term, { nodeId, voters });
     try {
       if (await engine.call('metadata()', hidesData)) throw reservedKeysUsed(path);
       await log.open();
