@@ -12,13 +12,13 @@ import { placementOf } from '../../src/replication/reported-placement.ts';
 import { type Situation, stopObstacle } from '../../src/restart/preflight.ts';
 
 type Replica = VoterReport['replicas'][number];
-const hosts = [...'abcdef'];
+const hosts = 'abcdef'.split('');
 const group = 'shard 3';
 
 const replica = (voters: string, index = 1, more: Partial<Replica> = {}): Replica => ({
   group,
   state: 'voting',
-  voters: [...voters],
+  voters: voters.split(''),
   outgoing: [],
   staging: [],
   index,
@@ -121,7 +121,7 @@ it.each([
     isDurable: true,
     commitIndex: 4,
     appliedIndex: 4,
-    voters: [...'def'],
+    voters: ['d', 'e', 'f'],
     isChanging: false,
   };
   const reportOf = (id: string): NodeReport => ({
