@@ -98,6 +98,25 @@ describe('a node', () => {
 });
 
 describe('a move', () => {
+  it('waits for a database that opens slowly', async () => {
+    const cluster = await PlacedCluster.started(3, { count: 2, replicas: 3 });
+    await cluster.start('n4', { voters: { expect: 3 }, bootstrap: 'never' });
+    const opening: (() => void)[] = [];
+    for (const one of cluster.groups) {
+      const { stateMachine } = cluster.databaseOf('n4', one);
+      const restore = stateMachine.restore.bind(stateMachine);
+      stateMachine.restore = (done) => void opening.push(() => restore(done));
+    }
+    await cluster.join('n4', 'n1');
+    await cluster.until('a database opens', () => opening.length > 0);
+    await cluster.world.pass(15_000);
+    for (const open of opening) open();
+    await cluster.until('the move ends', () =>
+      cluster.infos.some((line) => line.includes('moved a replica')),
+    );
+    expect(cluster.warnings.filter((line) => line.includes('cancelled'))).toEqual([]);
+  });
+
   it('waits for an open transaction, fails no write, and keeps read-your-writes', async () => {
     const { cluster, hosts, node, world } = await setUp();
     const leaving = hosts.find((host) => !cluster.hostsOf(4).includes(host)) ?? '';

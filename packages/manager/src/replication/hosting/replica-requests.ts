@@ -10,7 +10,8 @@ import { mainGroup } from '../durable-state.ts';
 import type { CompleteLog } from '../ports.ts';
 import type { ShardHostComponent } from './ports.ts';
 
-const timeoutMs = 5000;
+/** Includes opening the database, which every later attempt would have to do again. A lost connection ends the request earlier. */
+const call = { timeoutMs: 60_000, failFast: true };
 /** The leader repeats its request, and each attempt creates a database. */
 const retryAfterFailureMs = 10_000;
 const problemLengthMax = 500;
@@ -34,7 +35,7 @@ export async function requestReplica(
   to: string,
   request: ReplicaRequest,
 ): Promise<string | null> {
-  const reply = await tryControl(messenger, to, controlMessages.openReplica, request, { timeoutMs });
+  const reply = await tryControl(messenger, to, controlMessages.openReplica, request, call);
   if (reply.type !== 'response') return `${to} does not respond`;
   return reply.value === null ? null : `${to} ${reply.value}`;
 }
