@@ -118,6 +118,7 @@ test.each([
   [{ count: 2, open: () => undefined }, 'shard-3 has no database'],
   [{ count: 2, open: () => Promise.reject(new Error('no licence')) }, 'failed for shard-3'],
   [{ count: 2, open: ({ dir }: { dir: string }) => sqlite({ dir: dir.slice(0, -1) }) }, 'the same directory'],
+  [{ count: 1, open: ({ dir }: { dir: string }) => sqlite({ dir: `${dir}0` }) }, 'shard-3 is not in'],
   [8, 'must be { count, open }'],
 ])('create() refuses the shards %j: %s', async (shards, problem) => {
   const cluster = await startCluster();

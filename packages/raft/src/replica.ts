@@ -115,6 +115,8 @@ export class RaftReplica {
   #failure: ClusterError | null = null;
   #cause: ClusterError | null = null;
   #isLogIncomplete = false;
+  /** It has started empty in place of a deleted replica, so its wait for admission is no news. */
+  #isNewSuccessor = false;
   #writes = 0;
   #dispatching = 0;
   // Corruption that the state machine has reported while the replica starts.
@@ -637,6 +639,7 @@ export class RaftReplica {
     const { nodeId, groupId, voters } = this.config;
     const prng = Prng.fromSeed(seed, `${nodeId} ${groupId} ${clock.nowMs()} ${wallClock?.nowMs() ?? ''}`);
     const { own, ignoredVoters } = openStorage(log, snapshot, this.config, prng);
+    this.#isNewSuccessor = own.isSuccessor === true && log.base.index + log.entries.length === 0;
     if (ignoredVoters !== null)
       this.#log('warn', 'ignoring `voters`: the stored Raft configuration takes precedence', {
         members: ignoredVoters,
@@ -770,7 +773,8 @@ export class RaftReplica {
         return this.#publish(eventBodyOf(effect));
       case 'storageReplaced': {
         const { nodeId } = effect;
-        this.#log('warn', 'Raft member cannot vote: its data directory was wiped or replaced', {
+        const level = this.#isNewSuccessor && nodeId === this.config.nodeId ? 'debug' : 'warn';
+        this.#log(level, 'Raft member cannot vote: its data directory was wiped or replaced', {
           member: nodeId,
         });
         return this.#publish(eventBodyOf(effect, this.config.readmit !== false));

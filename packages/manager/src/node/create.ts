@@ -57,6 +57,7 @@ import type { Environment } from '../environment.ts';
 import { knownSessionsFile } from './known-sessions.ts';
 import { nodePorts } from './ports.ts';
 import { CertificateRenewal } from './renewal.ts';
+import { isInside } from './shard-directories.ts';
 import { hasFiles, type LoadedTls, loadTls, type TlsInput } from './tls.ts';
 import { TraceSaver, traceSavers } from './traces/trace-saver.ts';
 import { TraceService } from './traces/trace-service.ts';
@@ -216,7 +217,7 @@ export class ClusterNetworkManager extends PortableManager {
     problems.throwIfAny();
     const { nodeId, tls, gossipKeys, load } = identity ?? (await developmentIdentityOf(config));
     if (counted && places)
-      shards = await openCountedShards(counted, places, { database, participants }, systemClock);
+      shards = await openCountedShards(counted, places, { database, participants }, systemClock, isInside);
     const stateMachine = givenMachine && toStateMachine(givenMachine);
     const openTo = gossipKeys.length > 0 ? undefined : exposedAddress(config);
     if (openTo !== undefined)

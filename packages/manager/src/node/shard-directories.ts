@@ -1,6 +1,6 @@
 /** The directories of the counted shards, on a real file system. */
 import { constants, copyFile, lstat, mkdir, open, readdir, rm, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve, sep } from 'node:path';
 import { toPromise } from '@cluster/core';
 import { fileDisk, fromDiskFailure } from '@cluster/core/node';
 import type { ShardDirectories } from '../replication/hosting/ports.ts';
@@ -39,6 +39,9 @@ export async function copyDurably(from: string, to: string): Promise<void> {
     await syncDirectory(dirname(to));
   }
 }
+
+export const isInside = (path: string, directory: string): boolean =>
+  (resolve(path) + sep).startsWith(resolve(directory) + sep);
 
 export const shardDirectoriesIn = (dataDir: string): ShardDirectories => ({
   sizeOf: (name) => sizeOf(join(dataDir, name)),

@@ -28,7 +28,10 @@ export interface ShardPlace extends ShardInfo {
 export interface CountedShards {
   /** From 1 to 256. It must be the same on every node, and can never change. */
   readonly count: number;
-  /** Creates the database of one shard, such as `({ dir }) => sqlite({ dir })`. */
+  /**
+   * Creates the database of one shard, such as `({ dir }) => sqlite({ dir })`. It is called for every shard, and again after a replica has
+   * closed. Return a new database each time, which keeps all its files in `dir`, and creates none before `stateMachine.restore()`.
+   */
   readonly open: (shard: ShardPlace) => Database | PromiseLike<Database>;
   /**
    * How many nodes store each shard. With `'all'`, the default, every voter does. A number needs `voters: { expect }`. A cluster can
@@ -103,8 +106,9 @@ export async function openCountedShards(
   places: readonly ShardPlace[],
   others: Omit<DatabasesInput, 'shards'>,
   clock: Clock,
+  isInside: (path: string, directory: string) => boolean,
 ): Promise<readonly Shard[]> {
-  const shards: (ShardInput & Pick<ShardOptions, 'reopen'>)[] = [];
+  const shards: (ShardInput & ShardPlace & Pick<ShardOptions, 'reopen'>)[] = [];
   try {
     for (const place of places)
       shards.push({ ...place, database: await counted.open(place), reopen: () => counted.open(place) });
@@ -112,6 +116,10 @@ export async function openCountedShards(
     const logDirs = checked.flatMap(({ database }) => database.logDir ?? []);
     if (new Set(logDirs).size < logDirs.length)
       refuse('two databases have the same directory: shards.open() must use the `dir` that it gets');
+    // A deletion would leave its files behind, for the next replica to find.
+    for (const { database, dir, name } of shards)
+      if (database.logDir !== undefined && !isInside(database.logDir, dir))
+        refuse(`the database of ${name} is not in ${dir}: shards.open() must use the \`dir\` that it gets`);
     return checked;
   } catch (cause) {
     await Promise.allSettled(shards.map(async ({ database }) => database.released?.()));

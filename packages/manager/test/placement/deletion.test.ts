@@ -49,6 +49,7 @@ it('a replica that has moved away is deleted, and can return and vote', async ()
   await moveTo('n2', 'n3', 'n4');
   await untilHosts('n2,n3,n4');
   expect(closes).toHaveBeenCalledTimes(2);
+  expect(cluster.warnings.filter((line) => line.includes('wiped'))).toEqual([]);
   world.crash('n2');
   expect(await cluster.queryShard('n3', 3, 'ADD a 1')).toBe(7);
 });

@@ -59,6 +59,7 @@ it.each([3, 'all'] as const)(
     expect(await cluster.queryShard('n3', 3, 'ADD a 1')).toBe(6);
     await world.pass(5000);
     expect([host().stateOf(3), host().stateOf(4)]).toEqual(['closed', 'open']);
+    expect(cluster.at('n3').prometheus().match(/raft_commit_index\{group="[34]"/g)).toEqual(['raft_commit_index{group="4"']);
     await world.settle(host().open(3));
     await caughtUp(6);
     await world.settle(cluster.at('n3').stop());
@@ -147,3 +148,15 @@ it.each(['crash', 'stop'])(
     expect([...outcomes].toSorted()).toEqual(['absent, files: false', 'open, files: true']);
   },
 );
+
+it('when bootstrap discards an unused cluster, its replicas leave no files', async () => {
+  const cluster = await PlacedCluster.started(3, { count: 1, replicas: 3 });
+  expect(await cluster.queryShard('n1', 3, 'ADD a 5')).toBe(5);
+  await cluster.startAll(['n4', 'n5', 'n6'], { voters: { expect: 3 } });
+  await cluster.until('both have founded the shard', () => cluster.hostsOf(3).length === 6);
+  await cluster.world.pass(3000);
+  await cluster.join('n4', 'n1');
+  await cluster.until('the unused replicas are gone', () => cluster.hostsOf(3).join() === 'n1,n2,n3');
+  await cluster.untilReady('n5');
+  expect(await cluster.queryShard('n5', 3, 'ADD a 1')).toBe(6);
+});

@@ -9,6 +9,7 @@ import { engineRows } from './engines.ts';
 import { handlerRows } from './handlers.ts';
 import { hookRows } from './hooks.ts';
 import { participantRows } from './participants.ts';
+import { shardRows } from './shards.ts';
 import { stateMachineRows } from './state-machines.ts';
 import type { Row } from './table.ts';
 import { tracingRows } from './tracing.ts';
@@ -18,6 +19,7 @@ const table: Readonly<Record<string, readonly Row[]>> = {
   'a storage engine': engineRows,
   'a database': databaseRows,
   'an optional part of a database': databaseOptionRows,
+  'a counted shard': shardRows,
   'a transaction': participantRows,
   'a handler': handlerRows,
   'a hook': hookRows,

@@ -2,7 +2,7 @@
  * The replicas of shards that a node hosts. It opens every stored replica without asking anyone, because a quorum may depend on it.
  * A replica that is added later starts without voters, so it can never found its shard again.
  */
-import { describeError, type Logger, toPromise } from '@cluster/core';
+import { describeError, type Logger, type MetricsRegistry, toPromise } from '@cluster/core';
 import type { StateMachine } from '@cluster/transactions';
 import { asClusterError } from '../../errors.ts';
 import type { CatalogueComponent } from '../catalogue/ports.ts';
@@ -25,6 +25,7 @@ import { ShardStore } from './shard-store-adapter.ts';
 export interface ShardHostOptions {
   readonly nodeId: string;
   readonly logger: Logger;
+  readonly metrics: Pick<MetricsRegistry, 'remove'>;
   /** Without the main database. */
   readonly shards: readonly Shard[];
   readonly folder: Pick<NodeFolder, 'databases' | 'disk' | 'shardDirectories'>;
@@ -34,6 +35,9 @@ export interface ShardHostOptions {
   /** The state machine for a replica on the shard's current database. */
   readonly machineOf: (shard: Shard) => StateMachine;
 }
+
+/** Those of a closed replica would look like a replica that lags, or like a second leader. */
+const raftGauges = ['term', 'is_leader', 'commit_index', 'applied_index', 'last_index', 'pending_proposals', 'open_sessions'];
 
 export class ShardHost implements ShardHostComponent {
   readonly #options: ShardHostOptions;
@@ -154,7 +158,7 @@ export class ShardHost implements ShardHostComponent {
     signal: AbortSignal,
     isStored: boolean,
   ): HostedReplica {
-    const { folder, logger, logs, machineOf, slotOf } = this.#options;
+    const { folder, logger, logs, machineOf, metrics, slotOf } = this.#options;
     const { group, isCounted } = shard;
     return new HostedReplica({
       shard,
@@ -169,6 +173,8 @@ export class ShardHost implements ShardHostComponent {
         return logs.startShard(data, ports, { group, stateMachine: machineOf(shard), isCounted, mayCofound });
       },
       onChange: () => {
+        if (['closed', 'absent'].includes(this.stateOf(group)))
+          for (const name of raftGauges) metrics.remove(`raft_${name}`, { group: String(group) });
         for (const listener of signal.aborted ? [] : this.#listeners) listener(group);
       },
     });
