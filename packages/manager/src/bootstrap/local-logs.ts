@@ -120,6 +120,11 @@ export class LocalLogs {
     });
   }
 
+  /** For data that no state machine has reported. */
+  noteContent(): void {
+    this.#hasContent = true;
+  }
+
   inspect(): LocalLog | null {
     const all = [...this.#logs].flatMap(([group, log]) =>
       group === mainGroup || log.isOpen ? log.status() : [],

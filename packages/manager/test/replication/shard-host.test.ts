@@ -1,5 +1,6 @@
 // Replicas of shards that close, are deleted and return while their node runs.
 import { afterEach, expect, it, vi } from 'vitest';
+import { LocalLogs } from '../../src/bootstrap/local-logs.ts';
 import type { CountedShards } from '../../src/replication/databases.ts';
 import { ShardHost } from '../../src/replication/hosting/shard-host.ts';
 import { PlacedCluster } from '../placed-cluster.ts';
@@ -149,14 +150,23 @@ it.each(['crash', 'stop'])(
   },
 );
 
-it('when bootstrap discards an unused cluster, its replicas leave no files', async () => {
+it('bootstrap discards an unused replica with its files, and the leader rebuilds it', async () => {
+  const slots = vi.spyOn(LocalLogs.prototype, 'slotOf');
   const cluster = await PlacedCluster.started(3, { count: 1, replicas: 3 });
-  expect(await cluster.queryShard('n1', 3, 'ADD a 5')).toBe(5);
-  await cluster.startAll(['n4', 'n5', 'n6'], { voters: { expect: 3 } });
-  await cluster.until('both have founded the shard', () => cluster.hostsOf(3).length === 6);
-  await cluster.world.pass(3000);
-  await cluster.join('n4', 'n1');
-  await cluster.until('the unused replicas are gone', () => cluster.hostsOf(3).join() === 'n1,n2,n3');
-  await cluster.untilReady('n5');
-  expect(await cluster.queryShard('n5', 3, 'ADD a 1')).toBe(6);
+  const local = [...new Set(slots.mock.contexts)][2] as LocalLogs;
+  await cluster.world.settle(local.replace('waiting', 0));
+  expect(cluster.hostsOf(3)).toEqual(['n1', 'n2']);
+  await cluster.until('n3 has a replica again', () => cluster.hostsOf(3).includes('n3'));
+  expect(await cluster.queryShard('n3', 3, 'ADD a 1')).toBe(1);
+  await cluster.until('it has caught up', () => cluster.databaseOf('n3', 3).values.get('a') === 1);
+});
+
+it('bootstrap does not discard a replica that cannot be opened', async () => {
+  const cluster = await PlacedCluster.started(3, { count: 1, replicas: 3 });
+  cluster.world.crash('n3');
+  cluster.world.diskOf('n3').writeFile('shard-3/state', Uint8Array.of(255, 255));
+  const watching = vi.spyOn(LocalLogs.prototype, 'watching');
+  await cluster.start('n3');
+  const replaced = (watching.mock.contexts[0] as LocalLogs).replace('waiting', 0);
+  await expect(cluster.world.settle(replaced)).rejects.toThrow('must not be discarded');
 });
