@@ -140,9 +140,12 @@ export async function openLocalLogs(
   const data = await open();
   if (data !== null) local.slotOf(mainGroup).follow(data);
   // A placed replica may hold the only copy of a write, also if it has outlived the main log, or cannot be opened.
-  const isUnaccounted = (group: number): boolean => data?.status().lastIndex === 0 || shardHost.stateOf(group) === 'failed';
-  const mayHaveEntries = (group: number): boolean => !local.slotOf(group).isOpen || local.slotOf(group).status().lastIndex > 0;
-  if (!catalogue.hostsEveryShard && shardHost.stored().filter(mayHaveEntries).some(isUnaccounted)) local.noteContent();
+  const isUnaccounted = (group: number): boolean =>
+    data?.status().lastIndex === 0 || shardHost.stateOf(group) === 'failed';
+  const mayHaveEntries = (group: number): boolean =>
+    !local.slotOf(group).isOpen || local.slotOf(group).status().lastIndex > 0;
+  if (!catalogue.hostsEveryShard && shardHost.stored().filter(mayHaveEntries).some(isUnaccounted))
+    local.noteContent();
   let storing = Promise.resolve();
   const localLogs: LocalLogsComponent = {
     stored,

@@ -3,6 +3,8 @@ import type { Raft, RaftEvent, RaftStatus } from '@cluster/raft';
 import type { CompleteLog, CompleteStatus, LogChange } from './ports.ts';
 import { pump } from '../base/forward-events.ts';
 
+export type { OpenGroup, StoredPosition } from '@cluster/raft';
+
 export function logComponent(raft: Raft, onError: (error: unknown) => void): CompleteLog {
   const listeners: ((change: LogChange) => void)[] = [];
   const changeCalls = { begun: 0, ended: 0 };

@@ -96,3 +96,18 @@ it('an empty replica that no leader adds is deleted, also if removing its files 
   await untilHosts('n1,n2,n3');
   expect(cluster.warnings).toContain('n5: cannot delete a replica that was removed from its shard');
 });
+
+it('a replica that has campaigned in a later term is deleted after the next election', async () => {
+  const { closes, moveTo, untilHosts } = await setUp();
+  const terms: number[] = [];
+  closes.mockRestore();
+  const close = Reflect.get(HostedReplica.prototype, 'close');
+  vi.spyOn(HostedReplica.prototype, 'close').mockImplementation(async function (this: HostedReplica) {
+    const position = await close.call(this);
+    terms.push(position?.term ?? 0);
+    return position && { ...position, term: (terms[0] ?? 0) + 1 };
+  });
+  await moveTo('n1', 'n2', 'n4');
+  await untilHosts('n1,n2,n4');
+  expect(terms).toHaveLength(2);
+});

@@ -60,7 +60,12 @@ it.each([3, 'all'] as const)(
     expect(await cluster.queryShard('n3', 3, 'ADD a 1')).toBe(6);
     await world.pass(5000);
     expect([host().stateOf(3), host().stateOf(4)]).toEqual(['closed', 'open']);
-    expect(cluster.at('n3').prometheus().match(/raft_commit_index\{group="[34]"/g)).toEqual(['raft_commit_index{group="4"']);
+    expect(
+      cluster
+        .at('n3')
+        .prometheus()
+        .match(/raft_commit_index\{group="[34]"/g),
+    ).toEqual(['raft_commit_index{group="4"']);
     await world.settle(host().open(3));
     await caughtUp(6);
     await world.settle(cluster.at('n3').stop());
@@ -130,17 +135,17 @@ it.each(['crash', 'stop'])(
   async (end) => {
     const { cluster, world, calls, host, caughtUp } = await setUp();
     const outcomes = new Set<string>();
-    for (let [steps, isDone] = [0, false]; !isDone; steps++) {
+    const last = { isDone: false };
+    for (let steps = 0; !last.isDone; steps++) {
       const cycle = host().exclusively(3, (replica) => replica.delete().then(() => replica.open()));
       void cycle.then(
-        () => (isDone = true),
+        () => (last.isDone = true),
         () => undefined,
       );
       await world.pass(steps / 2);
-      if (end === 'stop') {
-        await world.settle(cluster.at('n3').stop());
-        expect(calls.filter((own) => own.indexOf('release') !== own.length - 1)).toEqual([]);
-      }
+      if (end === 'stop') await world.settle(cluster.at('n3').stop());
+      const stopped = end === 'stop' ? calls : [];
+      expect(stopped.filter((own) => own.indexOf('release') !== own.length - 1)).toEqual([]);
       await cluster.start('n3');
       outcomes.add(`${host().stateOf(3)}, files: ${cluster.hostsOf(3).includes('n3')}`);
       await world.settle(host().open(3));

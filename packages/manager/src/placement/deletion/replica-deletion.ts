@@ -97,15 +97,15 @@ export class ReplicaDeletion {
   }
 
   #complete(step: Promise<DeletionEvent>): void {
-    step
-      .then((event) => {
-        if (this.#isStopped) return;
-        this.#driver.dispatch(event);
-        if (this.#state !== 'idle') return;
-        this.#position = this.#warned = null;
-        this.check();
-      })
-      .catch(this.#options.onBug);
+    step.then((event) => this.#completed(event)).catch(this.#options.onBug);
+  }
+
+  #completed(event: DeletionEvent): void {
+    if (this.#isStopped) return;
+    this.#driver.dispatch(event);
+    if (this.#state !== 'idle') return;
+    this.#position = this.#warned = null;
+    this.check();
   }
 
   async #dryRun(): Promise<DeletionEvent> {

@@ -17,9 +17,11 @@ export function directoriesOn(disk: Disk): ShardDirectories {
     toPromise<readonly string[]>((done) => disk.list(path, done)).catch(nullIfMissing);
   const fileSize = async (path: string): Promise<number> => {
     const file = await toPromise<DiskFile>((done) => disk.open(path, { create: false }, done));
-    return toPromise<number>((done) => file.size(done)).finally(() =>
-      toPromise<void>((done) => file.close(done)),
-    );
+    try {
+      return await toPromise<number>((done) => file.size(done));
+    } finally {
+      await toPromise<void>((done) => file.close(done));
+    }
   };
   const sizeOf = async (path: string): Promise<number> => {
     const names = await list(path);

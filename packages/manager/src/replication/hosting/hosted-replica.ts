@@ -6,7 +6,7 @@
  */
 import { describeError, type Logger } from '@cluster/core';
 import { callUser } from '@cluster/core/support';
-import type { OpenGroup } from '@cluster/raft';
+import type { OpenGroup } from '../raft-adapter.ts';
 import type { Database } from '@cluster/transactions';
 import { asClusterError, managerError } from '../../errors.ts';
 import type { CompleteLog, CompleteStatus, LogChange } from '../ports.ts';
@@ -186,7 +186,11 @@ export class HostedReplica implements HeldReplica {
       if (running === null) return await shard.release();
       await running.log.stop();
       this.#lastStatus = running.log.status();
-      await running.storage.close().finally(() => shard.release());
+      try {
+        await running.storage.close();
+      } finally {
+        await shard.release();
+      }
     } finally {
       if (hadReplica) onChange();
     }

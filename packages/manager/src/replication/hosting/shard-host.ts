@@ -37,7 +37,15 @@ export interface ShardHostOptions {
 }
 
 /** Those of a closed replica would look like a replica that lags, or like a second leader. */
-const raftGauges = ['term', 'is_leader', 'commit_index', 'applied_index', 'last_index', 'pending_proposals', 'open_sessions'];
+const raftGauges = [
+  'term',
+  'is_leader',
+  'commit_index',
+  'applied_index',
+  'last_index',
+  'pending_proposals',
+  'open_sessions',
+];
 
 export class ShardHost implements ShardHostComponent {
   readonly #options: ShardHostOptions;
@@ -148,7 +156,11 @@ export class ShardHost implements ShardHostComponent {
   async #close(store: ShardStore): Promise<void> {
     const replicas = [...this.#replicas.values()];
     await Promise.allSettled(replicas.map((replica) => replica.stop()));
-    await store.close().finally(() => Promise.all(replicas.map(({ idle }) => idle)));
+    try {
+      await store.close();
+    } finally {
+      await Promise.all(replicas.map(({ idle }) => idle));
+    }
   }
 
   #replicaOf(
