@@ -77,6 +77,7 @@ export class Planner {
     const changed = (): void => this.#changed();
     reports.onReport((report) => report.placement !== undefined && changed());
     messenger.onPeer(({ peer }) => this.#members.includes(peer) && changed());
+    options.membership.onEvent(({ member }) => (member === null || this.#members.includes(member.id)) && changed());
     catalogue.onChange(changed);
     context.diskProblems.onChange(changed);
     for (const [group, log] of logs)
@@ -175,10 +176,10 @@ export class Planner {
     const view = this.#observations.view(survey, replicas, this.#round.moves);
     const { moves, waits } = plan(view);
     this.#round = { moves, waits, draining, leaders: survey.leaders };
-    const isSilent = (id: string): boolean =>
-      this.#options.messenger.isConnected(id) && !survey.hosts.has(id);
-    // No event reports the end of these conditions.
-    const isUncertain = view.hosts.some(({ id }) => isSilent(id) || !survey.members.includes(id));
+    const isRelevant = (id: string): boolean =>
+      this.#options.messenger.isConnected(id) || view.shards.some(({ voters }) => voters.includes(id));
+    // No event reports when such a host responds again, or when its shards' leaders begin to miss it.
+    const isUncertain = view.hosts.some(({ id, isUp }) => (!isUp && isRelevant(id)) || !survey.members.includes(id));
     const waiting = view.shards.filter(
       ({ faults, group }) => isUncertain || faults.size > 0 || waits.has(group),
     );

@@ -14,7 +14,7 @@ export interface PlannerOptions {
   readonly replaceAfterMs: number;
   readonly catalogue: CatalogueComponent;
   readonly logs: ReadonlyMap<number, CompleteLog>;
-  readonly membership: Pick<MembershipPort, 'member'>;
+  readonly membership: Pick<MembershipPort, 'member' | 'onEvent'>;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
   readonly reports: VoterReports;
