@@ -211,6 +211,13 @@ describe('the placement plan', () => {
     expect(model.problems).toEqual(['the shard has no reachable leader']);
   });
 
+  it('sends no further shard to a host whose move it is cancelling', () => {
+    const model = grown(hostsOf('d'), 2);
+    model.begin();
+    model.faults.set('d', { severity: 'down', reason: 'd has stopped catching up' });
+    expect(model.begin()).toMatchObject([{ reason: 'cancel', from: 'd', voters: ['a', 'b', 'c'] }]);
+  });
+
   it('removes the voter that has gone down during a move, instead of the healthy one', () => {
     const model = grown(hostsOf('d'), 1);
     model.fail('b', 'down');

@@ -57,6 +57,7 @@ export interface ClusterView {
 export interface LoadedHost extends Host {
   readonly shards: Set<ShardView>;
   moves: number;
+  reservation: string | null;
   storedBytes: number;
   reservedBytes: number;
 }

@@ -31,6 +31,8 @@ const limitsMs = {
 };
 /** Taking and installing a snapshot shows no progress, and may be this slow. */
 const snapshotBytesPerMs = 10_000;
+/** Each failed move doubles the time that the host gets for the next installation. */
+const doublingsMax = 5;
 
 interface Backoff {
   readonly reason: string;
@@ -162,7 +164,7 @@ export class Observations {
     }
     const { bytes, learners, nodeId: leaderId, target, voters } = leader;
     for (const id of [...voters, ...learners]) {
-      const fault = this.#fault(survey, leader, id);
+      const fault = this.#fault(survey, leader, id, id === previous?.to);
       if (fault !== null) faults.set(id, fault);
     }
     for (const id of this.#stalledLearners(leader))
@@ -175,7 +177,8 @@ export class Observations {
   }
 
   /** The shard's leader decides whether a replica responds. A host that only the planner cannot reach keeps its replicas. */
-  #fault({ hosts }: Survey, { followers, group, voters }: Leader, id: string): Fault | null {
+  #fault({ hosts }: Survey, leader: Leader, id: string, isNew: boolean): Fault | null {
+    const { bytes, followers, group, voters } = leader;
     const { replaceAfterMs, reports } = this.#options;
     const [host, isVoter] = [hosts.get(id), voters.includes(id)];
     const state = reports.placement?.shards.get(groupName(group))?.find(({ nodeId }) => nodeId === id)?.state;
@@ -191,19 +194,26 @@ export class Observations {
         isVoter && forMs >= replaceAfterMs ? 'failed' : forMs >= limitsMs.grace ? 'down' : 'unfit';
       return { severity, reason: `${id} ${problem}` };
     }
-    if (!isVoter || state === undefined || state === 'voting') return null;
-    const isStuck = this.#heldMs(`lagging ${group} ${id}`) >= Math.max(replaceAfterMs, limitsMs.stall);
+    const failsVoterCheck = isNew && leader.problem?.startsWith(`${id} `) === true;
+    if (!isVoter || ((state ?? 'voting') === 'voting' && !failsVoterCheck)) return null;
+    const laggingMs = this.#heldMs(`lagging ${group} ${id}`);
+    const installMs = backoffMs(this.#stallMs(bytes), Math.min(this.#failures.get(id)?.count ?? 0, doublingsMax));
+    if (isNew && laggingMs >= installMs) return { severity: 'down', reason: `${id} has stopped catching up` };
+    const isStuck = laggingMs >= Math.max(replaceAfterMs, limitsMs.stall, installMs);
     // A replacement would have to copy all that a snapshot in transit has brought so far.
     const isReceiving = followers.some((one) => one.nodeId === id && one.snapshotBytes !== null);
     return { severity: isStuck && !isReceiving ? 'failed' : 'unfit', reason: `${id} has not caught up` };
   }
 
+  #stallMs(bytes: number): number {
+    return Math.min(Math.max(this.#options.replaceAfterMs, limitsMs.grace), limitsMs.stall) + bytes / snapshotBytesPerMs;
+  }
+
   #stalledLearners({ bytes, followers, group, learners, term, voters }: Leader): readonly string[] {
     if (this.#catchUps.get(group)?.voters !== voters.join()) this.#catchUps.delete(group);
     if (learners.length > 0 && !this.#catchUps.has(group)) {
-      const timeoutMs = Math.min(Math.max(this.#options.replaceAfterMs, limitsMs.grace), limitsMs.stall);
       this.#catchUps.set(group, {
-        catchUp: new CatchUp(timeoutMs + bytes / snapshotBytesPerMs),
+        catchUp: new CatchUp(this.#stallMs(bytes)),
         voters: voters.join(),
       });
     }

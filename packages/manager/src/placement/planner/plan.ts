@@ -52,11 +52,14 @@ function finishOrCancel(layout: Layout, shard: ShardView, replicas: number): voi
     ...incoming.filter((host) => !cancelled.includes(host)).map(({ id }) => id),
   ];
   const voters = targetAmong(layout, shard, replicas, members, target ?? previous?.voters ?? []);
-  const [lost] = cancelled;
+  // Raft promotes a learner that has stored its snapshot, so the new replica may have its vote before it fails to install that.
+  const newcomer = layout.hostsOf([previous?.reason === 'cancel' ? previous.from : (previous?.to ?? null)]);
+  const lost = cancelled[0] ?? newcomer.find(({ id }) => isDown(shard, id) && !voters.includes(id));
   if (lost !== undefined) {
     layout.add(shard, { voters, from: lost.id, to: null, reason: 'cancel' });
     const problem = lost.mustLeave ? `${lost.id} is being drained` : (faults.get(lost.id)?.reason ?? '');
     layout.waits.set(group, { reason: 'cancel', problem });
+    lost.reservation ??= problem;
   } else if (
     incoming.length > 0 ||
     !isSameSet(voters, shard.voters) ||

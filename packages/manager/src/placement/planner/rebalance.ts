@@ -43,11 +43,10 @@ function improvementsOf(layout: Layout, shard: ShardView, hosts: readonly Loaded
 }
 
 /** Among equal moves, the one that spares a leadership transfer comes first. */
-const costsOf = (swap: Swap): number[] => [
-  swap.crowding,
-  imbalanceOf(swap),
-  Number(swap.from.id === swap.shard.leaderId),
-];
+const compare = (a: Swap, b: Swap): number =>
+  a.crowding - b.crowding ||
+  imbalanceOf(a) - imbalanceOf(b) ||
+  Number(a.from.id === a.shard.leaderId) - Number(b.from.id === b.shard.leaderId);
 
 /** @param shards those that are healthy and have no move. */
 export function rebalance(layout: Layout, shards: ReadonlySet<ShardView>, isInMaintenance: boolean): void {
@@ -63,15 +62,15 @@ export function rebalance(layout: Layout, shards: ReadonlySet<ShardView>, isInMa
     const sources = new Set(hosts);
     for (let from; (from = cheapest(sources, (host) => [-gainOfRemoving(host)]));) {
       const swaps = isIdle(from) ? (bySource.get(from) ?? []) : [];
-      const best = cheapest(
-        swaps.filter(
-          (swap) => isIdle(swap.to) && isWanted(swap) && isOpen(swap) && obstacleOf(swap) === null,
-        ),
-        costsOf,
-      );
+      let best: Swap | undefined;
+      for (const swap of swaps) {
+        if (!isIdle(swap.to) || (best !== undefined && compare(swap, best) >= 0)) continue;
+        if (isWanted(swap) && isOpen(swap) && obstacleOf(swap) === null) best = swap;
+      }
       if (best === undefined) sources.delete(from);
       else {
-        const voters = [...best.shard.voters.filter((id) => id !== best.from.id), best.to.id];
+        const source = from.id;
+        const voters = [...best.shard.voters.filter((id) => id !== source), best.to.id];
         layout.add(best.shard, { voters, from: from.id, to: best.to.id, reason: reasonOf(best) });
       }
     }
@@ -92,8 +91,7 @@ export function rebalance(layout: Layout, shards: ReadonlySet<ShardView>, isInMa
     for (const swap of swaps) {
       if (!unexplained.has(swap.to) || !isOpen(swap) || layout.waits.has(swap.shard.group)) continue;
       const problem = obstacleOf(swap);
-      if (problem === null) continue;
       unexplained.delete(swap.to);
-      layout.waits.set(swap.shard.group, { reason: reasonOf(swap), problem });
+      if (problem !== null) layout.waits.set(swap.shard.group, { reason: reasonOf(swap), problem });
     }
 }
