@@ -217,7 +217,8 @@ class MemberFollower {
   }
 
   #pauseAfter({ planned, status, step }: Attempt): number {
-    this.#retries = this.#state === 'waiting' ? this.#retries + 1 : 0;
+    const isRetry = this.#state === 'waiting' && planned === this.#options.shard?.current;
+    this.#retries = isRetry ? this.#retries + 1 : 0;
     if (planned !== null) return backoffMs(soonMs, this.#retries, checkIntervalMs);
     if (step.kind !== 'transfer') return soonMs;
     return this.#main.hasFailed() || nextStep(this.#main.status(), status) === null

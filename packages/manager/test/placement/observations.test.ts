@@ -5,7 +5,14 @@ import { type Leader, Observations } from '../../src/placement/planner/observati
 import { plan } from '../../src/placement/planner/plan.ts';
 
 const members = ['a', 'b', 'c', 'd'];
-const report: HostReport = { freeBytes: null, shortage: null, isPaused: false, isLeaving: false, isInMaintenance: false, led: [] };
+const report: HostReport = {
+  freeBytes: null,
+  shortage: null,
+  isPaused: false,
+  isLeaving: false,
+  isInMaintenance: false,
+  led: [],
+};
 const healthy: Leader = {
   nodeId: 'a',
   group: 3,
@@ -42,7 +49,8 @@ function setUp(unreachable = '') {
     for (let second = 0; second < 600; second++) {
       tick();
       const leaders = new Map([[3, { ...healthy, ...leaderAt(second) }]]);
-      if (plan(observations.view({ members, hosts, leaders }, 3, new Map())).moves.get(3)?.reason === reason) return second;
+      if (plan(observations.view({ members, hosts, leaders }, 3, new Map())).moves.get(3)?.reason === reason)
+        return second;
     }
     return null;
   };

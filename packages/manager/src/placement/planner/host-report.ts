@@ -41,7 +41,10 @@ export function serveHostReports(options: PlannerOptions): void {
     const followers = status.followers.map(({ heardMsAgo, matchIndex, nodeId, snapshot }) => ({
       nodeId,
       // Raft counts an election as a contact.
-      isSilent: !messenger.isConnected(nodeId) || (heardMsAgo ?? Infinity) > silentMs + log.restMs() || (matchIndex === 0 && !snapshot),
+      isSilent:
+        !messenger.isConnected(nodeId) ||
+        (heardMsAgo ?? Infinity) > silentMs + log.restMs() ||
+        (matchIndex === 0 && !snapshot),
       entries: Math.max(0, commitIndex - matchIndex),
       snapshotBytes: snapshot && snapshot.phase !== 'preparing' ? snapshot.totalBytes - snapshot.bytes : null,
     }));

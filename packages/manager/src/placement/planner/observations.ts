@@ -26,7 +26,7 @@ const limitsMs = {
   stall: 60_000,
   /** A longer gap between two observations was not witnessed. */
   gap: 8000,
-  backoff: 2000,
+  backoff: 5000,
   backoffMax: 60_000,
 };
 /** Taking and installing a snapshot shows no progress, and may be this slow. */
@@ -197,7 +197,10 @@ export class Observations {
     const failsVoterCheck = isNew && leader.problem?.startsWith(`${id} `) === true;
     if (!isVoter || ((state ?? 'voting') === 'voting' && !failsVoterCheck)) return null;
     const laggingMs = this.#heldMs(`lagging ${group} ${id}`);
-    const installMs = backoffMs(this.#stallMs(bytes), Math.min(this.#failures.get(id)?.count ?? 0, doublingsMax));
+    const installMs = backoffMs(
+      this.#stallMs(bytes),
+      Math.min(this.#failures.get(id)?.count ?? 0, doublingsMax),
+    );
     if (isNew && laggingMs >= installMs) return { severity: 'down', reason: `${id} has stopped catching up` };
     const isStuck = laggingMs >= Math.max(replaceAfterMs, limitsMs.stall, installMs);
     // A replacement would have to copy all that a snapshot in transit has brought so far.
@@ -206,7 +209,10 @@ export class Observations {
   }
 
   #stallMs(bytes: number): number {
-    return Math.min(Math.max(this.#options.replaceAfterMs, limitsMs.grace), limitsMs.stall) + bytes / snapshotBytesPerMs;
+    return (
+      Math.min(Math.max(this.#options.replaceAfterMs, limitsMs.grace), limitsMs.stall) +
+      bytes / snapshotBytesPerMs
+    );
   }
 
   #stalledLearners({ bytes, followers, group, learners, term, voters }: Leader): readonly string[] {

@@ -77,7 +77,9 @@ export class Planner {
     const changed = (): void => this.#changed();
     reports.onReport((report) => report.placement !== undefined && changed());
     messenger.onPeer(({ peer }) => this.#members.includes(peer) && changed());
-    options.membership.onEvent(({ member }) => (member === null || this.#members.includes(member.id)) && changed());
+    options.membership.onEvent(
+      ({ member }) => (member === null || this.#members.includes(member.id)) && changed(),
+    );
     catalogue.onChange(changed);
     context.diskProblems.onChange(changed);
     for (const [group, log] of logs)
@@ -179,7 +181,9 @@ export class Planner {
     const isRelevant = (id: string): boolean =>
       this.#options.messenger.isConnected(id) || view.shards.some(({ voters }) => voters.includes(id));
     // No event reports when such a host responds again, or when its shards' leaders begin to miss it.
-    const isUncertain = view.hosts.some(({ id, isUp }) => (!isUp && isRelevant(id)) || !survey.members.includes(id));
+    const isUncertain = view.hosts.some(
+      ({ id, isUp }) => (!isUp && isRelevant(id)) || !survey.members.includes(id),
+    );
     const waiting = view.shards.filter(
       ({ faults, group }) => isUncertain || faults.size > 0 || waits.has(group),
     );

@@ -2,7 +2,13 @@ import { describe, expect, it } from 'vitest';
 import type { CountedShards } from '../../src/replication/databases.ts';
 import { PlacedCluster } from '../placed-cluster.ts';
 
-const raft = { heartbeatMs: 200, electionTimeoutMinMs: 600, electionTimeoutMaxMs: 1000, snapshotEntries: 8, logTailEntries: 1 };
+const raft = {
+  heartbeatMs: 200,
+  electionTimeoutMinMs: 600,
+  electionTimeoutMaxMs: 1000,
+  snapshotEntries: 8,
+  logTailEntries: 1,
+};
 
 async function started(count: number, writes = 1) {
   const cluster = await PlacedCluster.started(3, { count, replicas: 3, replaceAfterMs: 15_000 }, { raft });
@@ -11,14 +17,18 @@ async function started(count: number, writes = 1) {
     if (message === 'moved a replica') moved.push(fields);
     if (message === 'cancelled a replica move') cancelled.push(fields);
   };
-  for (const group of cluster.groups) for (let i = 0; i < writes; i++) await cluster.queryShard('n1', group, 'ADD a 1');
+  for (const group of cluster.groups)
+    for (let i = 0; i < writes; i++) await cluster.queryShard('n1', group, 'ADD a 1');
   const add = async (...names: readonly string[]): Promise<void> => {
-    for (const name of names) await cluster.start(name, { raft, voters: { expect: 3 }, join: cluster.seeds('n1', 'n2') });
+    for (const name of names)
+      await cluster.start(name, { raft, voters: { expect: 3 }, join: cluster.seeds('n1', 'n2') });
   };
   /** The number of shards that list each node. */
   const loads = async (...names: readonly string[]): Promise<string> => {
     const { shards = [] } = await cluster.world.settle(cluster.at('n1').status());
-    return names.map((name) => shards.filter(({ hosts }) => hosts.some(({ id }) => id === name)).length).join(' ');
+    return names
+      .map((name) => shards.filter(({ hosts }) => hosts.some(({ id }) => id === name)).length)
+      .join(' ');
   };
   const expectData = async (): Promise<void> => {
     for (const group of cluster.groups) expect(await cluster.queryShard('n1', group, 'GET a')).toBe(writes);
@@ -32,7 +42,11 @@ async function expectGrowth(count: number): Promise<void> {
   await cluster.until('half of the replicas have moved', () => moved.length >= 1.5 * count, 20_000);
   await cluster.world.pass(3000);
   expect([moved.length, cancelled]).toEqual([1.5 * count, []]);
-  expect(await loads('n1', 'n2', 'n3', 'n4', 'n5', 'n6')).toBe(Array(6).fill(count / 2).join(' '));
+  expect(await loads('n1', 'n2', 'n3', 'n4', 'n5', 'n6')).toBe(
+    Array(6)
+      .fill(count / 2)
+      .join(' '),
+  );
   await expectData();
 }
 
@@ -90,10 +104,12 @@ describe('the placement planner', () => {
     await cluster.query('n1', 'SET a 1');
     await cluster.until('the move is cancelled', () => cancelled.length > 0, 25_000);
     expect(cancelled).toMatchObject([{ to: 'n4', reason }]);
-    await world.pass(500);
+    await world.pass(2500);
     expect(await loads('n1', 'n2', 'n3', 'n4')).toBe('2 2 2 0');
     await add('n5');
-    await cluster.until('n5 has data', () => cluster.groups.some((group) => cluster.databaseOf('n5', group).values.has('a')));
+    await cluster.until('n5 has data', () =>
+      cluster.groups.some((group) => cluster.databaseOf('n5', group).values.has('a')),
+    );
     await expectData();
   });
 });
