@@ -94,9 +94,7 @@ class Model {
 
   settle(): this {
     for (let moves; (moves = this.begin()).length > 0;) {
-      const receivers = moves.flatMap(({ to }) => to ?? []).toSorted();
-      expect(receivers.filter((id, at) => id === receivers[at + 2])).toEqual([]);
-      expect(this.done.length).toBeLessThanOrEqual(3 * this.replicas * this.voters.size);
+      expectWithinLimits(this, moves);
       for (const move of moves.filter(() => this.prng.chance(0.6))) {
         this.voters.set(move.group, move.voters);
         this.#inFlight.delete(move.group);
@@ -105,6 +103,12 @@ class Model {
     }
     return this;
   }
+}
+
+function expectWithinLimits({ done, replicas, voters }: Model, moves: readonly Move[]): void {
+  const receivers = moves.flatMap(({ to }) => to ?? []).toSorted();
+  expect(receivers.filter((id, at) => id === receivers[at + 2])).toEqual([]);
+  expect(done.length).toBeLessThanOrEqual(3 * replicas * voters.size);
 }
 
 function grown(added: readonly Host[], count = 24): Model {

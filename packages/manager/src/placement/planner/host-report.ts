@@ -74,7 +74,7 @@ export function serveHostReports(options: PlannerOptions): void {
       measuring ??= measure()
         .catch(options.onBug)
         .finally(() => (measuring = null));
-      void measuring.then(() => {
+      void measuring.finally(() => {
         timer.cancel();
         resolve();
       });

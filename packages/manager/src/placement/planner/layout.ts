@@ -96,11 +96,11 @@ export class Layout {
 
   constructor({ hosts, shards }: ClusterView) {
     this.hosts = hosts.map((host) => ({
-      ...host,
       shards: new Set(),
       moves: 0,
       storedBytes: 0,
       reservedBytes: 0,
+      ...host,
     }));
     this.#byId = new Map(this.hosts.map((host) => [host.id, host]));
     for (const shard of shards)

@@ -139,14 +139,13 @@ export class Planner {
 
   #run<T>(request: Promise<T>, eventOf: (result: T) => PlannerEvent): void {
     const leadership = this.#leadership;
-    request
-      .then((result) => {
-        if (leadership !== this.#leadership) return;
-        this.#driver.dispatch(eventOf(result));
-        // The machine ignores a change during a round.
-        if (this.#hasChanged) this.#changed();
-      })
-      .catch(this.#options.onBug);
+    const finish = (result: T): void => {
+      if (leadership !== this.#leadership) return;
+      this.#driver.dispatch(eventOf(result));
+      // The machine ignores a change during a round.
+      if (this.#hasChanged) this.#changed();
+    };
+    request.then(finish).catch(this.#options.onBug);
   }
 
   async #survey(): Promise<Survey> {
