@@ -141,7 +141,9 @@ export class Backups {
   }
 
   async #cut({ signal, stale: isStale = false }: BackupOptions): Promise<CutPart> {
-    const { context, replicas, transactions } = this.#options;
+    const { catalogue, context, replicas, transactions: given } = this.#options;
+    // Every host of placed shards supports locks. One that has just started may not have read that from the control store yet.
+    const transactions = given && catalogue.replicas !== null ? { ...given, mayLock: () => true } : given;
     const { clock, nodeId, wallClock } = context;
     const open = (at: string): CutPart =>
       at === nodeId ? new LocalPart(this.#options, signal) : this.#parts.open(at, signal);
@@ -170,7 +172,7 @@ export class Backups {
         await sources.close();
         throwIfAborted(signal);
         const failed = [...sources.failed];
-        if (failed.length === 0 || this.#options.catalogue.replicas === null || replicas.isStopped)
+        if (failed.length === 0 || catalogue.replicas === null || replicas.isStopped)
           throw cause;
         // An avoided node is chosen only if no other has the replica.
         if (failed.every((id) => avoided.has(id))) {

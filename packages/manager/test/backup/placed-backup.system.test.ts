@@ -2,10 +2,11 @@
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { unpackPlain } from '@cluster/core';
+import { RecordsView } from '@cluster/leases';
 import { snapshotInBackup, verifyBackup } from '@cluster/raft/node';
 import type { Holder } from '@cluster/transactions';
 import { KvDatabase } from '@cluster/transactions/testing';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { PlacedCluster } from '../placed-cluster.ts';
 
 const started = (count = 2): Promise<PlacedCluster> => PlacedCluster.started(5, { count, replicas: 3 });
@@ -82,6 +83,16 @@ async function backUpUnderTransfers(count: number): Promise<void> {
 it('has every transfer in both its shards or in neither', () => backUpUnderTransfers(8));
 
 it.each([24, 256])('does so with %i shards', { tags: 'night', timeout: 900_000 }, backUpUnderTransfers);
+
+it('locks the main database although the host has not loaded the control store', async () => {
+  const cluster = await PlacedCluster.started(3, { count: 1, replicas: 3 });
+  const unloaded = vi.spyOn(RecordsView.prototype, 'get').mockReturnValue(undefined);
+  onTestFinished(() => unloaded.mockRestore());
+  await cluster.world.settle(cluster.at('n1').backup('file'));
+  expect(unpackPlain(await buffer(snapshotInBackup(fileOf(cluster, 'file'), 0)))).toMatchObject({
+    holder: { id: expect.stringContaining('n1.backup') },
+  });
+});
 
 it('keeps the snapshots of other hosts for a slow reader, and fails if such a host restarts', async () => {
   const cluster = await started();
