@@ -55,7 +55,7 @@ export class DiskProblems {
   }
 
   /** Listens to the databases until {@link stop}. */
-  watch(shards: readonly Pick<Shard, 'follow' | 'group'>[]): void {
+  watch(shards: readonly Pick<Shard, 'follow' | 'group' | 'isCounted'>[]): void {
     for (const shard of shards) {
       const report = (error: ClusterError | null, isPaused = true): void =>
         isPaused
@@ -65,7 +65,8 @@ export class DiskProblems {
         const stop = database.onDiskProblem?.(report);
         return () => {
           stop?.();
-          for (const isPaused of [true, false]) report(null, isPaused);
+          // Any other database is released only when the node stops, which does not end its problem.
+          if (shard.isCounted) for (const isPaused of [true, false]) report(null, isPaused);
         };
       });
       this.#watches.push(unfollow);
