@@ -172,8 +172,7 @@ export class Backups {
         await sources.close();
         throwIfAborted(signal);
         const failed = [...sources.failed];
-        if (failed.length === 0 || catalogue.replicas === null || replicas.isStopped)
-          throw cause;
+        if (failed.length === 0 || catalogue.replicas === null || replicas.isStopped) throw cause;
         // An avoided node is chosen only if no other has the replica.
         if (failed.every((id) => avoided.has(id))) {
           const problem = `Cannot take the snapshots on ${failed.join(', ')}: ${describeError(cause)}`;
