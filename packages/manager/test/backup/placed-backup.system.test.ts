@@ -118,7 +118,7 @@ it('keeps the snapshots of other hosts for a slow reader, and fails if such a ho
   expect(cluster.backups.has('failed')).toBe(false);
 });
 
-it('streams the snapshot of a replica that has moved and been deleted since the cut', async () => {
+it('streams the snapshot of a replica that has moved since the cut, which is deleted only afterwards', async () => {
   const cluster = await started(2);
   const { groupId, nodeId } = await remoteSource(cluster);
   await cluster.queryShard('n1', groupId, 'ADD sent 7');
@@ -127,13 +127,17 @@ it('streams the snapshot of a replica that has moved and been deleted since the 
       .at('n1')
       .removeNode(nodeId)
       .catch(() => undefined);
-    while (cluster.hostsOf(groupId).includes(nodeId)) await cluster.world.wait(10);
+    await cluster.world.wait(4000);
+    const moved = (await cluster.at('n1').status()).shards?.find(({ group }) => group === groupId);
+    expect(moved?.hosts.filter(({ state }) => state === 'voting').map(({ id }) => id)).not.toContain(nodeId);
+    expect(cluster.hostsOf(groupId)).toContain(nodeId);
   };
   await cluster.world.settle(cluster.at('n1').backup('file'));
   expect(await verifyBackup(fileOf(cluster, 'file'))).toContainEqual(
     expect.objectContaining({ groupId, nodeId }),
   );
   expect(await sumsIn(cluster, 'file')).toEqual([7, 0]);
+  await cluster.until('the replica is deleted', () => !cluster.hostsOf(groupId).includes(nodeId));
 });
 
 it('takes another replica if a host dies during its snapshot', async () => {
