@@ -75,7 +75,7 @@ export async function openLocalLogs(
   if (catalogue.isRejoining && config.bootstrap !== 'never')
     throw managerError(
       'MANAGER_SHARDS_MISMATCH',
-      'This node has shards of a recovered cluster, and must not bootstrap another one.',
+      "This node has shards without their cluster's main Raft log, and must not bootstrap another cluster.",
       {
         advice: 'Start it with `bootstrap: "never"`, or --bootstrap never.',
       },

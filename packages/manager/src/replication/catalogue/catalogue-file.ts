@@ -27,7 +27,7 @@ const contentsSchema = z.object({
   catalogue: catalogueRecordSchema,
   /** False: these are only the node's settings. */
   isConfirmed: z.boolean(),
-  /** The catalogue is that of a lost main group. This node has kept its shards, and has yet to join the recovered one. */
+  /** The catalogue is that of a lost main log. This node has kept its shards, and has yet to join the main group again. */
   isFormer: z.boolean().optional(),
 });
 export type StoredCatalogue = z.output<typeof contentsSchema>;
@@ -93,7 +93,7 @@ export class CatalogueFile {
   unlisted: readonly number[] = [];
   /** Null until the cluster has confirmed a catalogue with shards. */
   confirmed: CatalogueRecord | null = null;
-  /** The catalogue before a recovery of the main group, until this node has joined the new one. */
+  /** The catalogue before the loss or recovery of the main log, until this node has joined the main group again. */
   former: CatalogueRecord | null = null;
   readonly #disk: Disk;
   readonly #logger: Logger;
@@ -117,6 +117,11 @@ export class CatalogueFile {
     if (stored?.isFormer === true) file.former = stored.catalogue;
     else if (stored?.isConfirmed === true && (await holdsLogIn(disk, raftGroups.data.folder)))
       file.confirmed = stored.catalogue;
+    else if (stored?.catalogue.foundings?.length && (await holdsLogIn(disk, raftGroups.shards.folder))) {
+      // Placed shards outlive the main log. The next start would find a blank one, and no sign of its loss.
+      file.former = stored.catalogue;
+      await file.#write({ catalogue: file.former, isConfirmed: false, isFormer: true });
+    }
     const record = file.confirmed ?? file.former;
     if (record !== null) {
       conflict =

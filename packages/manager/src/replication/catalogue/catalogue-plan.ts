@@ -171,11 +171,18 @@ export function nameConflict(declared: Catalogue, record: CatalogueRecord): stri
   return null;
 }
 
-/** A main group that was recovered from an outdated survivor would take a shard's current replicas for those of another generation. */
+/** A main group that is new, or was recovered from an outdated survivor, would take a shard's current replicas for those of another generation. */
 export function generationConflict(
   former: CatalogueRecord,
-  { foundings = [] }: CatalogueRecord,
+  { foundings = [], replicas }: CatalogueRecord,
 ): string | null {
+  const foreign = former.foundings?.find(
+    ({ generation, group, log }) =>
+      replicas === undefined ||
+      foundings.some((one) => one.group === group && one.generation === generation && one.log !== log),
+  );
+  if (foreign !== undefined)
+    return `has shards of a different cluster, in which ${numberedShard(foreign.group).name} has the log ID ${foreign.log}: stop the nodes that have bootstrapped a new cluster, and recover the former main group`;
   const later = former.foundings?.find(
     ({ generation, group }) => generation > (foundings.find((one) => one.group === group)?.generation ?? 1),
   );

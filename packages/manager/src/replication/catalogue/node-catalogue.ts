@@ -70,6 +70,8 @@ export class NodeCatalogue implements CatalogueComponent {
   #announced = '';
   /** Of the first read barrier since the start. */
   #firstBarrier: 'due' | 'inFlight' | 'passed' = 'due';
+  /** Of a rejoining node. Until then, the main log may show a catalogue that precedes its former one. */
+  #hasCaughtUp = false;
   /** Null unless the node is running. */
   #peers: CataloguePeers | null = null;
   #record: CatalogueRecord | null = null;
@@ -212,8 +214,14 @@ export class NodeCatalogue implements CatalogueComponent {
     return () => void this.#listeners.delete(listener);
   }
 
-  confirmed(deadline: Deadline): Promise<PlacementFacts> {
-    return this.#placement.confirmed(deadline);
+  async confirmed(deadline: Deadline): Promise<PlacementFacts> {
+    const facts = await this.#placement.confirmed(deadline);
+    if (!this.isRejoining) return facts;
+    // No replica may be set aside for a catalogue that contradicts the former one.
+    this.#hasCaughtUp = true;
+    if (this.#peers !== null) this.#engine.refresh();
+    if (this.#failure !== null) throw this.#failure;
+    return facts;
   }
 
   setDraining(nodeId: string, isDraining: boolean, deadline: Deadline): Promise<void> {
@@ -340,7 +348,7 @@ export class NodeCatalogue implements CatalogueComponent {
     return missing.length === 0 ? null : `this node's \`shards\` setting lacks ${describeShards(missing)}`;
   }
 
-  /** Whether this node has kept its shards through a recovery of the main group, and has not joined the new one yet. */
+  /** Whether this node has kept its shards through a loss or recovery of the main log, and has not joined the main group again yet. */
   get isRejoining(): boolean {
     return this.#options.file.former !== null;
   }
@@ -540,9 +548,13 @@ export class NodeCatalogue implements CatalogueComponent {
         'warn',
         `retired ${describeShards(retired)}, which no voter lists: the files stay, and backups omit them`,
       );
-    const outdated = isMember && file.former !== null ? generationConflict(file.former, record) : null;
+    const { former } = file;
+    const outdated = isMember && this.#hasCaughtUp && former ? generationConflict(former, record) : null;
     if (outdated !== null) return this.#fail(outdated);
-    if (isMember) file.store(record);
+    // Only a log ID tells the former cluster from a new one.
+    const isOwnCluster =
+      !former?.foundings?.length || (this.#hasCaughtUp && (record.foundings ?? []).length > 0);
+    if (isMember && isOwnCluster) file.store(record);
     // A rename that is being rolled out must not stop the nodes that it has yet to reach.
     const conflict =
       countConflict(declared, record) ??
