@@ -72,6 +72,8 @@ for await (const { index } of manager.changes({ fromIndex: 1 })) {
 //: propose
 //: backup
 await manager.backup('data-backup');
+//: planShardRecovery
+//: recoverShard
 //: database
 
 //## Messages
@@ -102,6 +104,7 @@ console.log(names.toSorted()); // → [ 'n1', 'n2' ]
 await manager.addNode({ id: 'n2' });
 //: removeNode
 await manager.removeNode('n2');
+//: cancelDrain
 //: leadership
 console.log(manager.leadership.status().leaderId); // → n1
 //: rollingRestart
