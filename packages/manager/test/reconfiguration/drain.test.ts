@@ -109,3 +109,13 @@ it('a learner gets no leave permit while one of its shards needs it', async () =
   await cluster.start(other);
   expect((await cluster.outcome(leaving)).tookMs).toBeLessThan(20_000);
 });
+
+it('a dead node is drained by nodes that have started after its death', async () => {
+  const { cluster, follower, learner } = await started();
+  const others = names.filter((id) => id !== learner);
+  for (const id of names) cluster.world.crash(id);
+  for (const id of others) await cluster.start(id);
+  await cluster.untilReady(...others);
+  await cluster.world.settle(cluster.at(follower).removeNode(learner));
+  await expectRemoved(cluster, learner);
+});

@@ -61,7 +61,7 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
       /const foundings = decodeFoundings\(view.annotations\);/g,
       'const foundings = new Map([...decodeFoundings(view.annotations)].filter(([g, f]) => g < 3 || f.log === null));',
     ),
-    breaks: [invariants.oneLog],
+    breaks: [invariants.oneLog, invariants.appliedOnce],
     plan: during('destroyShards'),
   },
   newReplicaVotes: {

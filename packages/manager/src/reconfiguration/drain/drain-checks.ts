@@ -38,9 +38,11 @@ const obstacle = (phrase: string, groups: readonly number[]): string | null =>
 
 export class DrainChecks {
   readonly #options: DrainCheckOptions;
+  readonly #startedMs: number;
 
   constructor(options: DrainCheckOptions) {
     this.#options = options;
+    this.#startedMs = options.context.clock.nowMs();
     handleControl(options.messenger, controlMessages.drainedReplicas, () => this.#ownReplicas());
     handleControl(options.messenger, controlMessages.shardMembers, ({ group, log }) =>
       this.#ownMembers(group, log),
@@ -66,8 +68,8 @@ export class DrainChecks {
         ? 'it has not learned of the drain'
         : obstacle('it has yet to delete its replica of', stored);
     if (nodeId === context.nodeId) return describe(this.#ownReplicas());
-    if (members.isGone(nodeId) && !messenger.isConnected(nodeId))
-      return reports.lostMsAgo(nodeId) >= restartMs
+    if ((members.isGone(nodeId) || !members.isListed(nodeId)) && !messenger.isConnected(nodeId))
+      return Math.min(reports.lostMsAgo(nodeId), context.clock.nowMs() - this.#startedMs) >= restartMs
         ? null
         : `it is down, and has ${restartMs / 1000} s to return and delete its replicas`;
     const reply = await tryControl(messenger, nodeId, controlMessages.drainedReplicas, undefined, call);
