@@ -8,7 +8,8 @@
 import type { Clock } from '@cluster/core';
 import { Deadline } from '../deadline.ts';
 
-const lapseMs = 10_000;
+/** Covers the leader's last check of the voters, and the commit of the removal. */
+const lapseMs = 30_000;
 /** Three times the default time limit of a transaction. Whatever is open then fails. */
 const waitMaxMs = 30_000;
 const requestMs = 1000;

@@ -25,6 +25,8 @@ export interface ShardTargetOptions {
 }
 
 const call = { timeoutMs: 3000, failFast: true };
+/** A host that only stalls should keep its transactions. A lost connection ends the request earlier. */
+const handoffTimeoutMs = 15_000;
 const applyWaitMs = 1000;
 const silentMs = 2000;
 
@@ -170,7 +172,7 @@ export class ShardTarget {
       nodeId,
       controlMessages.replicaHandoff,
       { group: this.#group },
-      call,
+      { ...call, timeoutMs: handoffTimeoutMs },
     );
     if (reply.type === 'response' && !reply.value) return `${nodeId} has open transactions or result streams`;
     return this.verify(target, status);
