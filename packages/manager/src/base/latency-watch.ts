@@ -93,7 +93,7 @@ export interface LatencyWatchOptions {
   /** An upper bound of the time that event loop stalls have added to an operation. */
   readonly stalledMs: (sinceMs: number, nowMs: number) => number;
   /** By Raft group. */
-  readonly databases: ReadonlyMap<number, DatabaseWaits>;
+  readonly databases?: ReadonlyMap<number, DatabaseWaits>;
   /** How long the oldest queued query has waited. */
   readonly queuedMs: () => number;
   /** Whether writes wait for disk space, which has its own report. */
@@ -169,7 +169,7 @@ export class LatencyWatch {
 
   /** @param name of the directory, or the number of the Raft group. A stopwatch replaces an earlier one of the same name. */
   stopwatch(resource: 'disk' | 'apply', name: string | number): Stopwatch {
-    const database = typeof name === 'number' ? this.#options.databases.get(name) : undefined;
+    const database = typeof name === 'number' ? this.#options.databases?.get(name) : undefined;
     const history = this.#historyOf(resource, database?.name);
     const observe = (ms: number, nowMs: number, allowanceMs?: () => number): void => {
       if (!this.#options.isPaused()) this.#observe(history, ms, nowMs, allowanceMs);
@@ -216,7 +216,7 @@ export class LatencyWatch {
     this.#polledSecond = Math.floor(nowMs / 1000);
     for (const stopwatch of this.#stopwatches.values()) stopwatch.poll(nowMs);
     this.observe('queue', this.#options.queuedMs(), nowMs);
-    for (const database of this.#options.databases.values()) {
+    for (const database of this.#options.databases?.values() ?? []) {
       const history = this.#historyOf('lock', database.name);
       const wait = this.#options.isPaused() ? null : database.lockWait();
       const isSlow = wait !== null && wait.ms > resources.lock.limitMs;
