@@ -42,7 +42,9 @@ export class Generations {
   readonly #mayHaveStaged = new Set<number>();
   /** The replicas that were closed here, and have not been set aside or reopened because of an error. */
   readonly #closed = new Map<number, ReplicaExtent>();
-  #isStopped = false;
+  /** The stored log ID of each removed replica that has never committed one. */
+readonly #uncommitted = new Map<number, string>();
+#isStopped = false;
 
   constructor(options: GenerationsOptions) {
     this.#options = options;
@@ -65,7 +67,16 @@ export class Generations {
     for (const timer of this.#timers.values()) timer.cancel();
   }
 
-  async report(group: number): Promise<Pick<SurvivorReport, 'has' | 'replicas'>> {
+  /**
+ * A shard's first leader may fail before its log ID is committed, and its successor draws another. If the shard then removes that replica,
+ * no leader overwrites its entries, and none can permit its deletion. It is set aside, unless its stored ID has changed by then.
+ */
+noteUncommittedLog(group: number, log: string): void {
+this.#uncommitted.set(group, log);
+this.#schedule(group, 0);
+}
+
+async report(group: number): Promise<Pick<SurvivorReport, 'has' | 'replicas'>> {
     const { shardHost } = this.#options;
     const log = this.#logOf(group);
     const hasQuorum =
@@ -152,15 +163,19 @@ export class Generations {
     });
   }
 
-  /** A replica that could not be opened has its log ID only on disk. */
+  /** A replica that could not be opened, or has committed nothing, has its log ID only on disk. */
   async #isOfOtherGeneration(
     group: number,
     replica: HeldReplica,
     own: string | null,
     log: string,
   ): Promise<boolean> {
-    if (!this.#hasFailedToOpen(group)) return own !== null && own !== log;
-    if (((await this.#close(group, replica)).log ?? log) !== log) return true;
+    const isOpen = this.#options.shardHost.stateOf(group) === 'open';
+const uncommitted = own === null && isOpen ? this.#uncommitted.get(group) : undefined;
+this.#uncommitted.delete(group);
+if (uncommitted === undefined && !this.#hasFailedToOpen(group)) return own !== null && own !== log;
+const stored = (await this.#close(group, replica)).log;
+if (stored !== log && (uncommitted === undefined ? stored !== null : stored === uncommitted)) return true;
     await replica.open().catch(() => undefined);
     return false;
   }

@@ -46,7 +46,11 @@ export class ShardRecovery {
     serveRecovery(parts, this.#generations);
   }
 
-  async plan(group: number, options: ShardRecoveryOptions): Promise<ShardRecoveryPlan> {
+  noteUncommittedLog(group: number, log: string): void {
+this.#generations?.noteUncommittedLog(group, log);
+}
+
+async plan(group: number, options: ShardRecoveryOptions): Promise<ShardRecoveryPlan> {
     return (await surveyShard(this.#parts, group, options)).plan;
   }
 

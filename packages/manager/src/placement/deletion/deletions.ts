@@ -23,7 +23,9 @@ export interface DeletionsOptions {
   readonly shardHost: ShardHostComponent;
   readonly transfers: LeadershipTransfers;
   readonly isBackingUp: () => boolean;
-  readonly onBug: (error: unknown) => void;
+  /** The shard has removed a replica that has committed nothing, and whose stored log ID is not the leader's. */
+readonly onUncommittedLog: (group: number, log: string) => void;
+readonly onBug: (error: unknown) => void;
 }
 
 const coalescingMs = 250;

@@ -18,7 +18,9 @@ export interface ReplicaDeletionOptions {
   /** Resolves to the verdict of the shard's leader. */
   readonly ask: (request: DeletionRequest) => Promise<string>;
   readonly isBackingUp: () => boolean;
-  readonly onBug: (error: unknown) => void;
+  /** The shard has removed a replica that has committed nothing, and whose stored log ID is not the leader's. */
+readonly onUncommittedLog: (group: number, log: string) => void;
+readonly onBug: (error: unknown) => void;
 }
 
 type Effect = MachineEffect<typeof deletionMachine>;
@@ -184,7 +186,9 @@ export class ReplicaDeletion {
   #refused(verdict: string): DeletionEvent {
     const reason = Object.hasOwn(refusals, verdict) ? refusals[verdict as Refusal] : verdict;
     if (verdict === 'listed') this.#position = null;
-    if (lasting.includes(verdict)) this.#warn('keeping a replica that was removed from its shard', reason);
+    const { commitIndex, log = null } = this.#position ?? {};
+if (verdict === 'otherLog' && commitIndex === 0 && log !== null) this.#options.onUncommittedLog(this.#options.group, log);
+else if (lasting.includes(verdict)) this.#warn('keeping a replica that was removed from its shard', reason);
     return { type: 'REFUSED', reason };
   }
 
