@@ -641,7 +641,15 @@ export class Runtime {
     if (context.placement !== undefined) {
       const isBackingUp = (): boolean => node.backups.isInProgress;
       this.#own(
-        new Deletions({ ...components, context, reports: node.reports, transfers, isBackingUp, onUncommittedLog: (group, log) => node.shardRecovery.noteUncommittedLog(group, log), onBug }),
+        new Deletions({
+          ...components,
+          context,
+          reports: node.reports,
+          transfers,
+          isBackingUp,
+          onUncommittedLog: (group, log) => node.shardRecovery.noteUncommittedLog(group, log),
+          onBug,
+        }),
       );
     }
 

@@ -43,8 +43,8 @@ export class Generations {
   /** The replicas that were closed here, and have not been set aside or reopened because of an error. */
   readonly #closed = new Map<number, ReplicaExtent>();
   /** The stored log ID of each removed replica that has never committed one. */
-readonly #uncommitted = new Map<number, string>();
-#isStopped = false;
+  readonly #uncommitted = new Map<number, string>();
+  #isStopped = false;
 
   constructor(options: GenerationsOptions) {
     this.#options = options;
@@ -68,15 +68,15 @@ readonly #uncommitted = new Map<number, string>();
   }
 
   /**
- * A shard's first leader may fail before its log ID is committed, and its successor draws another. If the shard then removes that replica,
- * no leader overwrites its entries, and none can permit its deletion. It is set aside, unless its stored ID has changed by then.
- */
-noteUncommittedLog(group: number, log: string): void {
-this.#uncommitted.set(group, log);
-this.#schedule(group, 0);
-}
+   * A shard's first leader may fail before its log ID is committed, and its successor draws another. If the shard then removes that replica,
+   * no leader overwrites its entries, and none can permit its deletion. It is set aside, unless its stored ID has changed by then.
+   */
+  noteUncommittedLog(group: number, log: string): void {
+    this.#uncommitted.set(group, log);
+    this.#schedule(group, 0);
+  }
 
-async report(group: number): Promise<Pick<SurvivorReport, 'has' | 'replicas'>> {
+  async report(group: number): Promise<Pick<SurvivorReport, 'has' | 'replicas'>> {
     const { shardHost } = this.#options;
     const log = this.#logOf(group);
     const hasQuorum =
@@ -171,11 +171,11 @@ async report(group: number): Promise<Pick<SurvivorReport, 'has' | 'replicas'>> {
     log: string,
   ): Promise<boolean> {
     const isOpen = this.#options.shardHost.stateOf(group) === 'open';
-const uncommitted = own === null && isOpen ? this.#uncommitted.get(group) : undefined;
-this.#uncommitted.delete(group);
-if (uncommitted === undefined && !this.#hasFailedToOpen(group)) return own !== null && own !== log;
-const stored = (await this.#close(group, replica)).log;
-if (stored !== log && (uncommitted === undefined ? stored !== null : stored === uncommitted)) return true;
+    const uncommitted = own === null && isOpen ? this.#uncommitted.get(group) : undefined;
+    this.#uncommitted.delete(group);
+    if (uncommitted === undefined && !this.#hasFailedToOpen(group)) return own !== null && own !== log;
+    const stored = (await this.#close(group, replica)).log;
+    if (stored !== log && (uncommitted === undefined ? stored !== null : stored === uncommitted)) return true;
     await replica.open().catch(() => undefined);
     return false;
   }

@@ -47,10 +47,10 @@ export class ShardRecovery {
   }
 
   noteUncommittedLog(group: number, log: string): void {
-this.#generations?.noteUncommittedLog(group, log);
-}
+    this.#generations?.noteUncommittedLog(group, log);
+  }
 
-async plan(group: number, options: ShardRecoveryOptions): Promise<ShardRecoveryPlan> {
+  async plan(group: number, options: ShardRecoveryOptions): Promise<ShardRecoveryPlan> {
     return (await surveyShard(this.#parts, group, options)).plan;
   }
 

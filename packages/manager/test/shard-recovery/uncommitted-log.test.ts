@@ -11,7 +11,8 @@ it('sets aside the replica of a first leader that was replaced before it committ
   const spy = vi.spyOn(Raft, 'start').mockImplementation(async (...args) => {
     const raft = await start(...args);
     raft.onEvent((event) => {
-      if (first !== '' || event.groupId !== 3 || event.type !== 'RoleChanged' || event.role !== 'leader') return;
+      if (first !== '' || event.groupId !== 3 || event.type !== 'RoleChanged' || event.role !== 'leader')
+        return;
       first = raft.status().nodeId;
       world.partition([[first], names.filter((id) => id !== first)]);
       world.after(100, () => world.crash(first));

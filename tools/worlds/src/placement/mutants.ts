@@ -130,7 +130,7 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     name: 'drain: a host without a vote in the main group needs no leave permit',
     patches: patch('leave/graceful-leave.ts', 'this.#options.isHost?.() !== true', 'true'),
     breaks: [invariants.quorumKept],
-    plan: during('leaveTogether', { hosts: 5 }),
+    plan: during('leaveTogether', { hosts: 6 }),
   },
   marginOfMainOnly: {
     name: 'drain: fault tolerance ignores the shards',
@@ -142,7 +142,7 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
       ),
     ],
     breaks: [invariants.survivesHonest],
-    plan: during('shardOutage', { hosts: 5 }),
+    plan: during('shardOutage', { hosts: 6 }),
   },
   backupWithoutCut: {
     name: 'backup: it takes no locks, so it has no single cut',

@@ -174,8 +174,8 @@ const weakestMargin = ({ groups, observer }: Fleet): number =>
 
 /** A majority of a shard's voters want to leave concurrently. */
 const leaveTogether: Action = async (fleet) => {
-  const { groups, prng, world } = fleet;
-  const voters = fleet.votersOf(pick(prng, groups));
+  const { prng, world } = fleet;
+  const voters = fleet.votersOf(mostlyOnLearners(fleet));
   const leavers = sample(prng, voters, (voters.length >> 1) + 1);
   fleet.disturb('leaveTogether', namesOf(leavers));
   const leave = async (host: Host): Promise<void> => {
@@ -275,7 +275,7 @@ const mainOutage: Action = async (fleet) => {
   fleet.disturb('mainOutage', `${host.name} is replaced first`);
   await outlast(fleet, host);
   const load = ({ name }: Host): number =>
-    fleet.groups.filter((group) => observer.votersOf(group).includes(name)).length;
+    fleet.groups.filter((group) => host.hasFilesOf(group) && observer.votersOf(group).includes(name)).length;
   await fleet.expect(invariants.converges, () =>
     observer.votersOf(0).includes(host.name) ? `${host.name} still votes in the main group` : null,
   );

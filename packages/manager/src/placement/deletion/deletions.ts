@@ -24,8 +24,8 @@ export interface DeletionsOptions {
   readonly transfers: LeadershipTransfers;
   readonly isBackingUp: () => boolean;
   /** The shard has removed a replica that has committed nothing, and whose stored log ID is not the leader's. */
-readonly onUncommittedLog: (group: number, log: string) => void;
-readonly onBug: (error: unknown) => void;
+  readonly onUncommittedLog: (group: number, log: string) => void;
+  readonly onBug: (error: unknown) => void;
 }
 
 const coalescingMs = 250;

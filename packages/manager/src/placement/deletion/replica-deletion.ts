@@ -19,8 +19,8 @@ export interface ReplicaDeletionOptions {
   readonly ask: (request: DeletionRequest) => Promise<string>;
   readonly isBackingUp: () => boolean;
   /** The shard has removed a replica that has committed nothing, and whose stored log ID is not the leader's. */
-readonly onUncommittedLog: (group: number, log: string) => void;
-readonly onBug: (error: unknown) => void;
+  readonly onUncommittedLog: (group: number, log: string) => void;
+  readonly onBug: (error: unknown) => void;
 }
 
 type Effect = MachineEffect<typeof deletionMachine>;
@@ -187,8 +187,10 @@ export class ReplicaDeletion {
     const reason = Object.hasOwn(refusals, verdict) ? refusals[verdict as Refusal] : verdict;
     if (verdict === 'listed') this.#position = null;
     const { commitIndex, log = null } = this.#position ?? {};
-if (verdict === 'otherLog' && commitIndex === 0 && log !== null) this.#options.onUncommittedLog(this.#options.group, log);
-else if (lasting.includes(verdict)) this.#warn('keeping a replica that was removed from its shard', reason);
+    if (verdict === 'otherLog' && commitIndex === 0 && log !== null)
+      this.#options.onUncommittedLog(this.#options.group, log);
+    else if (lasting.includes(verdict))
+      this.#warn('keeping a replica that was removed from its shard', reason);
     return { type: 'REFUSED', reason };
   }
 
