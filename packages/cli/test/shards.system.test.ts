@@ -168,6 +168,14 @@ it.for([
   );
 });
 
+it.for(['3', '5'])('`node --replicas %s` fails before it creates a file', async (replicas) => {
+  const dataDir = testCluster.path('never');
+  expect(
+    await cluster('node', '--data', dataDir, '--shards', '2', '--voters-expect', '3', '--replicas', replicas),
+  ).toEqual(refusal(`MANAGER_CONFIG_INVALID: shards.replicas must be 'all', not ${replicas}`));
+  expect(existsSync(dataDir)).toBe(false);
+});
+
 it.for(['0', '257', '1.5', 'eight', '2 --no-database'])(
   '`node --shards %s` fails before it creates a file',
   async (flags) => {

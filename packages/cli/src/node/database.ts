@@ -46,8 +46,7 @@ export const shardSchemas = {
   shards: shardsSchema,
   shardReplicas: {
     enum: [3, 5, 'all'],
-    description:
-      'How many nodes store each shard. Default all. A number needs `voters.expect`, and never changes.',
+    description: 'How many nodes store each shard. Default all. A number is simulator-only for now.',
   },
   shardReplaceAfterMs: {
     type: 'integer',
@@ -80,7 +79,7 @@ export function splitShards<Given extends ShardSettings & Pick<CreateOptions, 'v
   if (replicas !== 'all' && (count === null || !('expect' in Object(given.voters))))
     throw invalidSetting(
       `shardReplicas is ${replicas}, which needs shards and voters.expect.`,
-      'Pass --shards and --voters-expect, or remove --replicas.',
+      'Remove --replicas: a number is simulator-only for now.',
     );
   const replaceAfterMs = shardReplaceAfterMs as number | undefined;
   const { minimum, maximum } = shardSchemas.shardReplaceAfterMs;
