@@ -157,7 +157,8 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
       'replicas !== undefined && isAgreed',
       'replicas !== undefined',
     ),
-    breaks: [invariants.oldNodesFirst],
+    // The old node stops when it learns of the number.
+    breaks: [invariants.oldNodesFirst, invariants.noFailure],
     plan: during('setNumber', { replicas: 'all' }),
   },
   balancesForever: {
