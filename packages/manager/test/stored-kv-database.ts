@@ -1,5 +1,6 @@
 // A `KvDatabase` with snapshots, which stores its state in one file of a simulated disk.
 import { type ByteSource, packPlain, toPromise, unpackPlain } from '@cluster/core';
+import { complete } from '@cluster/core/support';
 import type { World } from '@cluster/sim';
 import type { Holder, SessionRecord, StateMachine } from '@cluster/transactions';
 import { KvDatabase } from '@cluster/transactions/testing';
@@ -66,14 +67,10 @@ export class StoredKvDatabase extends KvDatabase {
         done({ ok: true, value: { next, close: () => undefined } });
       },
       install: ({ index, sessions }, source, done) =>
-        void readAll(source).then(
-          (bytes) => {
-            this.#load({ ...(unpackPlain(bytes) as State), appliedIndex: index, sessions });
-            this.#store();
-            done({ ok: true, value: undefined });
-          },
-          (error) => done({ ok: false, error }),
-        ),
+        void complete(async () => {
+          this.#load({ ...(unpackPlain(await readAll(source)) as State), appliedIndex: index, sessions });
+          this.#store();
+        }, done),
     },
   };
 

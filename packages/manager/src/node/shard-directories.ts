@@ -31,7 +31,11 @@ export async function copyDurably(from: string, to: string): Promise<void> {
   if (stats?.isFile() === true) {
     await copyFile(from, to, constants.COPYFILE_FICLONE);
     const file = await open(to, 'r+');
-    await file.sync().finally(() => file.close());
+    try {
+      await file.sync();
+    } finally {
+      await file.close();
+    }
   } else if (stats?.isDirectory() === true) {
     await mkdir(to, { recursive: true, mode: stats.mode });
     for (const name of await readdir(from)) await copyDurably(join(from, name), join(to, name));

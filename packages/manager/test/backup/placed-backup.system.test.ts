@@ -26,7 +26,7 @@ class RestoredShard extends KvDatabase {
     );
     for (const hex of JSON.parse(closing?.[1] ?? '[]') as string[])
       shard.applyCommand(Buffer.from(hex, 'hex').toString());
-    expect(shard.lockHolder).toBeNull();
+    if (shard.lockHolder !== null) throw new Error(`group ${group} is restored with a held write lock`);
     return shard;
   }
 }
@@ -48,7 +48,7 @@ async function remoteSource(
   return source;
 }
 
-async function backUpUnderTransfers(count: number): Promise<void> {
+async function expectWholeTransfers(count: number): Promise<void> {
   const cluster = await started(count);
   const { world } = cluster;
   cluster.setLinks(4);
@@ -80,9 +80,9 @@ async function backUpUnderTransfers(count: number): Promise<void> {
   }
 }
 
-it('has every transfer in both its shards or in neither', () => backUpUnderTransfers(8));
+it('has every transfer in both its shards or in neither', () => expectWholeTransfers(8));
 
-it.each([24, 256])('does so with %i shards', { tags: 'night', timeout: 900_000 }, backUpUnderTransfers);
+it.each([24, 256])('does so with %i shards', { tags: 'night', timeout: 900_000 }, expectWholeTransfers);
 
 it('locks the main database although the host has not loaded the control store', async () => {
   const cluster = await PlacedCluster.started(3, { count: 1, replicas: 3 });

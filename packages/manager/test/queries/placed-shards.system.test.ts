@@ -136,7 +136,7 @@ describe('a move', () => {
       // Unlike `run()`, nothing retries it.
       const transaction = node.transactions.begin().then(async (one) => {
         await one.query('ADD b 1', where);
-        await one.commit();
+        return one.commit();
       });
       await world.settle(Promise.all([...rounds, transaction]));
     };
