@@ -147,6 +147,14 @@ it('`--shard` sends no statement to a node before 0.8', async () => {
   expect(paths).toEqual(['/livez', '/shard', '/status']);
 });
 
+it.for([3, 5])('`config` refuses %i replicas', async (shardReplicas) => {
+  const file = testCluster.path('replicas.json');
+  writeFileSync(file, JSON.stringify({ shards: 2, shardReplicas, voters: { expect: 3 } }));
+  expect(await cluster('config', '--config', file)).toEqual(
+    refusal(`MANAGER_CONFIG_INVALID: shardReplicas must be all, but is ${shardReplicas}`),
+  );
+});
+
 it('the count comes from the config file or the environment', async () => {
   const file = testCluster.path('config.json');
   writeFileSync(file, '{ "shards": 8 }');

@@ -5,6 +5,7 @@ import { shardSchemas, splitShards } from '../database.ts';
 import { type NodeConfiguration, sourcesOf } from '../node-configuration.ts';
 import { checkSqlSettings } from '../sql-port.ts';
 import { table } from '../table.ts';
+import { invalidSetting } from '../usage.ts';
 
 interface Options {
   readonly config?: string;
@@ -44,7 +45,13 @@ export const configCommand: MakeCommand = ({ out }, done) =>
         ...sources,
         logger: silentLogger,
       });
-      parseManagerConfig(splitShards(given, true).others);
+      const { others, shards } = splitShards(given, true);
+      if (typeof shards?.replicas === 'number')
+        throw invalidSetting(
+          `shardReplicas must be all, but is ${shards.replicas}: shard placement runs only in the simulator for now.`,
+          'Correct CLUSTER_SHARD_REPLICAS or the config file.',
+        );
+      parseManagerConfig(others);
       await checkSqlSettings(sql);
       const rows = (await givenSettings(sources)).map(({ key, value, from }) => ({
         key,
