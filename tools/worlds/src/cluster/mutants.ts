@@ -163,7 +163,7 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   foundersGuessed: {
     name: 'each node derives the founders of the control store from its own view',
     patches: [
-      { file: 'replication/raft-groups.ts', find: 'isEmpty ? ofEmptyLog : derived', replace: 'derived' },
+      { file: 'replication/raft-groups.ts', find: 'isEmpty ? ofEmptyLog : ofStoredLog', replace: 'derived' },
       prepend(
         'replication/raft-groups.ts',
         '#derivedVoters',
