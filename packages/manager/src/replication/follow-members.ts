@@ -176,7 +176,7 @@ class MemberFollower {
         completions: {
           OPENED: ['openReplica'],
           OPEN_FAILED: ['openReplica'],
-          VOTERS_RESPONDED: ['askVoters'],
+          VOTERS_RESPONDED: ['verifyVoters'],
           TRANSFERRED: ['transferLeadership'],
         },
         core,
@@ -208,7 +208,7 @@ class MemberFollower {
           .open(step.nodeId)
           .then((problem) => (problem === null ? { type: 'OPENED' } : { type: 'OPEN_FAILED', problem })),
       );
-    else if (type === 'askVoters')
+    else if (type === 'verifyVoters')
       run(
         shard
           .handOff(step.nodeId, planned, status)

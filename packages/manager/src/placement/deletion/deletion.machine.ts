@@ -37,9 +37,9 @@ export const deletionMachine = setup({
       delayMs: ({ event }) => (event.type === 'SUSPECTED' && event.isEmpty ? delayMs.ofEmpty : delayMs.first),
     }),
     backOff: assign({ delayMs: ({ context }) => Math.min(2 * context.delayMs, delayMs.last) }),
-    askForDryRun: effect(),
+    requestDryRun: effect(),
     closeReplica: effect(),
-    askLeader: effect(),
+    requestPermit: effect(),
     deleteReplica: effect(),
     reopenReplica: effect(),
     unlockReplica: effect(),
@@ -68,7 +68,7 @@ export const deletionMachine = setup({
     probing: {
       description:
         'The replica still runs. A dry run at the leader avoids stopping one that is needed, but permits nothing.',
-      entry: 'askForDryRun',
+      entry: 'requestDryRun',
       on: { DRY_RUN_PASSED: 'closing', REFUSED: 'waiting', DISMISSED: 'idle' },
     },
     closing: {
@@ -83,7 +83,7 @@ export const deletionMachine = setup({
     confirming: {
       description:
         'The replica is stopped. The leader commits a barrier, and checks that enough healthy voters have applied it.',
-      entry: 'askLeader',
+      entry: 'requestPermit',
       on: { CONFIRMED: 'deleting', REFUSED: 'reopening' },
     },
     reopening: {

@@ -48,9 +48,9 @@ export class ReplicaDeletion {
       node: context.nodeId,
       name: `deletion:${group}`,
       completions: {
-        DRY_RUN_PASSED: ['askForDryRun'],
+        DRY_RUN_PASSED: ['requestDryRun'],
         CLOSED: ['closeReplica'],
-        CONFIRMED: ['askLeader'],
+        CONFIRMED: ['requestPermit'],
         REOPENED: ['reopenReplica'],
         DELETED: ['deleteReplica'],
       },
@@ -85,9 +85,9 @@ export class ReplicaDeletion {
   }
 
   #execute({ type }: Effect): void {
-    if (type === 'askForDryRun') this.#complete(this.#dryRun());
+    if (type === 'requestDryRun') this.#complete(this.#dryRun());
     else if (type === 'closeReplica') this.#complete(this.#close());
-    else if (type === 'askLeader') this.#complete(this.#confirm());
+    else if (type === 'requestPermit') this.#complete(this.#confirm());
     else if (type === 'deleteReplica') this.#complete(this.#delete());
     else if (type === 'removeFiles') this.#complete(this.#removeFiles());
     else if (type === 'reopenReplica')

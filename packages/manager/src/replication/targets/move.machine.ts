@@ -50,7 +50,7 @@ export const moveMachine = setup({
     noteMember: assign(({ event }) => (event.type === 'STEP_DUE' ? { nodeId: event.nodeId } : {})),
     openReplica: effect<MoveContext>(),
     addLearner: effect<MoveContext>(),
-    askVoters: effect(),
+    verifyVoters: effect(),
     transferLeadership: effect(),
     removeMember: effect<MoveContext>(),
     dropTarget: effect<MoveContext>(),
@@ -102,7 +102,7 @@ export const moveMachine = setup({
     verifying: {
       description:
         'Every voter of the target must confirm that it votes, and has applied the current configuration. The old host finishes its open transactions.',
-      entry: 'askVoters',
+      entry: 'verifyVoters',
       on: {
         VOTERS_RESPONDED: [
           { guard: 'voterIsUnfit', target: 'waiting' },
