@@ -9,6 +9,7 @@ import { describe, expect, test } from 'vitest';
 import { ClusterClient, ClusterNetworkManager } from '../src/node.ts';
 import { FakeMessenger } from './fakes.ts';
 import { ManagerCluster } from './manager-cluster.ts';
+import { samplePlan } from './shard-recovery/sample-plan.ts';
 
 type Call<T> = (target: T, options: { readonly signal: AbortSignal }) => unknown;
 /** A call, and one with a wrong argument, if it takes any. */
@@ -47,6 +48,9 @@ const needsRunning: Uses<ClusterNetworkManager> = {
   backup: [(m, options) => m.backup('backup', options), (m) => m.backup(wrong)],
   addNode: [(m, options) => m.addNode({ id: 'n2' }, options), (m) => m.addNode(wrong)],
   removeNode: [(m, options) => m.removeNode('n2', options), (m) => m.removeNode(wrong)],
+  cancelDrain: [(m, options) => m.cancelDrain('n2', options), (m) => m.cancelDrain(wrong)],
+  planShardRecovery: [(m, options) => m.planShardRecovery(3, options), (m) => m.planShardRecovery(-1)],
+  recoverShard: [(m, options) => m.recoverShard(samplePlan, options), (m) => m.recoverShard(wrong)],
   rotate: [(m) => m.rotate()],
   rollingRestart: [
     (m, options) => m.rollingRestart({ restart: nothing, ...options }),

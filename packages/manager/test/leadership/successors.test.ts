@@ -110,7 +110,7 @@ const triggers = {
   'replica move': ({ clock, log, transfers }) => {
     const current = { voters: log.state.voters.slice(1), learners: [] };
     const verified = {
-      verify: async () => null,
+      handOff: async () => null,
       onAccepted: ignore,
       openSilentMembers: ignore,
       forward: ignore,

@@ -10,6 +10,7 @@ import { ClusterMetadata } from '../../src/membership/cluster-metadata.ts';
 import { ClusterNetworkManager } from '../../src/node.ts';
 import { Leadership } from '../../src/leadership/leadership.ts';
 import { SessionAccess } from '../../src/sessions/session-access.ts';
+import { samplePlan } from '../shard-recovery/sample-plan.ts';
 import type { Manager, SimulatedCluster } from '../simulated-cluster.ts';
 import { addToBoth, clusterWithEveryRole, leaderOf, roles, serveCounters, voters } from './every-role.ts';
 
@@ -62,6 +63,13 @@ const revokes: Check = async ({ manager, key }) => {
   expect(manager.revoked()).toContain(`client/${key}`);
   await manager.readmit(`client/${key}`);
   expect(manager.revoked()).not.toContain(`client/${key}`);
+};
+
+/** The shards of this cluster are listed. `shard-recovery.system.test.ts` covers counted shards. */
+const refusesRecovery: Check = async ({ manager }) => {
+  const refusal = { code: 'MANAGER_RECOVERY_REFUSED', message: expect.stringContaining('count, open') };
+  expect(await errorOf(manager.planShardRecovery(shard.group))).toMatchObject(refusal);
+  expect(await errorOf(manager.recoverShard(samplePlan))).toMatchObject(refusal);
 };
 
 const echoes: Check = async ({ manager, id }) => {
@@ -248,6 +256,12 @@ const table: Readonly<Record<string, Check>> = {
   revoked: revokes,
   addNode: readdLearner,
   removeNode: readdLearner,
+  cancelDrain: async ({ manager }) => {
+    await manager.cancelDrain('learner');
+    expect(await codeOf(manager.cancelDrain('gateway'))).toBe('MANAGER_NODE_UNKNOWN');
+  },
+  planShardRecovery: refusesRecovery,
+  recoverShard: refusesRecovery,
 
   'sessions.serve': async ({ manager, key }) =>
     expect(decode(await manager.sessions.call(key, encode('')))).toBe('1'),

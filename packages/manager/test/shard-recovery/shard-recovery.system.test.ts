@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import type { ShardRecoveryOptions, ShardRecoveryPlan } from '../../src/index.ts';
 import { PlacedCluster } from '../placed-cluster.ts';
+import { samplePlan } from './sample-plan.ts';
 
 const group = 3;
 
@@ -134,6 +135,20 @@ it.each([3, 'all'] as const)(
     expect(await cluster.queryShard('n1', 4, 'GET b')).toBe(7);
   },
 );
+
+it('is refused at a spare and at a gateway', async () => {
+  const cluster = new PlacedCluster({ count: 2 });
+  const join = cluster.seeds('n1');
+  await cluster.start('n1', { voters: { expect: 1 } });
+  await cluster.queryShard('n1', group, 'ADD a 1');
+  await cluster.start('n2', { voters: { expect: 1 }, join });
+  await cluster.start('n3', { voters: ['n1'], join });
+  await cluster.world.pass(5000);
+  for (const id of ['n2', 'n3']) {
+    await expect(planAt(cluster, id)).rejects.toHaveProperty('code', 'MANAGER_NOT_VOTER');
+    expect((await cluster.outcome(cluster.at(id).recoverShard(samplePlan))).code).toBe('MANAGER_NOT_VOTER');
+  }
+});
 
 it('lets only one of two concurrent recoveries win', async () => {
   const cluster = await started(3);
