@@ -147,14 +147,6 @@ it('`--shard` sends no statement to a node before 0.8', async () => {
   expect(paths).toEqual(['/livez', '/shard', '/status']);
 });
 
-it.for([3, 5])('`config` refuses %i replicas', async (shardReplicas) => {
-  const file = testCluster.path('replicas.json');
-  writeFileSync(file, JSON.stringify({ shards: 2, shardReplicas, voters: { expect: 3 } }));
-  expect(await cluster('config', '--config', file)).toEqual(
-    refusal(`MANAGER_CONFIG_INVALID: shardReplicas must be all, but is ${shardReplicas}`),
-  );
-});
-
 it('the count comes from the config file or the environment', async () => {
   const file = testCluster.path('config.json');
   writeFileSync(file, '{ "shards": 8 }');
@@ -174,14 +166,6 @@ it.for([
   expect(await cluster('node', '--data', testCluster.path('never'), ...flags.split(' '))).toEqual(
     refusal('MANAGER_CONFIG_INVALID: shardReplicas'),
   );
-});
-
-it.for(['3', '5'])('`node --replicas %s` fails before it creates a file', async (replicas) => {
-  const dataDir = testCluster.path('never');
-  expect(
-    await cluster('node', '--data', dataDir, '--shards', '2', '--voters-expect', '3', '--replicas', replicas),
-  ).toEqual(refusal(`MANAGER_CONFIG_INVALID: shards.replicas must be 'all', not ${replicas}`));
-  expect(existsSync(dataDir)).toBe(false);
 });
 
 it.for(['0', '257', '1.5', 'eight', '2 --no-database'])(

@@ -1,5 +1,6 @@
 // Every public entry point, and the database in which its write lands: two voters and a gateway with a main database and two shards.
 import { on, once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { text as bodyOf } from 'node:stream/consumers';
 import type { ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
@@ -57,7 +58,10 @@ afterAll(() => cluster.stop());
 let writes = 0;
 
 /** The code of the error if there is one, and the group of each copy of the row. */
-async function landing(write: (sql: string, key: string) => Promise<unknown>): Promise<unknown[]> {
+async function landing(
+  write: (sql: string, key: string) => Promise<unknown>,
+  reader = cluster.node('a'),
+): Promise<unknown[]> {
   const key = `row ${++writes}`;
   const found: unknown[] = [];
   try {
@@ -66,7 +70,7 @@ async function landing(write: (sql: string, key: string) => Promise<unknown>): P
     found.push((error as { code?: string }).code ?? error);
   }
   for (const group of groups) {
-    const { rows } = await cluster.node('a').read('SELECT 1 FROM t WHERE k = ?', { group, params: [key] });
+    const { rows } = await reader.read('SELECT 1 FROM t WHERE k = ?', { group, params: [key] });
     found.push(...rows.map(() => group));
   }
   return found;
@@ -227,6 +231,78 @@ describe('a read with a shard key', () => {
     await expect(caller.changes({ group: 9 }).next()).rejects.toMatchObject({
       code: 'MANAGER_SHARD_UNKNOWN',
     });
+  });
+});
+
+describe('a placed shard', () => {
+  const directories = new Map<string, string>();
+  const placed = new TestCluster((dir, nodeId) => ({
+    database: sqlite({ dir }),
+    voters: { expect: 5 },
+    shards: {
+      count: 2,
+      replicas: 3,
+      open: (shard) => {
+        if (shard.group === 4) directories.set(nodeId, shard.dir);
+        return sqlite({ dir: shard.dir });
+      },
+    },
+    clients: { web: { changes: true } },
+    queryTimeoutMs: 60_000,
+  }));
+  const hosts = (): string[] =>
+    [...directories].filter(([, dir]) => existsSync(`${dir}/data.db`)).map(([nodeId]) => nodeId);
+  const to = { shardKey };
+  let other: ClusterNetworkManager;
+  let clients: ClusterClient;
+
+  beforeAll(async () => {
+    await placed.start(['a', 'b', 'c', 'd', 'e']);
+    for (const group of groups) await placed.node('a').query('CREATE TABLE t (k TEXT)', { group });
+    for (const node of placed.nodes)
+      await vi.waitFor(() => libsqlClient(node, to).execute('PRAGMA user_version = 1'), { timeout: 60_000 });
+    other = placed.nodes.find(({ nodeId }) => !hosts().includes(nodeId)) as ClusterNetworkManager;
+    clients = await placed.connect('web', { queryTimeoutMs: 60_000 });
+  }, 180_000);
+  afterAll(() => placed.stop());
+
+  it.each(Object.entries(ofNodes))(
+    'takes a write through %s of a node without a replica',
+    async (_name, write) => {
+      expect(await landing((sql, key) => write(other, to, sql, key), other)).toEqual([4]);
+    },
+  );
+
+  it.each(Object.entries(ofBoth))('takes a write through %s of a client', async (_name, write) => {
+    expect(await landing((sql, key) => write(clients, to, sql, key), other)).toEqual([4]);
+  });
+
+  it('is served by the SQL port of a node without a replica', async () => {
+    const server = await serveSql(other, { bind: '127.0.0.1:0' });
+    placed.defer(() => server.close());
+    for (const scheme of ['http', 'ws'])
+      for (const write of Object.values(ofLibsql)) {
+        const client = createClient({ url: `${server.url.replace('http', scheme)}/shards/shard-4/` });
+        expect(await landing((sql) => write(client, sql), other)).toEqual([4]);
+        client.close();
+      }
+  });
+
+  it('serves every kind of read, which creates no files on other nodes', async () => {
+    const sql = "SELECT k FROM t WHERE k = 'read'";
+    const fromIndex = (await clients.query("INSERT INTO t VALUES ('read')", to)).index ?? 0;
+    expect(await other.barrier(to)).toBeGreaterThanOrEqual(fromIndex);
+    for (const caller of [other, clients]) {
+      expect((await caller.query(sql, to)).rows).toEqual([['read']]);
+      const rows = [];
+      for await (const row of caller.rows(sql, to)) rows.push(row);
+      expect(rows).toEqual([['read']]);
+      expect(hosts()).toContain((await caller.explainRoute(sql, to)).split(':')[0]);
+      const feed = caller.changes({ ...to, fromIndex });
+      expect((await feed.next()).value).toMatchObject({ index: fromIndex });
+      await feed.return?.();
+    }
+    expect(hosts()).toHaveLength(3);
   });
 });
 

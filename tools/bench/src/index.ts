@@ -13,6 +13,7 @@ export { benchTransport, transportDefaults, transportQuick } from './transport/b
 export { soakTransport } from './transport/soak.ts';
 export { benchManager, managerDefaults, managerQuick } from './manager/bench.ts';
 export { benchRaft } from './raft/bench.ts';
+export { benchPlacement, placementDefaults, placementQuick } from './placement/bench.ts';
 export { benchGroups, groupsDefaults, groupsQuick } from './raft/groups-bench.ts';
 export { raftDefaults, raftQuick } from './raft/options.ts';
 export { benchRouting, routingDefaults, routingQuick } from './routing/bench.ts';

@@ -5,6 +5,7 @@ import { describeError, formatAddress } from '@cluster/core';
 import { etcdMembers, hasCommand, interruptedCode, type RunContext, withRunContext } from '@cluster/programs';
 import { BankStory } from './bank/bank-story.ts';
 import type { DemoCluster, Playable } from './demo-cluster.ts';
+import { GrowStory } from './grow/grow-story.ts';
 import { residentMb } from './memory.ts';
 import { bundlePrograms } from './programs.ts';
 import { RollingStory } from './rolling/rolling-story.ts';
@@ -12,12 +13,14 @@ import { Story } from './story.ts';
 import { createView } from './view.ts';
 
 export interface DemoOptions {
-  /** Cluster nodes, 3–9. Default 5, and 3 with `bank`, where each has three databases. */
+  /** Cluster nodes, 3–9. Default 5, 6 with `grow`, and 3 with `bank`, where each has three databases. */
   readonly nodes?: number;
   /** How long the load runs, at least 10. Default 20. */
   readonly seconds?: number;
   /** Move money between three databases while nodes are killed, instead. */
   readonly bank?: boolean;
+  /** Grow a sharded cluster from three nodes, instead. */
+  readonly grow?: boolean;
   /** Restart all nodes, one after another, instead. */
   readonly rolling?: boolean;
   /** Leave the cluster running until Ctrl-C. */
@@ -38,7 +41,7 @@ export const runDemo = (options: DemoOptions): Promise<number> =>
   withRunContext('demo', (context) => run(options, context));
 
 async function run(options: DemoOptions, context: RunContext): Promise<number> {
-  const { seconds = 20, keep = false, json = false, etcd = false, bank = false, rolling = false } = options;
+  const { seconds = 20, keep = false, json = false, etcd = false, bank, grow, rolling } = options;
   const { folder, processes, signal, defer } = context;
   if (etcd && !hasCommand('etcd', '--version')) {
     process.stderr.write(
@@ -52,14 +55,11 @@ async function run(options: DemoOptions, context: RunContext): Promise<number> {
   const members = etcd ? await etcdMembers(['etcd-1', 'etcd-2', 'etcd-3'], folder) : null;
   for (const { name, args } of members ?? []) processes.start(name, ['etcd', ...args]);
   const etcdEndpoints = members?.map(({ client }) => `http://${formatAddress(client)}`) ?? null;
-  const nodeIds = Array.from({ length: options.nodes ?? (bank ? 3 : 5) }, (_, i) => `n${i + 1}`);
+  const nodeIds = Array.from({ length: options.nodes ?? (bank ? 3 : grow ? 6 : 5) }, (_, i) => `n${i + 1}`);
   const programs = await bundlePrograms(join(folder, 'programs'));
   const setting = { ...context, nodeIds, seconds, programs, view, etcdEndpoints };
-  const story: Playable<{ readonly ok: boolean }> = bank
-    ? new BankStory(setting)
-    : rolling
-      ? new RollingStory(setting)
-      : new Story(setting);
+  const Chosen = bank ? BankStory : grow ? GrowStory : rolling ? RollingStory : Story;
+  const story: Playable<{ readonly ok: boolean }> = new Chosen(setting);
   const { state } = story.cluster;
   const timers = [
     setInterval(() => view.draw(state), drawEveryMs),

@@ -7,6 +7,7 @@ import { attachToParent, serveNode, startAndJoin, tellParent } from '@cluster/pr
 import type { NodeConfig } from '@cluster/programs/cluster';
 import { sqlite } from '@cluster/sql';
 import { bankNode } from './bank/bank-node.ts';
+import { growNode } from './grow/grow-node.ts';
 import { type FromNode, type NodeSettings, type NodeStatus, type ToNode, wallNowMs } from './protocol.ts';
 import { openCounter } from './rolling/counter.ts';
 import { RestartingNode } from './rolling/restarting-node.ts';
@@ -29,9 +30,12 @@ async function main({
     coordination: { nodeLeases: 'always', ...(etcdEndpoints && { etcd: { endpoints: etcdEndpoints } }) },
     ...(settings.bank === true
       ? { shards: branches.map((name, i) => ({ name, group: firstGroup + i, database: open(name) })) }
-      : { database: open('data') }),
+      : settings.shards
+        ? { shards: { ...settings.shards, open: ({ dir }: { readonly dir: string }) => sqlite({ dir }) } }
+        : { database: open('data') }),
   });
   const bank = bankNode(manager, tell);
+  const grow = growNode(manager, tell);
   const restarting = new RestartingNode(manager, tell);
   void feed(manager);
   const addresses = await startAndJoin(manager, seeds);
@@ -39,6 +43,7 @@ async function main({
   const handle = async (message: ToNode): Promise<void> => {
     if (message.kind === 'awaitLease') await awaitLease(manager);
     if (message.kind === 'bank') await bank(message.act);
+    if (message.kind === 'grow') await grow(message.act);
     if (message.kind === 'rollingRestart') await restarting.restartAll(message.soakMs);
     if (message.kind === 'restarted') restarting.restarted(message.nodeId);
   };

@@ -1,5 +1,5 @@
 /** The IPC messages between the demo's processes (never sent over the cluster's network). */
-import type { RestartProgress } from '@cluster/manager';
+import type { RestartProgress, ShardStatus } from '@cluster/manager';
 import type { Evidence } from '@cluster/nemesis/bank';
 import type { NodeMessage } from '@cluster/programs/child';
 import type { ClientAccess } from '@cluster/programs/cluster';
@@ -13,6 +13,8 @@ export interface NodeSettings {
   readonly etcdEndpoints: readonly string[] | null;
   /** Has the databases of the bank instead of the ledger. */
   readonly bank?: boolean;
+  /** Has these shards instead of a main database. */
+  readonly shards?: { readonly count: number; readonly replicas: 3 };
   /** Serves counter sessions. */
   readonly sessions?: boolean;
 }
@@ -56,6 +58,10 @@ export type FromNode =
   | { readonly kind: 'bank'; readonly act: BankAct }
   | { readonly kind: 'evidence'; readonly evidence: Evidence }
   | { readonly kind: 'counted'; readonly cents: number; readonly inDoubt: readonly string[] }
+  | { readonly kind: 'written'; readonly write: AcknowledgedWrite }
+  | { readonly kind: 'writeFailed'; readonly error: string }
+  | { readonly kind: 'shards'; readonly shards: readonly ShardStatus[] }
+  | { readonly kind: 'stored'; readonly ids: readonly number[] }
   /** Its rolling restart wants this node restarted, and waits for `restarted`. */
   | { readonly kind: 'restart'; readonly nodeId: string }
   | { readonly kind: 'restartProgress'; readonly progress: RestartProgress }
@@ -67,7 +73,11 @@ export type ToNode =
   | { readonly kind: 'awaitLease' }
   | { readonly kind: 'rollingRestart'; readonly soakMs: number }
   | { readonly kind: 'restarted'; readonly nodeId: string }
-  | { readonly kind: 'bank'; readonly act: BankAct };
+  | { readonly kind: 'bank'; readonly act: BankAct }
+  | { readonly kind: 'grow'; readonly act: GrowAct };
+
+/** `write`: fills the shards, and keeps writing. `count`: stops that, and responds with `stored`. */
+export type GrowAct = 'write' | 'count';
 
 /** `found`: creates the accounts. `open` and `close`: start and stop its teller. `count`: adds up the local balances. */
 export type BankAct = 'found' | 'open' | 'close' | 'count';

@@ -96,6 +96,17 @@ describe('the demo', () => {
     expect(processesLeft()).toEqual([]);
   }, 600_000);
 
+  it(
+    '--grow leaves half of the shards on each of six nodes',
+    { tags: 'night', timeout: 600_000 },
+    async () => {
+      const { code, stdout } = await startDemo(['--grow', '--json']).ended;
+      const after = Array.from({ length: 6 }, () => ({ shards: 3 }));
+      expect(JSON.parse(stdout)).toMatchObject({ failures: [], after });
+      expect(code).toBe(0);
+    },
+  );
+
   it('exits on Ctrl-C without leaving a process or a directory', async () => {
     const { child, ended } = startDemo(['--nodes', '3', '--json']);
     const began = performance.now();

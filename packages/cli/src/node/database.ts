@@ -46,7 +46,8 @@ export const shardSchemas = {
   shards: shardsSchema,
   shardReplicas: {
     enum: [3, 5, 'all'],
-    description: 'How many nodes store each shard. Default all. A number is simulator-only for now.',
+    description:
+      'How many nodes store each shard. Default all. A number needs `voters.expect`, and never changes.',
   },
   shardReplaceAfterMs: {
     type: 'integer',
@@ -79,7 +80,7 @@ export function splitShards<Given extends ShardSettings & Pick<CreateOptions, 'v
   if (replicas !== 'all' && (count === null || !('expect' in Object(given.voters))))
     throw invalidSetting(
       `shardReplicas is ${replicas}, which needs shards and voters.expect.`,
-      'Remove --replicas: a number is simulator-only for now.',
+      'Pass --shards and --voters-expect, or remove --replicas.',
     );
   const replaceAfterMs = shardReplaceAfterMs as number | undefined;
   const { minimum, maximum } = shardSchemas.shardReplaceAfterMs;

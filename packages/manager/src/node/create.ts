@@ -200,14 +200,7 @@ export class ClusterNetworkManager extends PortableManager {
     const places =
       counted &&
       problems.check(() => shardPlaces(counted, logDir === undefined ? null : (name) => join(logDir, name)));
-    const placement = problems.check(() => {
-      if (typeof counted?.replicas === 'number')
-        throw managerError(
-          'MANAGER_CONFIG_INVALID',
-          `shards.replicas must be 'all', not ${counted.replicas}: shard placement runs only in the simulator for now.`,
-        );
-      return placementOf(counted, given);
-    });
+    const placement = problems.check(() => placementOf(counted, given));
     const checked = checkSections(
       logDir === undefined ? given : { ...given, dataDir: logDir },
       logger,

@@ -35,8 +35,7 @@ export interface CountedShards {
   readonly open: (shard: ShardPlace) => Database | PromiseLike<Database>;
   /**
    * How many nodes store each shard. With `'all'`, the default, every voter does. A number needs `voters: { expect }`. A cluster can
-   * change from `'all'` to a number, which then never changes. For now, a number is simulator-only, and `create()` refuses it: see
-   * `docs/guides/sharding.md`.
+   * change from `'all'` to a number, which then never changes.
    */
   readonly replicas?: 3 | 5 | 'all' | undefined;
   /** With a number of `replicas`: how long a host may be down before its replicas are rebuilt on other hosts. Default 300000. */

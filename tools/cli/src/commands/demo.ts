@@ -7,8 +7,13 @@ export const demoCommand: MakeCommand = ({ out }, done) =>
     .description(
       'start a cluster of processes on this machine, kill two voters under load, and watch spares replace them',
     )
-    .option('--nodes <n>', 'number of nodes, 3 to 9 (default: 5; 3 with --bank)', integer(3, 9))
+    .option(
+      '--nodes <n>',
+      'number of nodes, 3 to 9 (default: 5; 3 with --bank, 6 with --grow)',
+      integer(3, 9),
+    )
     .option('--seconds <s>', 'length of the load, 10 to 3600', integer(10, 3600), 20)
+    .option('--grow', 'another demo: add nodes to a cluster of three under load, and watch its shards spread')
     .option('--bank', 'another demo: move money between three databases while nodes are killed, and count it')
     .option(
       '--rolling',
@@ -25,12 +30,17 @@ export const demoCommand: MakeCommand = ({ out }, done) =>
     .action(async ({ datacenters, ...options }: DemoOptions & { readonly datacenters?: boolean }) => {
       const { bank, rolling, keep } = options;
       if (datacenters === true) {
-        const others = (['bank', 'rolling', 'keep', 'etcd', 'nodes'] as const).filter(
+        const others = (['bank', 'grow', 'rolling', 'keep', 'etcd', 'nodes'] as const).filter(
           (name) => options[name],
         );
         if (others.length > 0) throw usageError(`--datacenters works without --${others[0]}`, 'demo');
         const { showDatacenters } = await import('@cluster/worlds');
         return done(await showDatacenters(out, options.json === true));
+      }
+      if (options.grow === true) {
+        const other = (['bank', 'rolling', 'keep'] as const).find((name) => options[name]);
+        if (other !== undefined) throw usageError(`--grow works without --${other}`, 'demo');
+        if (options.nodes === 3) throw usageError('--grow needs more than 3 nodes', 'demo');
       }
       if (bank === true && rolling === true)
         throw usageError('--bank and --rolling are two different demos', 'demo');

@@ -26,17 +26,20 @@ type Reply = { readonly value?: unknown; readonly error?: string };
 type Message = (Reply & { readonly id: string }) | { readonly memory: Memory };
 
 export const voters: readonly string[] = ['n1', 'n2', 'n3'];
-const nodeIds = [...voters, 'n4'];
+const fourNodes = [...voters, 'n4'];
 
 export const command = (project: Project, ...args: readonly string[]): Promise<string> =>
   new Processes(project.directory).run(...clusterCommand, ...args);
 
 /** Type-checks and compiles the example's files, so that no TypeScript loader counts towards the memory of a node. */
-export async function installExample(): Promise<Project> {
+export async function installExample(
+  program: URL = new URL('node.mjs', import.meta.url),
+  nodeIds: readonly string[] = fourNodes,
+): Promise<Project> {
   const project = await installPacked(commandPackages, ['classic-level', '@types/node']);
   const example = join(root, 'docs/examples/leveldb');
   cpSync(example, project.directory, { recursive: true });
-  cpSync(new URL('node.mjs', import.meta.url), join(project.directory, 'node.mjs'));
+  cpSync(program, join(project.directory, 'node.mjs'));
   const flags = '--strict --skipLibCheck --module nodenext --target es2023 --lib esnext --types node';
   const files = ['cluster.ts', 'recover.ts'];
   const args = [...flags.split(' '), '--rewriteRelativeImportExtensions', ...files];
@@ -51,13 +54,21 @@ export class LevelCluster {
   onMemory = (_sample: Memory): void => undefined;
   readonly #project: Project;
   readonly #directory: string;
+  readonly #nodeIds: readonly string[];
   readonly #ports: readonly number[];
   readonly #settings: object;
   readonly #supervisor = new Supervisor();
   readonly #nodes = new Map<string, Child<object, Message>>();
   readonly #replies = new EventEmitter().setMaxListeners(0);
 
-  private constructor(project: Project, manager: typeof Manager, ports: readonly number[], settings: object) {
+  private constructor(
+    project: Project,
+    manager: typeof Manager,
+    nodeIds: readonly string[],
+    ports: readonly number[],
+    settings: object,
+  ) {
+    this.#nodeIds = nodeIds;
     this.manager = manager;
     this.#project = project;
     this.#directory = mkdtempSync(join(project.directory, 'data-'));
@@ -70,10 +81,20 @@ export class LevelCluster {
   }
 
   /** Starts three voters, which are killed at the end of the test. */
-  static async form(project: Project, settings: object): Promise<LevelCluster> {
+  static async form(
+    project: Project,
+    settings: object,
+    nodeIds: readonly string[] = fourNodes,
+  ): Promise<LevelCluster> {
     const entry = createRequire(join(project.directory, 'node.mjs')).resolve('@cluster/manager/node');
     const manager = (await import(entry)) as typeof Manager;
-    const cluster = new LevelCluster(project, manager, await freePorts(2 * nodeIds.length), settings);
+    const cluster = new LevelCluster(
+      project,
+      manager,
+      nodeIds,
+      await freePorts(2 * nodeIds.length),
+      settings,
+    );
     await Promise.all(voters.map((id) => cluster.start(id, { bootstrap: undefined })));
     await cluster.settle();
     return cluster;
@@ -93,7 +114,7 @@ export class LevelCluster {
     const client = await this.manager.ClusterClient.connect({
       clusterName: 'shop',
       tls: { ca: file('authority.crt'), cert: file('web.crt'), key: file('web.key') },
-      nodes: nodeIds.map((nodeId) => ({ nodeId, address: this.#address(nodeId, 'transport') })),
+      nodes: this.#nodeIds.map((nodeId) => ({ nodeId, address: this.#address(nodeId, 'transport') })),
       connectTimeoutMs: 60_000,
       queryTimeoutMs: 600_000,
     });
@@ -109,7 +130,7 @@ export class LevelCluster {
       secrets: 'certs',
       bind: this.#address(nodeId, 'gossip'),
       transport: { bind: this.#address(nodeId, 'transport') },
-      join: nodeIds.map((id) => this.#address(id, 'gossip')),
+      join: this.#nodeIds.map((id) => this.#address(id, 'gossip')),
       voters: { expect: 3 },
       bootstrap: 'never',
       ...this.#settings,
@@ -194,6 +215,6 @@ export class LevelCluster {
   }
 
   #address(nodeId: string, port: 'gossip' | 'transport'): string {
-    return `127.0.0.1:${this.#ports[2 * nodeIds.indexOf(nodeId) + Number(port === 'transport')]}`;
+    return `127.0.0.1:${this.#ports[2 * this.#nodeIds.indexOf(nodeId) + Number(port === 'transport')]}`;
   }
 }

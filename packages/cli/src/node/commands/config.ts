@@ -5,7 +5,6 @@ import { shardSchemas, splitShards } from '../database.ts';
 import { type NodeConfiguration, sourcesOf } from '../node-configuration.ts';
 import { checkSqlSettings } from '../sql-port.ts';
 import { table } from '../table.ts';
-import { invalidSetting } from '../usage.ts';
 
 interface Options {
   readonly config?: string;
@@ -45,13 +44,7 @@ export const configCommand: MakeCommand = ({ out }, done) =>
         ...sources,
         logger: silentLogger,
       });
-      const { others, shards } = splitShards(given, true);
-      if (typeof shards?.replicas === 'number')
-        throw invalidSetting(
-          `shardReplicas must be all, but is ${shards.replicas}: shard placement runs only in the simulator for now.`,
-          'Correct CLUSTER_SHARD_REPLICAS or the config file.',
-        );
-      parseManagerConfig(others);
+      parseManagerConfig(splitShards(given, true).others);
       await checkSqlSettings(sql);
       const rows = (await givenSettings(sources)).map(({ key, value, from }) => ({
         key,

@@ -92,7 +92,7 @@ export const nodeCommand =
       )
       .option(
         '--replicas <n>',
-        'nodes that store each shard: all (default); 3 and 5 are simulator-only for now, see docs/guides/sharding.md',
+        'nodes that store each shard: 3, 5 or all (default); a number needs --voters-expect, and is never changed',
       )
       .option(
         '--voters <ids>',

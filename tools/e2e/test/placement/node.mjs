@@ -1,0 +1,73 @@
+// A node with placed shards in SQLite or LevelDB. Its parent can make it kill itself while a shard moves to it.
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ClusterNetworkManager } from '@cluster/manager/node';
+import { libsqlClient, sqlite } from '@cluster/sql';
+import { leveldb } from './leveldb.js';
+
+const { dir: dataDir, engine, shards, ...options } = JSON.parse(process.argv[2]);
+const timeoutMs = 600_000;
+let isArmed = false;
+process.on('disconnect', () => process.exit());
+
+function open({ dir }) {
+  const database = engine === 'SQLite' ? sqlite({ dir }) : leveldb(dir);
+  const { images } = database.stateMachine;
+  const install = images.install.bind(images);
+  images.install = (meta, image, done) =>
+    install(meta, image, (outcome) => {
+      // Only the first node to get here dies: its database has the snapshot, and its Raft log does not know.
+      const marker = join(dataDir, '..', 'install.crash');
+      if (!isArmed || existsSync(marker)) return done(outcome);
+      writeFileSync(marker, options.nodeId);
+      return process.kill(process.pid, 'SIGKILL');
+    });
+  return database;
+}
+
+// The end of this output is printed when the test fails.
+const logger = {
+  log(level, message, fields) {
+    if (level === 'debug' || /^(?:member updated|path is)/.test(message)) return;
+    console.error(new Date().toISOString(), level, message, JSON.stringify(fields));
+  },
+};
+const node = await ClusterNetworkManager.create({ ...options, logger, dataDir, shards: { ...shards, open } });
+await node.start();
+process.once('SIGTERM', async () => {
+  await node.leave();
+  await node.stop();
+  process.exit();
+});
+
+const book = 'INSERT INTO ledger VALUES (?, ?)';
+const methods = {
+  arm: () => void (isArmed = true),
+  status: () => node.status(),
+  health: () => node.healthCheck(),
+  remove: (nodeId) => node.removeNode(nodeId, { timeoutMs }),
+  async transfer({ id, from, to, amount }) {
+    if (from !== to)
+      return node.transactions.run(async (transaction) => {
+        await transaction.query(book, [id, -amount], { participant: `shard-${from}` });
+        await transaction.query(book, [id, amount], { participant: `shard-${to}` });
+      });
+    // Nothing retries an interactive transaction.
+    const client = libsqlClient(node, { group: from, transactionMaxMs: timeoutMs });
+    try {
+      const transaction = await client.transaction('write');
+      for (const value of [-amount, amount]) await transaction.execute({ sql: book, args: [id, value] });
+      return await transaction.commit();
+    } finally {
+      client.close();
+    }
+  },
+};
+process.on('message', async ({ id, method, argument }) => {
+  try {
+    process.send({ id, value: await methods[method](argument) });
+  } catch ({ code, message }) {
+    process.send({ id, error: `${code}: ${message}` });
+  }
+});
+process.send({ id: 'started' });
