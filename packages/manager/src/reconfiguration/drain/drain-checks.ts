@@ -1,7 +1,6 @@
 /** The checks of `drain.machine.ts`, and the responses to them. Each check returns the obstacle as a phrase, or null. */
 import type { CompleteContext } from '../../context.ts';
 import type { Deadline } from '../../deadline.ts';
-import type { NodeMembership } from '../../membership/node-membership.ts';
 import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
 import { tryControl } from '../../messaging/peer-support.ts';
@@ -18,7 +17,6 @@ export interface DrainCheckOptions {
   readonly context: CompleteContext;
   readonly catalogue: CatalogueComponent;
   readonly messenger: MessengerComponent;
-  readonly members: NodeMembership;
   readonly replicas: Replicas;
   readonly reports: VoterReports;
   readonly shardHost: Pick<ShardHostComponent, 'stored'>;
@@ -62,16 +60,17 @@ export class DrainChecks {
   }
 
   async checkDisk(nodeId: string): Promise<string | null> {
-    const { context, members, messenger, reports } = this.#options;
+    const { context, messenger, reports } = this.#options;
     const describe = (stored: readonly number[] | null): string | null =>
       stored === null
         ? 'it has not learned of the drain'
         : obstacle('it has yet to delete its replica of', stored);
     if (nodeId === context.nodeId) return describe(this.#ownReplicas());
-    if ((members.isGone(nodeId) || !members.isListed(nodeId)) && !messenger.isConnected(nodeId))
+    // Gossip does not tell: a node whose certificate is revoked or has expired stays alive there.
+    if (!messenger.isConnected(nodeId))
       return Math.min(reports.lostMsAgo(nodeId), context.clock.nowMs() - this.#startedMs) >= restartMs
         ? null
-        : `it is down, and has ${restartMs / 1000} s to return and delete its replicas`;
+        : `it is unreachable, and has ${restartMs / 1000} s to return and delete its replicas`;
     const reply = await tryControl(messenger, nodeId, controlMessages.drainedReplicas, undefined, call);
     if (reply.type === 'response') return describe(reply.value);
     // A release before 0.8 can neither open nor delete a placed replica.
