@@ -119,3 +119,12 @@ it('a dead node is drained by nodes that have started after its death', async ()
   await cluster.world.settle(cluster.at(follower).removeNode(learner));
   await expectRemoved(cluster, learner);
 });
+
+it('a host whose disk is full is drained, and keeps the files that it cannot delete', async () => {
+  const { cluster, leader, learner } = await started();
+  cluster.world.perform({ type: 'diskFull', node: learner, full: true });
+  await cluster.world.settle(cluster.at(leader).removeNode(learner, { timeoutMs: 30_000 }));
+  expect(stores(cluster, learner)).toBe(true);
+  cluster.world.crash(learner);
+  await expectRemoved(cluster, learner);
+});
