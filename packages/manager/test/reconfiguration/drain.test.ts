@@ -128,3 +128,11 @@ it('a host whose disk is full is drained, and keeps the files that it cannot del
   cluster.world.crash(learner);
   await expectRemoved(cluster, learner);
 });
+
+it('a name that no node can have is unknown', async () => {
+  const { cluster, follower } = await started();
+  const [name, call] = ['n'.repeat(129), { timeoutMs: 3000 }];
+  expect((await cluster.outcome(cluster.at(follower).cancelDrain(name, call))).code).toBe(
+    'MANAGER_NODE_UNKNOWN',
+  );
+});

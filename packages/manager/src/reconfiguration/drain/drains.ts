@@ -1,5 +1,6 @@
 /** Starts, awaits and cancels drains from any node. The leader of the main group does the work, so a drain outlives its caller. */
 import type { CallOptions, ClusterError } from '@cluster/core';
+import { label } from '../../config.ts';
 import { Deadline } from '../../deadline.ts';
 import { asClusterError, managerError } from '../../errors.ts';
 import { handleControl, settled, unwrap } from '../../messaging/control.ts';
@@ -88,6 +89,8 @@ export class Drains {
 
   async #request(request: DrainRequest, deadline: Deadline): Promise<DrainList> {
     const { context, replicas } = this.#options;
+    // No member has such a name, and the leader may refuse to decode it.
+    if (request !== null && !label.safeParse(request.nodeId).success) return { members: [], drains: [] };
     for (let last: ClusterError | undefined; ; await deadline.sleep(pollMs)) {
       if (replicas.isStopped)
         throw managerError('MANAGER_STOPPED', `${context.nodeId} stopped during the membership change.`, {
