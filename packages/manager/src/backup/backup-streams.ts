@@ -56,7 +56,7 @@ export class BackupStreams {
     handleControl(messenger, controlMessages.backupChunk, (request, { from, signal }) =>
       settled(context.nodeId, async () => {
         if (request.step === 'open')
-          return this.#next(from, inMessages(take({ stale: request.stale })), signal);
+          return this.#next(from, inMessages(take({ stale: request.stale }), context.config), signal);
         const chunks = this.#take(from, request.stream);
         if (request.step === 'close') await chunks.return(undefined);
         return this.#next(from, chunks, signal);
@@ -145,12 +145,16 @@ export class BackupStreams {
 }
 
 /** Splits the chunks that exceed a message, and joins small ones, because each message costs a round trip. None is empty. */
-export async function* inMessages(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+export async function* inMessages(
+  chunks: AsyncIterable<Uint8Array>,
+  { messaging }: Pick<CompleteContext['config'], 'messaging'>,
+): AsyncGenerator<Uint8Array> {
+  const bytesMax = Math.min(chunkBytesMax, Math.floor(Number(messaging['messageBytesMax'] ?? Infinity) / 2));
   let [parts, bytes]: [Uint8Array[], number] = [[], 0];
   for await (const chunk of chunks)
-    for (let at = 0; at < chunk.length; at += chunkBytesMax) {
-      const part = chunk.subarray(at, at + chunkBytesMax);
-      if (bytes + part.length > chunkBytesMax) {
+    for (let at = 0; at < chunk.length; at += bytesMax) {
+      const part = chunk.subarray(at, at + bytesMax);
+      if (bytes + part.length > bytesMax) {
         yield concatBytes(parts);
         [parts, bytes] = [[], 0];
       }
