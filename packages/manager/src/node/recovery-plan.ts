@@ -59,7 +59,8 @@ export async function planRecovery(
   node?: RecoveredNode,
 ): Promise<RecoveryPlan> {
   // `survivingGroups` rejects an invalid list.
-  const catalogue = Array.isArray(dataDirs) ? await survivingCatalogue(dataDirs) : noShards;
+  const arePaths = Array.isArray(dataDirs) && dataDirs.every((dataDir) => typeof dataDir === 'string');
+  const catalogue = arePaths ? await survivingCatalogue(dataDirs) : noShards;
   if (catalogue.replicas !== undefined) {
     if (shards === undefined) return planPlaced(dataDirs, catalogue, node);
     throw refusal(
