@@ -156,7 +156,7 @@ const completeCoordination = (given: CoordinationComponent): CoordinationPort =>
   logFailure: () => given.logFailure?.() ?? null,
   isUsed: () => given.isUsed?.() ?? false,
   onUsed: (listener) => given.onUsed?.(listener),
-  keptRecords: async (isStale) => given.keptRecords?.(isStale) ?? [],
+  keptRecords: async (isStale, onMissing) => given.keptRecords?.(isStale, onMissing) ?? [],
   locateWith: (create) => given.locateWith?.(create),
   leaveGroup: (isBootstrapping) => given.leaveGroup(isBootstrapping),
   enterGroup: () => given.enterGroup(),

@@ -421,7 +421,7 @@ export class Runtime {
         messenger,
         replicas,
         transactions: transactions?.forBackups ?? null,
-        keptRecords: async (isStale) => coordination?.keptRecords(isStale) ?? [],
+        keptRecords: async (isStale, onMissing) => coordination?.keptRecords(isStale, onMissing) ?? [],
       }),
     );
     components.serveBackups((options) => backups.take(options));

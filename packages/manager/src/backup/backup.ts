@@ -35,8 +35,8 @@ export interface BackupsOptions {
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
   readonly transactions: BackupTransactions | null;
-  /** Reads the records of the control store that a restore keeps. */
-  readonly keptRecords: (isStale: boolean) => Promise<readonly Entry[]>;
+  /** Reads the records of the control store that a restore keeps. @param onMissing this node has no replica to fall back on. */
+  readonly keptRecords: (isStale: boolean, onMissing: () => void) => Promise<readonly Entry[]>;
 }
 
 const attemptsMax = 8;
@@ -108,12 +108,16 @@ export class Backups {
       const { retired, ...contents } = await catalogue.checkBackup(isStale);
       if (retired.length > 0)
         context.logger.log('warn', `the backup omits the retired ${describeShards(retired)}`);
-      // Read after the cut, so that a job whose writes are in the backup has its once() key there too.
-      const records = controlStoreSeed(await keptRecords(isStale));
       const { nodeId } = context;
-      const hasShards = contents.shards.length + retired.length > 0;
-      const warning =
+      // Placed shards are never retired, so at most one of the warnings applies.
+      let warning =
         retired.length > 0 ? `The backup omits the retired ${describeShards(retired)}.` : undefined;
+      const onMissing = (): void => {
+        warning = `The backup lacks once() keys and revocations: the control store was unavailable, and ${nodeId} has no replica of it. A backup on a voter has them.`;
+      };
+      // Read after the cut, so that a job whose writes are in the backup has its once() key there too.
+      const records = controlStoreSeed(await keptRecords(isStale, onMissing));
+      const hasShards = contents.shards.length + retired.length > 0;
       const logs = replicas.ids.length + Number(hasShards && records !== null);
       if (hasShards)
         yield* backupOfSeed(catalogueSeed({ ...contents, retired: [] }), { nodeId, logs, warning });

@@ -221,7 +221,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     logFailure: () => group?.failure ?? null,
     isUsed: () => isUsed,
     onUsed: (listener) => void (onUsed = listener),
-    keptRecords: async (isStale) => {
+    keptRecords: async (isStale, onMissing) => {
       if (group?.isWanted !== true) return [];
       try {
         if (!isStale || isOnlyHost())
@@ -235,6 +235,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
             error: describeError(error),
           },
         );
+        if (isOnlyHost()) onMissing?.();
       }
       return group?.records?.read(keptSpans).entries ?? [];
     },

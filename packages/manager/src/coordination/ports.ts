@@ -21,7 +21,7 @@ export interface CoordinationComponent {
   /** Sets the listener that is called when `isUsed` becomes true. */
   onUsed?(listener: () => void): void;
   /** The records that a backup keeps. None with etcd, which has its own backups. */
-  keptRecords?(isStale: boolean): Promise<readonly Entry[]>;
+  keptRecords?(isStale: boolean, onMissing?: () => void): Promise<readonly Entry[]>;
   /** Lets the control store find its members and its leader like every other Raft group. */
   locateWith?(
     create: (parts: Pick<GroupLocatorOptions, 'group' | 'log' | 'onDetached'>) => GroupLocator,
