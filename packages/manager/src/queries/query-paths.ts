@@ -91,8 +91,12 @@ export class QueryPaths {
 
   /** @throws ClusterError `MANAGER_NOT_VOTER` for a group that is not in `shards`. */
   of(group: number): QueryPath {
+    const { replicas } = this.#options;
     const known = this.#paths.get(group);
-    if (known?.queries.options.replica === this.#options.replicas.usable(group)) return known;
+    const { database, replica } = known?.queries.options ?? {};
+    // A shard gets its next database some time after its replica has closed.
+    if (known !== undefined && replica === replicas.usable(group) && database === replicas.databaseOf(group))
+      return known;
     known?.queries.stop();
     const created = this.#create(group);
     this.#paths.set(group, created);

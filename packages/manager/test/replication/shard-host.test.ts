@@ -175,3 +175,16 @@ it('bootstrap does not discard a replica that cannot be opened', async () => {
   const replaced = (watching.mock.contexts[0] as LocalLogs).replace('waiting', 0);
   await expect(cluster.world.settle(replaced)).rejects.toThrow('must not be discarded');
 });
+
+it('classifies with the new database, also after a query that came before it', async () => {
+  const { cluster, world, hooks, host } = await setUp();
+  const released = cluster.databaseOf('n3', 3);
+  hooks.open = (create) => new Promise((resolve) => world.after(1000, () => resolve(create())));
+  const closing = host().close(3);
+  await world.pass(100);
+  expect(await cluster.queryShard('n3', 3, 'ADD a 1')).toBe(6);
+  await world.settle(closing);
+  const classify = vi.spyOn(released, 'classify');
+  expect(await cluster.queryShard('n3', 3, 'ADD a 2')).toBe(8);
+  expect(classify).not.toHaveBeenCalled();
+});
