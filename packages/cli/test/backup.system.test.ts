@@ -147,7 +147,10 @@ it('refuse a backup without a quorum, unless it may be stale', async () => {
     code: 1,
     said: expect.stringMatching(/knows no leader.*--stale/) as string,
   });
-  await expect(manager.backup(file)).rejects.toMatchObject({ code: 'MANAGER_BACKUP_FAILED' });
+  await expect(manager.backup(file)).rejects.toMatchObject({
+    code: 'MANAGER_BACKUP_FAILED',
+    cause: { code: expect.stringMatching(/^RAFT_/) },
+  });
   expect(await run('backup', dataDir, file, '--stale')).toMatchObject({ code: 0 });
   await manager.backup(file, { stale: true });
 });

@@ -34,6 +34,8 @@ export interface BackupTransactions {
 
 /** Replicas that take part in one attempt at a cut. */
 export interface CutPart {
+  /** The error that has kept a local replica from being included. */
+  readonly failure?: unknown;
   perform(step: CutStep): Promise<readonly Finding[]>;
   /** The bytes of one group in the file. Call it once, after `seal`. */
   read(group: number): AsyncIterable<Uint8Array>;

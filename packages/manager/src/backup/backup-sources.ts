@@ -29,6 +29,10 @@ export class BackupSources implements CutPart {
     this.#signal = signal;
   }
 
+  get failure(): unknown {
+    return this.#opened.find(({ part }) => part.failure !== undefined)?.part.failure;
+  }
+
   /** @returns why no candidate can provide one of the groups; null if each has a source. */
   async choose(wanted: readonly WantedGroup[], isStale: boolean): Promise<string | null> {
     const problems = new Map<number, string[]>(wanted.map(({ group }) => [group, []]));

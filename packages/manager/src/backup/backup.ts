@@ -164,6 +164,7 @@ export class Backups {
         const problem = await sources.choose(wanted, isStale);
         if (problem !== null)
           throw managerError('MANAGER_BACKUP_FAILED', problem, {
+            cause: sources.failure,
             advice: `Take the backup on a node that is ready, while every shard has a leader.${isStale ? '' : ` ${staleAdvice}`}`,
           });
         if (await tryCut({ ...cut, sources, timeMs: wallClock.nowMs() }, attempt)) {

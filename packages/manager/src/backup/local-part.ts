@@ -24,6 +24,7 @@ interface Snapshot {
 }
 
 export class LocalPart implements CutPart {
+  failure: unknown;
   readonly #options: LocalPartOptions;
   readonly #signal: AbortSignal | undefined;
   readonly #included = new Map<number, Replica>();
@@ -97,6 +98,7 @@ export class LocalPart implements CutPart {
     } catch (cause) {
       throwIfAborted(this.#signal);
       if (!ClusterError.is(cause)) throw cause;
+      this.failure ??= cause;
       const { leaderId, appliedIndex } = log.status();
       const leader = leaderId === null ? 'it knows no leader' : `its leader is ${leaderId}`;
       return `cannot confirm that its replica is current (${leader}, applied index ${appliedIndex}): ${cause.message}`;

@@ -38,7 +38,7 @@ export const drainMachine = setup({
     },
     deleting: {
       description:
-        'Asking the node whether it has deleted its replicas, and accepts no new ones. A dead node is excused.',
+        'Asking the node whether it has deleted its replicas, and accepts no new ones. An unreachable node is excused, and so is one with a full disk.',
       entry: 'checkDisk',
       on: { PASSED: 'confirming' },
     },
