@@ -222,6 +222,7 @@ export class LocalLogs {
       call: GatedCall,
       { timeoutMs = gateTimeoutMs, signal }: GateOptions,
     ): Promise<void> => {
+      if (this.#admission === 'fenced') throw splitBrain();
       const deadline = new Deadline(clock, timeoutMs, signal);
       if (call === 'write' && catalogue.awaitsCount) await catalogue.get(deadline);
       if (mayBeReplaced(call)) await catalogue.whenConfirmed(group, logId, deadline);

@@ -33,6 +33,7 @@ import {
   knowsLogIds,
   removalOf,
   secondCluster,
+  signsOfSplitBrain,
   type Situation,
   votersOf,
 } from './survey.ts';
@@ -135,6 +136,7 @@ export class NodeBootstrap {
   /** The joins in progress. */
   #joins = 0;
   #hasWarned = false;
+  #signsOfSplitBrain: ReadonlySet<string> = new Set();
   #loggedState: StateName = 'opening';
   /** The part of `health` that visits every member, computed once per survey. */
   #findings:
@@ -458,6 +460,7 @@ export class NodeBootstrap {
     this.#shareVoters();
     replicas.refresh();
     if (admission !== null) localLogs.admit(admission);
+    this.#watchSplitBrain();
     this.#rejoin.refresh();
     this.#census.refresh();
     if (state !== this.#loggedState) logTransition(logger, this.#loggedState, state, situation);
@@ -474,6 +477,16 @@ export class NodeBootstrap {
       );
     }
     this.gate.wake();
+  }
+
+  /**
+   * Only voters with a working cluster fence each other, but a placed shard may have its quorum on learners, or on the remains of a replaced
+   * cluster. Gossip only starts the check: a main group that works passes it within a round trip.
+   */
+  #watchSplitBrain(): void {
+    const signs = signsOfSplitBrain(this.#engine.situation);
+    if (signs.some((sign) => !this.#signsOfSplitBrain.has(sign))) this.#options.localLogs.reconfirm();
+    this.#signsOfSplitBrain = new Set(signs);
   }
 
   #shareVoters(): void {

@@ -159,6 +159,7 @@ export async function openLocalLogs(
     replace: (as, term) => local.replace(as, term),
     standAside: () => local.standAside(),
     admit: (admission) => local.admit(admission),
+    reconfirm: () => catalogue.reconfirm(),
     onFirstWrite: (refresh) => local.onFirstWrite(refresh),
   };
   return { logs, opened, shardHost, localLogs, isolation: local };

@@ -22,6 +22,8 @@ export interface LocalLogsComponent {
   /** Reports the node as outside the Raft configuration, until it hears from a leader again. */
   standAside(): void;
   admit(admission: Admission): void;
+  /** Holds the calls of the shards until the main group has shown that it still works. */
+  reconfirm(): void;
   /** Calls `refresh` before the first write is admitted and after it, so that both the admission and the claim are current. */
   onFirstWrite(refresh: () => void): void;
 }

@@ -200,6 +200,14 @@ export function votersOf({ peers, stored }: Pick<Situation, 'stored' | 'peers'>)
 export const foreignPeers = (claim: LogClaim, peers: readonly Peer[]): readonly Peer[] =>
   peers.filter((peer) => peer.state === 'alive' && peer.claim !== null && isForeign(claim, peer.claim));
 
+/** The peers that are fenced, or are voters of a different cluster. Each has its claim appended, so that a change of that shows. */
+export const signsOfSplitBrain = ({ log, peers }: Situation): readonly string[] =>
+  peers.flatMap(({ claim, id }) => {
+    const theirs = claim && logIdOf(claim);
+    const isSign = claim?.type === 'fenced' || (theirs !== null && log?.id != null && theirs !== log.id);
+    return isSign ? `${id} ${claim?.type} ${theirs}` : [];
+  });
+
 /** Whether gossip shows the node as a voter of another cluster than the one that this node belongs to. */
 export function isForeignNode(situation: Situation, nodeId: string): boolean {
   const { claim, peers, stored } = situation;

@@ -68,8 +68,8 @@ export class NodeCatalogue implements CatalogueComponent {
   /** Caches the decoded annotations, which every write to a placed shard reads. */
   #committed: { readonly annotations: Annotations | undefined; readonly facts: PlacementFacts } | null = null;
   #announced = '';
-  /** Of the first read barrier since the start. */
-  #firstBarrier: 'due' | 'inFlight' | 'passed' = 'due';
+  /** Of the first read barrier since the start, or since `reconfirm`. `outdated`: the one in flight began before that. */
+  #firstBarrier: 'due' | 'inFlight' | 'outdated' | 'passed' = 'due';
   /** Of a rejoining node. Until then, the main log may show a catalogue that precedes its former one. */
   #hasCaughtUp = false;
   /** Null unless the node is running. */
@@ -292,6 +292,13 @@ export class NodeCatalogue implements CatalogueComponent {
     }
   }
 
+  /** Serves no shard until the main group has passed another read barrier, as after a restart. */
+  reconfirm(): void {
+    if (this.#firstBarrier === 'inFlight') this.#firstBarrier = 'outdated';
+    else if (this.#firstBarrier === 'passed') this.#firstBarrier = 'due';
+    this.#awaitFirstBarrier();
+  }
+
   #awaitFirstBarrier(): void {
     if (
       this.#firstBarrier !== 'due' ||
@@ -303,10 +310,11 @@ export class NodeCatalogue implements CatalogueComponent {
     this.#firstBarrier = 'inFlight';
     const { clock } = this.#options;
     const confirm = async (): Promise<void> => {
-      this.#firstBarrier = await this.confirmed(new Deadline(clock, 5 * responseMs, undefined)).then(
-        () => 'passed' as const,
-        () => 'due' as const,
+      const hasPassed = await this.confirmed(new Deadline(clock, 5 * responseMs, undefined)).then(
+        () => true,
+        () => false,
       );
+      this.#firstBarrier = hasPassed && this.#firstBarrier === 'inFlight' ? 'passed' : 'due';
       for (const wake of this.#waiting) wake();
       this.#awaitFirstBarrier();
     };
