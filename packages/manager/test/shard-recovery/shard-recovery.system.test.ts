@@ -193,3 +193,24 @@ it('can be repeated after a crash in each step', async () => {
   expect(await cluster.queryShard(other, group, 'GET a')).toBe(2);
   await expect(recoverAt(cluster, other)).rejects.toThrow('it has a quorum');
 });
+
+it("with replicas: 'all', a revoked host does not serve the generation in which it was the only voter", async () => {
+  const cluster = await started('all');
+  const { world } = cluster;
+  const backup = await backupOf(cluster);
+  for (const id of ['n1', 'n2', 'n3']) world.crash(id);
+  for (const id of ['n1', 'n2', 'n3']) destroyReplica(cluster, id);
+  for (const id of ['n1', 'n2', 'n3']) await cluster.start(id);
+  await world.pass(20_000);
+  await recoverAt(cluster, 'n1', backup);
+  world.crash('n1');
+  await world.pass(20_000);
+  expect(await recoverAt(cluster, 'n2', backup)).toMatchObject({ generation: 2, revokes: ['n1'] });
+  expect(await cluster.queryShard('n2', group, 'ADD a 10')).toBe(11);
+
+  world.perform({ type: 'partition', sides: [['n1'], ['n2', 'n3']] });
+  await cluster.start('n1');
+  await world.pass(5000);
+  for (const sql of ['GET a', 'ADD a 100'])
+    expect(await cluster.queryShard('n1', group, sql, 3000)).toMatch(/^MANAGER_/);
+});

@@ -261,15 +261,13 @@ export class NodeCatalogue implements CatalogueComponent {
   }
 
   /**
-   * Whether a replica with this log ID is known not to be of a former generation. Hosts that were down during the recovery of a placed
-   * shard may return with a quorum of the old log, and with a stored catalogue that agrees.
+   * Whether a replica with this log ID is known not to be of a former generation. Hosts that were down during the recovery of a shard may
+   * return with a quorum of the old log, and with a stored catalogue that agrees. That also holds for `'all'`, where the voters of a shard
+   * may lag behind those of the main group.
    */
   isConfirmed(group: number, log: string | null): boolean {
     if (log === null || this.#options.declared.count === null) return true;
-    return (
-      (this.hostsEveryShard || this.#firstBarrier === 'passed') &&
-      (this.foundingOf(group)?.log ?? log) === log
-    );
+    return this.#firstBarrier === 'passed' && (this.foundingOf(group)?.log ?? log) === log;
   }
 
   /** @throws ClusterError `MANAGER_REPLICA_BEHIND` */
@@ -302,7 +300,7 @@ export class NodeCatalogue implements CatalogueComponent {
   #awaitFirstBarrier(): void {
     if (
       this.#firstBarrier !== 'due' ||
-      this.hostsEveryShard ||
+      this.#options.declared.count === null ||
       this.#failure !== null ||
       this.#view?.hasLeader !== true
     )
