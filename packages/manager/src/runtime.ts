@@ -325,6 +325,7 @@ export class Runtime {
           (knownVoters.role !== 'replica' && this.node?.reports.placement != null),
         reportedHosts: (group) =>
           this.node?.reports.configurationOf(group)?.voters ?? this.node?.reports.hosts() ?? [],
+        reportedConfiguration: (group) => this.node?.reports.configurationOf(group) ?? null,
       }),
     );
     serveReplicaRequests(context, components);

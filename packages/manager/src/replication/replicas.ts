@@ -17,6 +17,7 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import type { BoundMark } from '../messaging/session-owner.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import { mainGroup } from './durable-state.ts';
+import type { ReportedConfiguration } from './fault-tolerance.ts';
 import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
 import type { CompleteLog, LogChange } from './ports.ts';
 import { watchLongWrites } from './progress/progress-channel.ts';
@@ -36,6 +37,7 @@ export interface DatabaseGroup {
 export interface ReplicasOptions {
   /** The voters of a shard's reported configuration, or else all nodes that may host it. */
   readonly reportedHosts: (group: number) => readonly string[];
+  readonly reportedConfiguration: (group: number) => ReportedConfiguration | null;
   /** Whether each shard is stored on a subset of the nodes. */
   readonly arePlaced: () => boolean;
   readonly context: CompleteContext;
@@ -204,7 +206,7 @@ export class Replicas {
     if (replica === null || !this.isPlaced(group)) return replica;
     const { handoff, log } = replica;
     const isLeaving = handoff.isComplete && log.status().role !== 'leader';
-    return isLeaving || log.position().standing !== 'voter' ? null : replica;
+    return isLeaving || log.position().standing !== 'voter' || this.#isSuperseded(replica) ? null : replica;
   }
 
   /** As `usable`, and null too while the replica is detached from its leader. */
@@ -304,6 +306,20 @@ export class Replicas {
     for (const { longWrites } of this.databases) longWrites?.stop();
     for (const locator of this.#locators.values()) locator.stop();
     for (const replica of this.all) replica.stop();
+  }
+
+  /**
+   * Whether another host reports a later configuration in which this node has no vote. Former hosts that start on old copies of their disks
+   * can elect a leader under the shard's log ID, and no current voter ever contacts them.
+   */
+  #isSuperseded({ group, log }: Replica): boolean {
+    const { context, reportedConfiguration } = this.#options;
+    const reported = reportedConfiguration(group);
+    return (
+      reported !== null &&
+      !reported.voters.includes(context.nodeId) &&
+      reported.index > log.status().membersIndex
+    );
   }
 
   #group(id: number): Group {

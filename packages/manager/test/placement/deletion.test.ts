@@ -10,11 +10,11 @@ import { PlacedCluster } from '../placed-cluster.ts';
 afterEach(() => void vi.restoreAllMocks());
 
 /** Five main voters, and one shard on the first three. No planner has a reason to move it. */
-async function setUp() {
+async function setUp(nodes = 5) {
   const opened = vi.spyOn(ShardTargets.prototype, 'add');
   const starts = vi.spyOn(ShardHost.prototype, 'start');
   const closes = vi.spyOn(HostedReplica.prototype, 'close');
-  const cluster = await PlacedCluster.started(5, { count: 1, replicas: 3 });
+  const cluster = await PlacedCluster.started(nodes, { count: 1, replicas: 3 }, { voters: { expect: 5 } });
   expect(await cluster.queryShard('n1', 3, 'ADD a 5')).toBe(5);
   const hosts = (): string => cluster.hostsOf(3).join();
   expect(hosts()).toBe('n1,n2,n3');
@@ -110,4 +110,36 @@ it('a replica that has campaigned in a later term is deleted after the next elec
   await moveTo('n1', 'n2', 'n4');
   await untilHosts('n1,n2,n4');
   expect(terms).toHaveLength(2);
+});
+
+it('former hosts that start on old copies of their disks do not serve the shard', async () => {
+  const { cluster, world, moveTo, untilHosts } = await setUp(6);
+  const filesOf = (node: string, path: string): (readonly [string, Uint8Array])[] => {
+    const { names } = world.diskOf(node);
+    const file = names.get(path);
+    if (typeof file === 'object') return [[path, new Uint8Array(file.current.read(0, file.current.length))]];
+    return names.list(path).flatMap((name) => filesOf(node, path === '' ? name : `${path}/${name}`));
+  };
+  await world.pass(1000);
+  const copies = new Map(['n1', 'n2'].map((node) => [node, filesOf(node, '')]));
+  await moveTo('n4', 'n5', 'n6');
+  await untilHosts('n4,n5,n6');
+  expect(await cluster.queryShard('n4', 3, 'ADD a 10')).toBe(15);
+  // Without three healthy voters, the old replicas are not deleted.
+  world.crash('n6');
+  for (const [node, files] of copies) {
+    world.crash(node);
+    cluster.wipe(node);
+    for (const [path, bytes] of files) world.diskOf(node).writeFile(path, bytes);
+  }
+  for (const node of copies.keys()) await cluster.start(node);
+  for (const total of [15, 115]) {
+    expect(await cluster.queryShard('n1', 3, 'GET a')).toBe(total);
+    await cluster.queryShard('n2', 3, 'ADD a 100');
+    expect(await cluster.queryShard('n4', 3, 'GET a')).toBe(total + 100);
+    await world.pass(5000);
+  }
+  await cluster.start('n6');
+  await world.pass(5000);
+  for (const node of ['n1', 'n3', 'n6']) expect(await cluster.queryShard(node, 3, 'GET a')).toBe(215);
 });
