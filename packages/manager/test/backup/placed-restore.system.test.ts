@@ -95,6 +95,7 @@ describe('a restore', () => {
     await expectValues(cluster, 'n1', { 0: 1, 3: 4 });
     expect(await cluster.queryShard('n1', 4, 'ADD a 1', 5000)).toMatch(/^MANAGER_/);
     expect(cluster.hostsOf(4)).toEqual([]);
+    expect((await cluster.failing('n1'))['records']).toContain('restore the same backup');
     for (const id of nodes(6).slice(3))
       await startOn(cluster, id, await restored(id, { hosts: nodes(6).toReversed() }));
     await expectValues(cluster, 'n1', { 4: 5 });

@@ -80,5 +80,5 @@ export function whyUnfounded(
   if (founding.log !== null) return `the main group has not committed the log ID of ${name}`;
   return founding.founders.length > 0
     ? `${name} is not founded until its founders ${founding.founders.join(', ')} elect a leader`
-    : `${name} is not served until its restored replicas elect one leader: start all hosts, or run \`cluster recover --shard ${group}\``;
+    : `${name} is not served until its restored replicas elect one leader: start all hosts, and restore the same backup for any that has lost its data directory`;
 }
