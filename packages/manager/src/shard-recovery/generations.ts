@@ -44,26 +44,23 @@ export class Generations {
   readonly #closed = new Map<number, ReplicaExtent>();
   /** The stored log ID of each removed replica that has never committed one. */
   readonly #uncommitted = new Map<number, string>();
+  #resumeTimer: TimerHandle | null = null;
   #isStopped = false;
 
   constructor(options: GenerationsOptions) {
     this.#options = options;
-    const { catalogue, context, groups, logs } = options;
+    const { catalogue, groups, logs } = options;
     catalogue.onChange(() => groups.forEach((group) => this.#compare(group)));
     for (const group of groups) {
       logs.get(group)?.onEvent(() => this.#compare(group));
       this.#compare(group);
     }
-    this.#resume().catch((error: unknown) => {
-      if (!this.#isStopped)
-        context.logger.log('warn', 'cannot read the replicas that were set aside', {
-          error: describeError(error),
-        });
-    });
+    this.#resumeOrRetry();
   }
 
   stop(): void {
     this.#isStopped = true;
+    this.#resumeTimer?.cancel();
     for (const timer of this.#timers.values()) timer.cancel();
   }
 
@@ -182,6 +179,16 @@ export class Generations {
 
   #hasFailedToOpen(group: number): boolean {
     return this.#options.shardHost.stateOf(group) === 'failed' && !this.#logOf(group).hasFailed();
+  }
+
+  /** A staged log that is overlooked could be installed again after its replica has moved away. */
+  #resumeOrRetry(): void {
+    const { clock, logger } = this.#options.context;
+    this.#resume().catch((error: unknown) => {
+      if (this.#isStopped) return;
+      logger.log('warn', 'cannot read the replicas that were set aside', { error: describeError(error) });
+      this.#resumeTimer = clock.setTimer(retryMs.failed, () => this.#resumeOrRetry());
+    });
   }
 
   async #resume(): Promise<void> {
