@@ -173,6 +173,8 @@ export const placedVoterReportSchema = extendedVoterReportSchema.extend({
       /** The members of the main group, and the index of that configuration. Empty on a node outside it. */
       hosts: z.array(name),
       index,
+      /** The log ID of the main group; null until this node has seen it committed. */
+      log: z.string().max(64).nullable(),
       /** The shards that are past their first generation, according to this node's catalogue. */
       generations: z.array(z.tuple([name, index])),
       /** How many shards it leads. */

@@ -24,7 +24,10 @@ export function placementOf(
     .flatMap(({ placement }) => placement ?? [])
     .toSorted((a, b) => b.index - a.index || b.hosts.length - a.hosts.length);
   if (newest === undefined) return null;
-  const ofHosts = reportsOf(newest.hosts);
+  // A host that was left out of a restore has a listed name, but the generations and configurations of the former cluster.
+  const ofHosts = reportsOf(newest.hosts).filter(
+    ({ placement }) => newest.log === null || (placement?.log ?? newest.log) === newest.log,
+  );
   const generations = new Map<string, number>();
   for (const { placement } of ofHosts)
     for (const [group, generation] of placement?.generations ?? [])

@@ -344,12 +344,19 @@ export class VoterReports {
     if (catalogue.replicas === null) return undefined;
     const shards = shardsIn(logs);
     if (shards.length === 0) return undefined;
-    const { voters = [], outgoing = [], learners = [], membersIndex = 0 } = replicas.mainLog?.status() ?? {};
+    const {
+      voters = [],
+      outgoing = [],
+      learners = [],
+      membersIndex = 0,
+      log = null,
+    } = replicas.mainLog?.status() ?? {};
     return {
       count: shards.length,
       replicas: catalogue.replicas,
       hosts: [...new Set([...voters, ...outgoing, ...learners])].toSorted(),
       index: membersIndex,
+      log,
       generations: shards.flatMap(([group]): [string, number][] => {
         const generation = catalogue.foundingOf(group)?.generation ?? 0;
         return generation > 1 ? [[groupName(group), generation]] : [];

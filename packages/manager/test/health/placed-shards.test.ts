@@ -26,7 +26,10 @@ const replica = (voters: string, index = 1, more: Partial<Replica> = {}): Replic
 });
 
 /** `a` is the only voter of the main group. The hosts without an entry are down, except for those that only this node misses. */
-function cluster(replicas: Record<string, Replica | null>, { recovered = '', missed = '' } = {}) {
+function cluster(
+  replicas: Record<string, Replica | null>,
+  { recovered = '', missed = '', foreign = '' } = {},
+) {
   const reports = new Map(
     Object.entries({ a: null, ...replicas }).map(([id, one]): [string, VoterReport] => [
       id,
@@ -41,6 +44,7 @@ function cluster(replicas: Record<string, Replica | null>, { recovered = '', mis
           replicas: 3,
           hosts,
           index: 9,
+          log: foreign.includes(id) ? 'former' : 'current',
           leads: 0,
           generations: recovered.includes(id) ? [[group, 2]] : [],
         },
@@ -74,6 +78,11 @@ describe('the failure margin', () => {
   it('ignores the generation before a recovery', () => {
     expect(cluster({ b: replica('b'), d: def, e: def, f: def }, { recovered: 'ab' }).margin).toBe(0);
     expect(cluster({ d: def, e: def, f: def }, { recovered: 'a' }).margin).toBe(-2);
+  });
+
+  it('ignores a host that was left out of a restore, and has recovered the shard before', () => {
+    const hostsOf = { b: replica('b', 99), d: def, e: def, f: def };
+    expect(cluster(hostsOf, { recovered: 'b', foreign: 'b' }).margin).toBe(1);
   });
 
   it('does not let a voter and a staged replica leave together', () => {
