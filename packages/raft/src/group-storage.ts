@@ -9,6 +9,7 @@
  */
 import { type Done, type Task, wait } from '@cluster/core';
 import { deletionUnfinished } from './errors.ts';
+import { originDigits } from './core/origin.ts';
 import { logName } from './event-bodies.ts';
 import type { LogStorage, RecoveredLog, SnapshotStorage } from './ports.ts';
 import { SnapshotFence } from './snapshots/fence.ts';
@@ -38,6 +39,8 @@ export interface OpenGroup {
 export interface StoredPosition {
   /** The log ID, which may not be committed; null if the log has none yet. */
   readonly log: string | null;
+  /** Of a restored log without an ID: the digits with which the ID of its group begins. */
+  readonly origin?: string | undefined;
   readonly term: number;
   /** A lower bound, because a log does not store its commit index. */
   readonly commitIndex: number;
@@ -90,8 +93,10 @@ export class GroupStorage {
       const { base, entries, hardState, loss, storage } = stored;
       const named = entries.findLast(({ kind, command }) => kind === 'noop' && decodeStorages(command));
       const lastIndex = base.index + entries.length;
+      const id = logName(storage?.log || ((named && decodeStorages(named.command)?.log) ?? 0));
       return {
-        log: logName(storage?.log || ((named && decodeStorages(named.command)?.log) ?? 0)),
+        log: id,
+        origin: id === null ? logName(storage?.origin ?? 0)?.slice(0, originDigits) : undefined,
         term: hardState.term,
         commitIndex: base.index,
         lastIndex,

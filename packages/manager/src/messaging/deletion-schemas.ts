@@ -9,6 +9,7 @@ export const deletionRequestSchema = z.object({
   isDryRun: z.boolean(),
   replica: z.object({
     log: z.string().max(64).nullable(),
+    origin: z.string().min(8).max(64).optional(),
     term: index,
     lastTerm: index,
     commitIndex: index,

@@ -135,6 +135,25 @@ describe('a restore', () => {
     await expectValues(cluster, 'n1', { 4: 5 });
   });
 
+  it('deletes the replica of a host that first starts after it was replaced', async () => {
+    const cluster = new PlacedCluster({ ...shards, replaceAfterMs: 5000 });
+    const start = async (id: string) => startOn(cluster, id, await restored(id, { hosts: nodes(4) }));
+    const listed = async (group: number): Promise<string> => {
+      const status = await cluster.world.settle(cluster.at('n1').status());
+      const { hosts = [] } = status.shards?.find((one) => one.group === group) ?? {};
+      return hosts
+        .map(({ id }) => id)
+        .toSorted()
+        .join();
+    };
+    for (const id of nodes(3)) await start(id);
+    await cluster.until('n3 replaces n4', async () => (await listed(4)) === 'n1,n2,n3', 90_000);
+    await start('n4');
+    await cluster.until('n4 has a share', async () => (await listed(3)).includes('n4'));
+    await cluster.until('no orphan remains', async () => cluster.hostsOf(4).join() === (await listed(4)));
+    await expectValues(cluster, 'n4', { 3: 4, 4: 5 });
+  });
+
   it.each([
     [{ hosts: nodes(2) }, 'needs 3 hosts, but the list has 2'],
     [{ hosts: ['n1', 'n2', 'n2'] }, 'include n2 twice'],

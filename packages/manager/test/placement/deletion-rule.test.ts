@@ -28,6 +28,8 @@ interface Change extends Partial<Pick<DeletionEvidence, 'applied' | 'catalogue'>
 it.each<[string, ReturnType<typeof verdictOn>, Change]>([
   ['the host has exactly the term and commit index of the leader', 'confirmed', {}],
   ['the host lags', 'confirmed', { replica: { term: 1, lastTerm: 1, commitIndex: 2 } }],
+  ['a restored replica has had no leader', 'confirmed', { replica: { log: null, origin: 'L' } }],
+  ['that replica is from another backup', 'otherLog', { replica: { log: null, origin: 'K' } }],
   ['a surplus voter is down', 'confirmed', { leader: { voters: [...voters, 'd'] } }],
   ['a follower is asked', 'noLeader', { leader: { role: 'follower' } }],
   ['the leader is deposed meanwhile', 'noLeader', { after: { role: 'follower' } }],

@@ -16,6 +16,9 @@ import type { Prng } from '@cluster/core';
 const randomRange = 2 ** 20;
 const fieldRange = 2 ** 16;
 
+/** How many hexadecimal digits of a log ID are its origin. */
+export const originDigits = 8;
+
 /** A restored ID is greater than that of its source, so releases that only compare IDs prefer the source too. */
 const sourceOffsets = { restored: 0, recovered: fieldRange / 2 } as const;
 

@@ -59,7 +59,10 @@ export function verdictOn(evidence: DeletionEvidence): Refusal | 'confirmed' {
   if (catalogue.replicas === null) return 'unplaced';
   if (catalogue.log === null || catalogue.log !== after.log) return 'otherGeneration';
   if (replica.isEmpty) return 'confirmed';
-  if (replica.log !== after.log) return 'otherLog';
+  // A restored replica that has never had a leader holds only the entries with which the leader's log began.
+  const isOfOrigin =
+    replica.log === null && replica.origin !== undefined && catalogue.log.startsWith(replica.origin);
+  if (replica.log !== after.log && !isOfOrigin) return 'otherLog';
   // The barrier itself must not count towards the host's commit index.
   if (replica.commitIndex > before.commitIndex || replica.lastTerm > before.term) return 'ahead';
   const healthy = after.voters.filter((id) => applied.includes(id) && !after.returning.includes(id));

@@ -111,6 +111,7 @@ export class HostedReplica implements HeldReplica {
     const { log, term = 0, commitIndex = 0, lastIndex = 0, repair = null } = this.#lastStatus ?? {};
     return {
       log: log ?? stored.log,
+      origin: stored.origin,
       term: Math.max(term, stored.term),
       commitIndex: Math.max(commitIndex, stored.commitIndex),
       lastIndex: Math.max(lastIndex, stored.lastIndex),
