@@ -182,3 +182,12 @@ test.each([
   };
   expect(headline([20_000, 'a', 'world', input])).toBe(sentence);
 });
+
+test.each([
+  ['MANAGER_TRANSACTION_REFUSED', 15_000, 'a had a contended write lock'],
+  ['MANAGER_TRANSACTION_REFUSED', 30_000, 'a: it failed'],
+  ['SQL_DISK_FULL', 15_000, 'a: it failed'],
+])('with a contended write lock until 20 s, %s at %i ms opens on "%s"', (code, ms, words) => {
+  const slow = { type: 'SLOW', resource: 'lock', latencyMs: 1500, durationMs: 9000, isOver: true };
+  expect(headline([20_000, 'a', 'world', slow], failure({ what: 'it failed', code }, ms))).toContain(words);
+});

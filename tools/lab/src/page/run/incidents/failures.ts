@@ -209,6 +209,7 @@ function failure(evidence: Evidence, episode: Episode): Incident {
     kind: step.core === 'balancer' ? 'routing' : 'failure',
     nodes: [...new Set(episode.map((rare) => rare.step.node))],
     ...period,
+    code: first.code,
     summary: reportOf(first, reasonInWords(telling), isRecord(first) ? episode : [first], forPeriod(period)),
     index,
     text: `${reportOf(first, reason, isRecord(first) ? episode : [first])}${group === undefined ? '' : ` (Raft group: ${group})`}${other === undefined || reasonOf(other) === reason ? '' : `; ${reportOf(other)}`}${repeats}`,

@@ -24,6 +24,12 @@ function covers(other: Incident, latest: Incident): boolean {
   return cause.kind === 'partition' || cause.text === other.cause.text;
 }
 
+/** A transaction that holds the write lock for too long is aborted, and so is one that waits for it. */
+const contentionDuring = (latest: Incident, incidents: readonly Incident[]): Incident | undefined =>
+  latest.code === 'MANAGER_TRANSACTION_REFUSED'
+    ? incidents.findLast((one) => one.kind === 'lock' && overlap(one, latest, slackMs))
+    : undefined;
+
 const lengthOf = ({ fromMs, toMs }: Incident): number => toMs - fromMs;
 
 /** One fault shows as several incidents. Of the latest and those that cover it, this is the most telling. */
@@ -31,7 +37,7 @@ export function headlineOf(incidents: readonly Incident[]): Incident | undefined
   const latest = incidents.toSorted((a, b) => a.fromMs - b.fromMs).at(-1);
   if (latest === undefined) return undefined;
   const others = incidents.filter((one) => covers(one, latest));
-  return (others.length > 0 ? others : [latest]).toSorted(
+  return (others.length > 0 ? others : [contentionDuring(latest, incidents) ?? latest]).toSorted(
     (a, b) => incidentKinds.indexOf(a.kind) - incidentKinds.indexOf(b.kind) || lengthOf(b) - lengthOf(a),
   )[0];
 }

@@ -69,6 +69,8 @@ export interface Incident extends Finding, Period {
   readonly nodes: readonly string[];
   /** What happened to whom and for how long. Default: `text`. */
   readonly summary?: string;
+  /** The error code of a failure. */
+  readonly code?: string | undefined;
   /** Those of a series of stalls. */
   readonly stalls?: readonly NodePeriod[];
   /** Decides whether it is in the short list. */
