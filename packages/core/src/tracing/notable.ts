@@ -66,6 +66,7 @@ function inProcess(input: Fields, node: string): Notable | null {
     return { kind: 'stall', what: 'event loop stalled', reason: `The process did not run for ${ms} ms.` };
   if (type === 'SLOW')
     return { kind: 'stall', what: `slow ${String(input['resource'])}`, reason: textOf(input['detail']) };
+  if (type === 'LOSSY') return { kind: 'stall', what: 'lossy link', subject: textOf(input['peer']) };
   if (type === 'FAILURE')
     return failure(String(input['what']), input, input['nodeId'] === node ? undefined : input['nodeId']);
   if (type !== 'LOGGED') return null;

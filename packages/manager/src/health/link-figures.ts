@@ -14,11 +14,11 @@ export function linkFigures({ averageMs, smoothedMs = averageMs, packetLoss, los
   return figures.length === 0 ? '' : ` (${figures.join(', ')})`;
 }
 
+export const isLossy = ({ samples, packetLoss }: PathView): boolean =>
+  samples >= lossy.samplesMin && (packetLoss ?? 0) >= lossy.ratioMin;
+
 /** The links that lose packets, but pass the `paths` check. */
 export const lossyLinks = (paths: readonly PathView[]): readonly string[] =>
   paths
-    .filter(
-      ({ state, samples, packetLoss }) =>
-        state === 'up' && samples >= lossy.samplesMin && (packetLoss ?? 0) >= lossy.ratioMin,
-    )
+    .filter((path) => path.state === 'up' && isLossy(path))
     .map((path) => `the link to ${path.peer} is lossy${linkFigures(path)}`);

@@ -33,6 +33,7 @@ import { isEligible, isManaged } from '../voters/autopilot.ts';
 import { type ClusterStatus, nodeHealth, nodeWork, surveyStatus, warningsOf } from './cluster-status.ts';
 import { assessHealth, type HealthInput, type HealthReport } from './health-check.ts';
 import { requestEngine } from '../divergence/engine-versions.ts';
+import { isLossy } from './link-figures.ts';
 import { activitiesOf } from './node-activity.ts';
 import { OneWayWatch } from './one-way-watch.ts';
 import { surveyPaths } from './path-survey.ts';
@@ -83,6 +84,8 @@ export interface HealthReporterOptions {
 
 /** A node that stops may send datagrams for this long after its connections have closed. */
 const lastDatagramsMs = 1000;
+/** Ten seconds. */
+const lossTracedEveryTicks = 40;
 
 export class HealthReporter {
   readonly #options: HealthReporterOptions;
@@ -152,6 +155,12 @@ export class HealthReporter {
       latency?.observe('eventLoop', delayMs, nowMs);
       if (++ticks % 4 === 0 && node.replicas.data !== null)
         oneWay?.check(node.knownVoters.all().filter(isLost), contacts);
+      // The probes of a path that stays up soon leave the trace's buffer.
+      if (tracer === undefined || ticks % lossTracedEveryTicks !== 0) return;
+      for (const { peer, packetLoss } of node.components.paths.paths().filter(isLossy)) {
+        const input = { type: 'LOSSY', peer, packetLoss };
+        tracer.happened(input, { t: nowMs, cause: null, node: nodeId });
+      }
     };
   }
 

@@ -45,13 +45,29 @@ function measurementOf(step: TraceStep): Measurement | undefined {
   return lossRatio > lossMax && hasLostDatagrams ? { fault: 'loss', value: lossRatio } : undefined;
 }
 
+const endsOf = (a: string, b: string): DegradedLink['ends'] => (a < b ? [a, b] : [b, a]);
+
+/** A node records a lossy link every 10 s, or later if it is busy. */
+const lossRecordedWithinMs = 15_000;
+
+/** The links that `cluster status` has called lossy. Their paths need not be degraded. */
+const recordedLossOf = (log: RunLog): readonly DegradedLink[] =>
+  log.happenings.flatMap((index): DegradedLink[] => {
+    const { node, input } = log.steps[index] as TraceStep;
+    const { type, peer, packetLoss: value } = input as Readonly<Record<string, unknown>>;
+    if (type !== 'LOSSY' || typeof peer !== 'string' || typeof value !== 'number') return [];
+    const fromMs = log.timeAt(index);
+    const toMs = Math.min(fromMs + lossRecordedWithinMs, log.timeAt(log.lastOf.get(node) ?? index));
+    return [{ ends: endsOf(node, peer), index, fromMs, toMs: Math.max(fromMs, toMs), fault: 'loss', value }];
+  });
+
 export function degradedLinksOf(
   log: RunLog,
   stalls: readonly Stall[],
   slow: readonly SlowPeriod[],
 ): readonly DegradedLink[] {
   const busy = [...stalls, ...slow.filter(({ resource }) => resource === 'eventLoop')];
-  const links: DegradedLink[] = [];
+  const links = [...recordedLossOf(log)];
   /** By observer and peer. */
   const open = new Map<string, DegradedLink>();
   /** The first probe after a start or an outage may only have met a busy peer. It counts until the next one contradicts it. */
@@ -70,7 +86,7 @@ export function degradedLinksOf(
     }
     const { peer, roundTripMs } = step.input as Probe;
     if (measurement === undefined || peer === undefined) continue;
-    const ends = step.node < peer ? ([step.node, peer] as const) : ([peer, step.node] as const);
+    const ends = endsOf(step.node, peer);
     const sentMs = atMs - (roundTripMs ?? 0);
     const delaysProbe = ({ node, fromMs, toMs }: Stall | SlowPeriod): boolean =>
       ends.includes(node) && 2 * (Math.min(atMs, toMs) - Math.max(sentMs, fromMs)) > atMs - sentMs;
