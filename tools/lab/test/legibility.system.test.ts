@@ -299,6 +299,18 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
       expect(timeline).toContain('slow disk');
       expect(timeline).not.toContain('no contact');
       expect(await violations('incident')).toEqual([]);
+      // A bar that is too narrow for a label, such as one of repeated stalls, is still visible.
+      const unlabelledHeight = await page
+        .locator('.incident-timeline .troubles span')
+        .first()
+        .evaluate((bar) => {
+          const copy = bar.cloneNode() as HTMLElement;
+          bar.after(copy);
+          const height = copy.offsetHeight;
+          copy.remove();
+          return height;
+        });
+      expect(unlabelledHeight).toBeGreaterThan(10);
 
       await page.getByRole('button', { name: 'Step through the machines' }).click();
       await page.locator('.chart').waitFor();
