@@ -160,6 +160,28 @@ test.each([
 });
 
 test.each([
+  [4000, 6000, false],
+  [3000, 4000, true],
+])(
+  'a removal at %i ms that is undone at %i ms makes its failure a headline: %s',
+  (ms, undoneMs, isHeadline) => {
+    const change = (index: number, voters: readonly string[]): Draft => [
+      index,
+      'a',
+      'raft:0',
+      { type: 'MESSAGE' },
+      { effects: [{ type: 'membersChanged', index, configuration: { voters } }] },
+    ];
+    const failed = failure({
+      what: 'voter change failed',
+      nodeId: 'b',
+      reason: 'cannot remove b: it timed out',
+    });
+    expect(headline(change(ms, ['a']), failed, change(undoneMs, ['a', 'b'])) !== undefined).toBe(isHeadline);
+  },
+);
+
+test.each([
   [
     'apply',
     'slow apply',

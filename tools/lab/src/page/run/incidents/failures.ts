@@ -231,17 +231,28 @@ function isHarmlessVoterChange({ rare }: Evidence, episode: Episode): boolean {
   if (what !== 'voter change failed') return false;
   if (reason.endsWith('it is not eligible')) return true;
   const untilMs = atMs + voterChangeMs;
-  const committed = rare
+  if (periodOf(episode).toMs > untilMs) return false;
+  const configurations = rare
     .filter((one) => one.step.core === mainGroup && one.atMs <= untilMs)
-    .flatMap((one) => (one.step.effects as readonly Fields[]).filter(({ type }) => type === 'membersChanged'))
-    .toSorted((a, b) => Number(a['index']) - Number(b['index']))
-    .at(-1)?.['configuration'] as Fields | undefined;
-  if (committed === undefined || periodOf(episode).toMs > untilMs) return false;
-  const isAmong = (...roles: readonly string[]): boolean =>
-    roles.flatMap((role) => committed[role]).includes(subject);
-  return reason.startsWith('cannot remove')
-    ? !isAmong('voters', 'outgoing', 'learners')
-    : isAmong('voters', 'staging');
+    .flatMap((one) =>
+      (one.step.effects as readonly Fields[])
+        .filter(({ type }) => type === 'membersChanged')
+        .map(({ index, configuration }) => ({
+          index: Number(index),
+          isEarlier: one.atMs <= atMs,
+          members: configuration as Fields,
+        })),
+    );
+  // The configuration at the time of the failure counts, and each later one: another change may soon undo this one.
+  const firstIndex = Math.max(...configurations.map(({ index, isEarlier }) => (isEarlier ? index : 0)));
+  return configurations.some(({ index, members }) => {
+    const isAmong = (...roles: readonly string[]): boolean =>
+      roles.flatMap((role) => members[role]).includes(subject);
+    const isDone = reason.startsWith('cannot remove')
+      ? !isAmong('voters', 'outgoing', 'learners')
+      : isAmong('voters', 'staging');
+    return index >= firstIndex && isDone;
+  });
 }
 
 function oneWay(episode: Episode, cause: Cause | undefined): Incident {
