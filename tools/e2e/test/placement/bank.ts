@@ -4,10 +4,10 @@
  * With SQLite, a transfer is a transaction. `engineDatabase()` has none, so with LevelDB it is two steps, which the client's session makes
  * idempotent.
  */
+import assert from 'node:assert/strict';
 import { hash, randomBytes, randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterClient } from '@cluster/manager/node';
-import { expect } from 'vitest';
 import type { LevelCluster } from '../leveldb/cluster.ts';
 
 export type Engine = 'SQLite' | 'LevelDB';
@@ -82,15 +82,18 @@ export class Bank {
     const expected = this.#transfers
       .filter(({ id }) => this.acknowledged.has(id) || booked.has(id))
       .flatMap(({ id, from, to, amount }) => [`${id},${-amount},${from}`, `${id},${amount},${to}`]);
-    expect(entries.map(String).toSorted()).toEqual(expected.toSorted());
-    expect(entries.reduce((sum, [, amount = 0]) => sum + amount, 0)).toBe(0);
+    assert.deepEqual(entries.map(String).toSorted(), expected.toSorted());
+    assert.equal(
+      entries.reduce((sum, [, amount = 0]) => sum + amount, 0),
+      0,
+    );
   }
 
   async verifyDocuments(): Promise<void> {
     const get = this.#isSql ? 'SELECT key, value FROM documents WHERE key = ?' : 'GET';
     for (const { group, key, digest } of this.#documents) {
       const { rows } = await this.#client.query(get, { group, params: [key] });
-      expect(hash('sha1', String(rows[0]?.[1])), `${key} in shard-${group}`).toBe(digest);
+      assert.equal(hash('sha1', String(rows[0]?.[1])), digest, `${key} in shard-${group}`);
     }
   }
 

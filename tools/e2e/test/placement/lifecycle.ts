@@ -60,7 +60,7 @@ export async function runLifecycle(
       `${engine}, ${name}: ${seconds} s, ${count} transfers, ${errors.length} failed, ${largest()} bytes`,
       ...errors.slice(0, 1),
     );
-    expect(count, errors[0]).toBeGreaterThan(0);
+    expect(count).toBeGreaterThan(0);
     await bank.verifyLedgers();
     return errors;
   };
@@ -119,8 +119,8 @@ async function expectSettled(
       .toSorted(),
   );
   const counts = stored.map(({ length }) => length);
-  expect(stored.flat(), JSON.stringify(stored)).toHaveLength(replicas * shardCount);
-  expect(Math.max(...counts) - Math.min(...counts), JSON.stringify(stored)).toBeLessThanOrEqual(1);
+  expect(stored.flat()).toHaveLength(replicas * shardCount);
+  expect(counts.filter((count) => count > Math.min(...counts) + 1)).toEqual([]);
   const { shards = [], survives } = await cluster.call<ClusterStatus>(hosts[0] as string, 'status');
   const hostedBy = (id: string): string[] =>
     shards

@@ -1,29 +1,42 @@
 // A node with placed shards in SQLite or LevelDB. Its parent can make it kill itself while a shard moves to it.
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import { ClusterNetworkManager, engineDatabase } from '@cluster/manager/node';
 import { libsqlClient, sqlite } from '@cluster/sql';
-import { leveldb } from './leveldb.js';
+import * as leveldb from './leveldb.js';
 
 const { dir: dataDir, engine, shards, ...options } = JSON.parse(process.argv[2]);
 const timeoutMs = 600_000;
 let isArmed = false;
 process.on('disconnect', () => process.exit());
 
-function open({ dir }) {
-  const database = engine === 'SQLite' ? sqlite({ dir }) : leveldb(dir);
+/** Only the first node to get here dies: its database has the snapshot, and its Raft log does not know. */
+function installed() {
+  const marker = join(dataDir, '..', 'install.crash');
+  if (!isArmed || existsSync(marker)) return;
+  writeFileSync(marker, options.nodeId);
+  process.kill(process.pid, 'SIGKILL');
+}
+
+function openSqlite({ dir }) {
+  const database = sqlite({ dir });
   const { images } = database.stateMachine;
   const install = images.install.bind(images);
   images.install = (meta, image, done) =>
     install(meta, image, (outcome) => {
-      // Only the first node to get here dies: its database has the snapshot, and its Raft log does not know.
-      const marker = join(dataDir, '..', 'install.crash');
-      if (!isArmed || existsSync(marker)) return done(outcome);
-      writeFileSync(marker, options.nodeId);
-      return process.kill(process.pid, 'SIGKILL');
+      installed();
+      done(outcome);
     });
   return database;
 }
+
+async function openEngine(path) {
+  const level = await leveldb.open(path);
+  return { ...level, install: (batches) => level.install(batches).then(installed) };
+}
+
+const openLevel = ({ dir }) => engineDatabase({ dir, open: openEngine, classify: leveldb.classify });
+const open = engine === 'SQLite' ? openSqlite : openLevel;
 
 // The end of this output is printed when the test fails.
 const logger = {
