@@ -213,3 +213,22 @@ test.each([
   const slow = { type: 'SLOW', resource: 'lock', latencyMs: 1500, durationMs: 9000, isOver: true };
   expect(headline([20_000, 'a', 'world', slow], failure({ what: 'it failed', code }, ms))).toContain(words);
 });
+
+test.each([
+  [['a'], false],
+  [['a', 'b'], true],
+])(
+  'with the voters %j, a failed connection to the former voter b is a headline: %s',
+  (voters, isHeadline) => {
+    const change = (index: number, members: readonly string[]): Draft => [
+      index,
+      'a',
+      'raft:0',
+      { type: 'MESSAGE' },
+      { effects: [{ type: 'membersChanged', index, configuration: { voters: members } }] },
+    ];
+    const effects = [{ type: 'handshakeFailed', peer: 'b', refusal: { code: 'TRANSPORT_PEER_UNKNOWN' } }];
+    const failed: Draft = [5000, 'a', 'transport', { type: 'DIAL_FAILED' }, { effects }];
+    expect(headline(change(1000, ['a', 'b']), change(2000, voters), failed) !== undefined).toBe(isHeadline);
+  },
+);

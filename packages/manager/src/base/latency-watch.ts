@@ -309,7 +309,8 @@ function reportOf(
   const { name, phrase } = resources[resource];
   const figure = latencyMs < 1000 ? `${latencyMs} ms` : `${(latencyMs / 1000).toFixed(1)} s`;
   const durationMs = Math.round(lastSlowMs - sinceMs);
-  const where = database === undefined ? '' : ` in shard ${database}`;
+  const where =
+    database === undefined ? '' : ` in ${database.startsWith('shard') ? '' : 'shard '}${database}`;
   const detail = `${name}: ${phrase} ${figure}${where}${holder === undefined ? '' : `, last held by ${holder}`}`;
   return { resource, ...(database !== undefined && { database }), latencyMs, durationMs, detail };
 }

@@ -22,6 +22,7 @@ import {
 } from './incident.ts';
 import { isHearsay } from './outages.ts';
 import { reasonInWords, reasonOf } from './reasons.ts';
+import { followsMembershipChange } from './membership-changes.ts';
 import { slowCause } from './slowness.ts';
 
 /** After a longer pause, the same failure is another incident. */
@@ -30,9 +31,6 @@ const episodeMs = 60_000;
 const verdictEpisodeMs = 10_000;
 /** The two sides of a connection, and the log line, report a failure within this time. */
 const echoMs = 2000;
-
-/** A voter change that takes longer is an incident, even if it succeeds. */
-const voterChangeMs = 30_000;
 
 /** A step is compared with this many of an episode's latest. */
 const comparedMax = 20;
@@ -213,46 +211,13 @@ function failure(evidence: Evidence, episode: Episode): Incident {
     summary: reportOf(first, reasonInWords(telling), isRecord(first) ? episode : [first], forPeriod(period)),
     index,
     text: `${reportOf(first, reason, isRecord(first) ? episode : [first])}${group === undefined ? '' : ` (Raft group: ${group})`}${other === undefined || reasonOf(other) === reason ? '' : `; ${reportOf(other)}`}${repeats}`,
-    severity: isHarmlessVoterChange(evidence, episode)
+    severity: followsMembershipChange(evidence.rare, episode[0], period)
       ? severities.minor
       : isRoutine
         ? severities.warning
         : severities.serious,
     cause: cause ?? (reason === '' ? unknownCause(index) : undefined),
   };
-}
-
-/**
- * The autopilot asks nodes that decline to vote, such as one that was just removed. It also races with an operator's change, and retries.
- * Neither is a fault, provided that the change is soon committed.
- */
-function isHarmlessVoterChange({ rare }: Evidence, episode: Episode): boolean {
-  const [{ what, reason = '', step, subject = step.node, atMs }] = episode;
-  if (what !== 'voter change failed') return false;
-  if (reason.endsWith('it is not eligible')) return true;
-  const untilMs = atMs + voterChangeMs;
-  if (periodOf(episode).toMs > untilMs) return false;
-  const configurations = rare
-    .filter((one) => one.step.core === mainGroup && one.atMs <= untilMs)
-    .flatMap((one) =>
-      (one.step.effects as readonly Fields[])
-        .filter(({ type }) => type === 'membersChanged')
-        .map(({ index, configuration }) => ({
-          index: Number(index),
-          isEarlier: one.atMs <= atMs,
-          members: configuration as Fields,
-        })),
-    );
-  // The configuration at the time of the failure counts, and each later one: another change may soon undo this one.
-  const firstIndex = Math.max(...configurations.map(({ index, isEarlier }) => (isEarlier ? index : 0)));
-  return configurations.some(({ index, members }) => {
-    const isAmong = (...roles: readonly string[]): boolean =>
-      roles.flatMap((role) => members[role]).includes(subject);
-    const isDone = reason.startsWith('cannot remove')
-      ? !isAmong('voters', 'outgoing', 'learners')
-      : isAmong('voters', 'staging');
-    return index >= firstIndex && isDone;
-  });
 }
 
 function oneWay(episode: Episode, cause: Cause | undefined): Incident {

@@ -87,8 +87,12 @@ function describe(periods: readonly SlowPeriod[], howLong = ''): string {
   const { name, what, figure } = words[resource];
   const overload = resource === 'queue' ? ` (${name})` : '';
   const shards = [...new Set(periods.flatMap(({ database }) => database ?? []))];
-  const where =
-    shards.length === 0 ? '' : ` in ${shards.length === 1 ? 'shard' : 'shards'} ${listed(shards)}`;
+  const noun = shards.every((one) => one.startsWith('shard'))
+    ? ''
+    : shards.length === 1
+      ? 'shard '
+      : 'shards ';
+  const where = shards.length === 0 ? '' : ` in ${noun}${listed(shards)}`;
   const held = holder === undefined ? '' : `, and it was ${holder}`;
   return `${listed(nodes)} ${what}${overload}${where}${howLong}: ${figure} ${nodes.length > 1 ? 'up to ' : ''}${latencyText(latencyMs)}${held}`;
 }
