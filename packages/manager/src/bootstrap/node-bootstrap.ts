@@ -485,7 +485,7 @@ export class NodeBootstrap {
    */
   #watchSplitBrain(): void {
     const signs = signsOfSplitBrain(this.#engine.situation);
-    if (signs.some((sign) => !this.#signsOfSplitBrain.has(sign))) this.#options.localLogs.reconfirm();
+    if (signs.some((sign) => !this.#signsOfSplitBrain.has(sign))) this.#options.localLogs.reconfirm?.();
     this.#signsOfSplitBrain = new Set(signs);
   }
 

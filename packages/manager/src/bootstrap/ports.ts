@@ -23,7 +23,7 @@ export interface LocalLogsComponent {
   standAside(): void;
   admit(admission: Admission): void;
   /** Holds the calls of the shards until the main group has shown that it still works. */
-  reconfirm(): void;
+  reconfirm?(): void;
   /** Calls `refresh` before the first write is admitted and after it, so that both the admission and the claim are current. */
   onFirstWrite(refresh: () => void): void;
 }
