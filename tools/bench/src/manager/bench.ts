@@ -5,6 +5,7 @@ import type { Say } from '../measure.ts';
 import { Workplace } from '../process/workplace.ts';
 import { type BenchResult, combined, type Measured } from '../result.ts';
 import { idleRows } from './idle.ts';
+import { messageRows } from './messages.ts';
 import type { ManagerBenchOptions } from './options.ts';
 import { proposalRows } from './proposals.ts';
 import { sessionFailoverRows } from './session-failover.ts';
@@ -31,6 +32,7 @@ const subjects: Readonly<Record<string, Subject>> = {
   failover: sessionFailoverRows,
   idle: idleRows,
   memory: bundledMemoryRows,
+  messages: messageRows,
   proposals: proposalRows,
   replacement: (_, say) => sessionReplacementRows(say),
   transactions: transactionRows,

@@ -7,8 +7,8 @@ import { closedLoop, type Throughput } from '../measure.ts';
 import { serveParent } from '../process/remote.ts';
 import { countIn, openCounter, stateBytes } from './counter-session.ts';
 
-/** What the node does again and again: calls a session, sends a message or a request over the bare transport, or writes to the log. */
-export type Work = 'session' | 'message' | 'request' | 'proposal';
+/** What the node does again and again: calls a session, sends a request over the bare transport, or writes to the log. */
+export type Work = 'session' | 'request' | 'proposal';
 
 export interface ManagerOrder {
   readonly options: CreateOptions;
@@ -26,7 +26,7 @@ export interface RunOrder {
   readonly work: Work;
   readonly inFlight: number;
   readonly runMs: number;
-  /** The node that gets the messages. */
+  /** The node that gets the requests. */
   readonly to: string;
 }
 
@@ -49,7 +49,6 @@ let isRight = true;
 
 async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
   manager = await ClusterNetworkManager.create({ ...options, logger: silentLogger });
-  manager.onMessage('Custom', (message) => message);
   return formatAddress((await startAndJoin(manager, seeds)).gossip);
 }
 
@@ -76,9 +75,6 @@ async function callNext(at: number): Promise<void> {
 
 const works: Readonly<Record<Work, (client: number, to: string) => Promise<void>>> = {
   session: callNext,
-  message: async (_, to) => {
-    await running(manager).sendMessage(to, { kind: 'Custom', topic: 'echo', body });
-  },
   request: async (_, to) => {
     await running(transport).request(to, requestType, body);
   },

@@ -1,6 +1,6 @@
 /**
- * Session calls interleaved with plain requests: over the bare transport, and by `sendMessage` between managers. Each call is
- * replicated to another node before it is answered. Each node is a separate process, as in production.
+ * Session calls interleaved with plain requests over the bare transport. Each call is replicated to another node before it is
+ * answered. Each node is a separate process, as in production.
  *
  * There are two clusters:
  * - The first example of the manual: two nodes, and both serve sessions. So the caller serves half of the sessions that it calls.
@@ -41,7 +41,7 @@ interface Contender {
   readonly work: Work;
 }
 
-const contenderNames = ['requests', 'messages', 'calls', 'callsFromOutside'] as const;
+const contenderNames = ['requests', 'calls', 'callsFromOutside'] as const;
 type ContenderName = (typeof contenderNames)[number];
 
 export function sessionRows(
@@ -59,7 +59,6 @@ export function sessionRows(
     const plain = await startPlain(['client', 'server'].map((name) => place.start(name, node)));
     const contenders: Readonly<Record<ContenderName, Contender>> = {
       requests: { nodes: plain, work: 'request' },
-      messages: { nodes: await managers('from', 'to'), work: 'message' },
       calls: { nodes: example, work: 'session' },
       callsFromOutside: { nodes: apart, work: 'session' },
     };
@@ -96,7 +95,6 @@ export function sessionRows(
     };
     return {
       rows: [
-        ...rowsOf('messages', 'sendMessage'),
         ...rowsOf('calls', 'session calls'),
         ...rowsOf('callsFromOutside', 'session calls from a non-serving node'),
       ],

@@ -113,7 +113,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
       'transport: only these of one-way, in-flight-64, in-flight-1, bulk-64KiB, bulk-1MiB, mixed, cold, large-heap, idle, stopped-reader; ' +
         'raft: only these of memory, leveldb; ' +
         'groups: only these of default, tuned; ' +
-        'manager: only these of calls, failover, idle, memory, proposals, replacement, transactions, watched; ' +
+        'manager: only these of calls, failover, idle, memory, messages, proposals, replacement, transactions, watched; ' +
         'sql: only these of insert, read, query, execute, execute-insert, read-light, read-http, insert-light, insert-http, join, batch, batch-http, transaction, transaction-spread, transaction-http; ' +
         'cluster: only these of start (which always runs), steady, idle, broadcast, routing, locks, commands, kill, restart, first-calls; ' +
         'sim: only these of pools, slow, deaths, deaf, mute, half-deaf, half-mute',
