@@ -57,7 +57,7 @@ async function receive(identity: Identity): Promise<Receiver> {
   const { gossip, manager, transport } = await start(identity, null);
   const count = ({ length }: Uint8Array): void => void (receivedBytes += length);
   manager.onMessage('Custom', (message) => {
-    count(message.body as Uint8Array);
+    count(message.body);
     return message.topic === 'echo' ? message : undefined;
   });
   transport.handle(types.empty, (body) => (count(body), empty));
