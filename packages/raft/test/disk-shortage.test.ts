@@ -14,7 +14,7 @@ import { metaAt } from './support/snapshot-conformance.ts';
 import { entry, openWal, recovered, small, write } from './support/wal.ts';
 
 const mebibyte = 1024 * 1024;
-type Operation = 'open' | 'write' | 'allocate' | 'syncDirectory' | 'sync';
+type Operation = 'open' | 'write' | 'writeMark' | 'allocate' | 'syncDirectory' | 'sync';
 type Shortage = 'DISK_FULL' | 'DISK_TOO_MANY_FILES';
 
 /** A disk in memory on which one operation can fail, and what its watch has seen. */
@@ -36,9 +36,10 @@ function shortDisk() {
     read: (...call) => file.read(...call),
     write: (offset, bytes, done) => {
       state.writtenBytes += bytes.length;
-      // The high-water mark is overwritten in place.
-      if (file.path.endsWith('.mark')) file.write(offset, bytes, done);
-      else unless('write', done, () => file.write(offset, bytes, done));
+      // The high-water mark is overwritten in place, which needs space only on a copy-on-write file system.
+      unless(file.path.endsWith('.mark') ? 'writeMark' : 'write', done, () =>
+        file.write(offset, bytes, done),
+      );
     },
     truncate: (...call) => file.truncate(...call),
     close: (done) => file.close(done),
@@ -81,6 +82,7 @@ describe('the write-ahead log', () => {
     ['open', 'DISK_FULL'],
     ['allocate', 'DISK_FULL'],
     ['write', 'DISK_FULL'],
+    ['writeMark', 'DISK_FULL'],
     ['syncDirectory', 'DISK_TOO_MANY_FILES'],
   ])('acknowledges nothing while %s fails with %s, and then resumes', (...failing) => {
     const { clock, entries, inner, outcomes, state } = blocked(failing);

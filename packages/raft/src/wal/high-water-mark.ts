@@ -16,6 +16,7 @@ import { type Disk, type DiskFile, type Done, type NextWrite, runTask, type Task
 import { ByteReader, ByteWriter } from '../bytes.ts';
 import type { LogLoss } from '../core/storages.ts';
 import { crc32c } from '../crc32c.ts';
+import type { DiskRetry } from '../disk-retry.ts';
 import type { LogWrite } from '../ports.ts';
 import type { Flush } from './flushing.ts';
 import type { GroupState } from './groups.ts';
@@ -126,10 +127,12 @@ export class HighWaterMark {
     });
   }
 
-  *writeDurably(mark: Mark): Task<void> {
+  /** @param retry waits for space, which even a write in place needs on a copy-on-write file system. Recovery does not wait. */
+  *writeDurably(mark: Mark, retry?: DiskRetry): Task<void> {
     yield* this.#idle();
     this.#mark = mark;
-    yield* wait<void>((done) => this.#file.write(0, encodeMark(mark), done));
+    const write = (): Task<void> => wait<void>((done) => this.#file.write(0, encodeMark(mark), done));
+    yield* retry?.run(write) ?? write();
     this.#flush('highWaterMark', this.#file.path);
     yield* wait<void>((done) => this.#file.sync(done));
   }

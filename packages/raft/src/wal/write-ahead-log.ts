@@ -508,7 +508,7 @@ export class WriteAheadLog implements LogStorage {
       this.#flush('segmentName', this.#config.directory);
       yield* this.#syncNames();
     }
-    if (mustFlush) yield* markFile.writeDurably(mark);
+    if (mustFlush) yield* markFile.writeDurably(mark, this.#retry);
     else markFile.write(mark);
     segment.end += bytes.length;
     this.#chain = chain;
