@@ -15,6 +15,7 @@ export interface Site {
   readonly mix: Mix;
   /** The setting of each process that starts from now on. */
   readonly replicas: Mix['replicas'];
+  readonly isFormed: boolean;
   configOf(host: Host): ManagerConfigInput;
   note(line: string): void;
   onFileRemoved(host: Host, path: string): void;
@@ -31,10 +32,12 @@ export class HostProcess extends Process<Manager> {
 
   constructor(site: Site, host: Host, ports: NodePorts) {
     super(site.world, ports);
-    const exit = (error: unknown): void => {
-      if (this.isAlive && !this.isStopping) site.onExit(host, errorText(error));
-    };
+    const exit = (error: unknown): void => this.#exit(site, host, errorText(error));
     this.clock.setTimer(0, () => void this.#run(site, host, ports).catch(exit));
+  }
+
+  #exit(site: Site, host: Host, error: string): void {
+    if (this.isAlive && !this.isStopping) site.onExit(host, error);
   }
 
   async #run(site: Site, host: Host, ports: NodePorts): Promise<void> {
@@ -56,6 +59,9 @@ export class HostProcess extends Process<Manager> {
       log: (level, message, fields) => {
         if (level !== 'debug')
           site.note(`  ${host.name} ${level}: ${message} ${JSON.stringify(fields ?? {})}`);
+        // Bootstrap replaces the Raft logs. As at a start, that does not wait for disk space, and the operator restarts the node.
+        if (level === 'error' && message.startsWith('DISK_FULL') && !site.isFormed)
+          this.#exit(site, host, message);
       },
     };
     const disk: Disk = {
