@@ -1,4 +1,4 @@
-/** The reference: an index, pages for the main classes, settings, errors, events and metrics, and one for the rest of each package. */
+/** The reference: an index, pages for the main classes, settings, errors, events, metrics and traces, and one for the rest of each package. */
 import type { GeneratedFolder } from '../generated.ts';
 import { workspacePackages } from '../workspace.ts';
 import { apiEntries } from './api-exports.ts';
@@ -12,6 +12,7 @@ import { metricsPage } from './metrics-page.ts';
 import { packagePage } from './package-page.ts';
 import { byName, contentOf, type IndexEntry, type Page } from './page.ts';
 import { settingsPage } from './settings-page.ts';
+import { tracesPage } from './traces-page.ts';
 
 export const reference: GeneratedFolder = {
   folder: 'docs/reference',
@@ -29,6 +30,7 @@ export const reference: GeneratedFolder = {
       await errorsPage(packages),
       eventsPage(members),
       metricsPage(members),
+      tracesPage,
       glossaryPage,
     ];
     const shown = new Map(
