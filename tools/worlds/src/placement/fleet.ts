@@ -93,11 +93,13 @@ export class Fleet implements Site {
 
   configOf({ isGateway, name }: Host): ManagerConfigInput {
     const { racks, replaceAfterMs, voters } = this.mix;
+    // No host has a gateway as its seed, so one that starts first needs those that are still down.
+    const seeds = isGateway ? [...this.machines.values()].filter((one) => !one.isGateway) : this.hosts;
     return {
       ...timingsOf(this.mix),
       ...(this.isFormed && { bootstrap: 'never' }),
       voters: isGateway ? this.observer.votersOf(0) : { expect: voters, replaceAfterMs },
-      join: this.hosts.map((host) => `${this.world.addressOf(host.name)}:7946`),
+      join: seeds.map((host) => `${this.world.addressOf(host.name)}:7946`),
       rack: `rack${Number(name.slice(1)) % racks}`,
       clients: { [clientName]: {} },
       leaveQuorumWaitMs,
