@@ -247,3 +247,30 @@ await Promise.all(nodes.map((node) => node.stop()));
   console.log((await manager.query('SELECT cart FROM orders', { group: 3 })).rows); // → [ [ 'cart-17' ] ]
   await manager.stop();
 }
+{
+  const [address, hosts] = ['127.0.0.1:0', [] as ClusterNetworkManager[]];
+  const optionsOf = (at: number) => ({
+    dataDir: `data/placed-${at}`,
+    join: hosts.map(({ gossipAddress }) => formatAddress(gossipAddress)),
+    voters: { expect: 3 },
+  });
+  for (const at of [0, 1]) {
+    const host = await ClusterNetworkManager.create(address, {
+      ...optionsOf(at),
+      shards: { count: 4, replicas: 3, open: ({ dir }) => sqlite({ dir }) },
+    });
+    await host.start();
+    hosts.push(host);
+  }
+  const options = { ...optionsOf(2), queryTimeoutMs: 120_000 };
+  const node = await ClusterNetworkManager.create(address, {
+    ...options, // with dataDir, join and voters: { expect: 3 }
+    shards: { count: 4, replicas: 3, open: ({ dir }) => sqlite({ dir }) },
+  });
+  await node.start();
+  for (const { group } of await node.shards())
+    await node.query('CREATE TABLE IF NOT EXISTS orders (tenant)', { group });
+  await node.query('INSERT INTO orders VALUES (?)', { params: ['acme'], shardKey: 'acme' });
+  console.log((await node.query('SELECT tenant FROM orders', { shardKey: 'acme' })).rows); // → [ [ 'acme' ] ]
+  await Promise.all([node, ...hosts].map((one) => one.stop()));
+}

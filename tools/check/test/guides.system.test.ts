@@ -131,7 +131,7 @@ it('each example that is a program fragment runs unchanged in parts.ts', async (
   const code = readFileSync(join(root, file), 'utf8');
   // The formatter may break lines elsewhere.
   const bare = (text: string): string => text.replaceAll(/^import .*|\s|,(?=\s*[)}\]])/gm, '');
-  const parts = guides.flatMap((page) => [
+  const parts = ['README.md', ...guides].flatMap((page) => [
     ...readFileSync(join(root, page), 'utf8').matchAll(/```ts \w+\n(.*?)```/gs),
   ]);
   expect(parts.length).toBeGreaterThan(15);

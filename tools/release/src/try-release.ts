@@ -15,6 +15,7 @@ export interface TryOptions {
   readonly print?: (line: string) => void;
 }
 
+const installGuide = 'docs/guides/install.md';
 const nodeVersions = ['20', '22', '24', '26'];
 
 /** Yarn 1 refuses every package whose `engines` exclude this Node. */
@@ -91,10 +92,10 @@ export async function tryRelease({ root, release, print = () => {} }: TryOptions
   }
 }
 
-/** What the README says to type in place of `npm install`. */
+/** What the guide says to type in place of `npm install`. */
 function pnpmCommand(root: string): string {
-  const [, flags] = /`pnpm (add .*?)`/s.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
-  if (flags === undefined) throw new Error('README.md does not say how to install with pnpm.');
+  const [, flags] = /`pnpm (add .*?)`/s.exec(readFileSync(join(root, installGuide), 'utf8')) ?? [];
+  if (flags === undefined) throw new Error(`${installGuide} does not say how to install with pnpm.`);
   const { packageManager } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
     packageManager: string;
   };
