@@ -100,7 +100,8 @@ function encode<T>(schema: z.ZodType<T>, value: T, name: string): Uint8Array {
     if (!encoded.success) throw cannotEncode(name, firstIssue(encoded.error));
     return new Uint8Array(encoded.data === undefined ? [] : packValue(packr, encoded.data, packOptions));
   } catch (error) {
-    if (error instanceof z.core.$ZodEncodeError)
+    // By name: the schema may come from another copy of zod, and its `core` namespace would put sixty locales into the bundle.
+    if (error instanceof Error && error.name === 'ZodEncodeError')
       throw unsupportedSchema(name, 'a transform cannot be reversed for encoding; use z.codec');
     throw ClusterError.is(error) ? error : cannotEncode(name, describeError(error));
   }
