@@ -1,5 +1,5 @@
 import { ClusterError } from '@cluster/core';
-import { withoutCredentials } from '@cluster/core/support';
+import { formatDuration, withoutCredentials } from '@cluster/core/support';
 
 export const endpointInvalid = (nodeId: string, problem: string): ClusterError =>
   new ClusterError({
@@ -55,7 +55,7 @@ export const attemptTimedOut = (nodeId: string, timeoutMs: number): ClusterError
   new ClusterError({
     code: 'BALANCER_ATTEMPT_TIMEOUT',
     fault: 'environment',
-    message: `Endpoint ${JSON.stringify(withoutCredentials(nodeId))} did not respond within ${timeoutMs} ms.`,
+    message: `Endpoint ${JSON.stringify(withoutCredentials(nodeId))} did not respond within ${formatDuration(timeoutMs)}.`,
     advice: 'It may still execute the request. Check the endpoint, or raise attemptTimeoutMs.',
   });
 

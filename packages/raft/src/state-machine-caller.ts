@@ -15,6 +15,7 @@ import {
   callRestore,
   callUser,
   detached,
+  formatDuration,
   isPromise,
   rules,
   snapshotsOf,
@@ -250,7 +251,7 @@ export class StateMachineCaller implements StateMachine {
       else
         this.#options.log(
           'warn',
-          `state machine call has not completed after ${longMs / 1000} s: no further entries are applied until it does`,
+          `state machine call has not completed after ${formatDuration(longMs, 's')}: no further entries are applied until it does`,
           { call: nameOf(watched.call), ...(watched.call === 'restore()' && { hint: restoreHint }) },
         );
     });

@@ -6,6 +6,7 @@
  * trace.
  */
 import type { Prng, TimerHandle, Tracer } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import { Counters } from './counters.ts';
 import { InvariantBroken, SimulationFailure } from './failure.ts';
 import type { Host } from './host.ts';
@@ -204,7 +205,10 @@ export class Kernel {
     this.active = event.host;
     try {
       if (this.#sameInstant > eventsAtOneInstantMax) {
-        throw new InvariantBroken('time moves on', `${eventsAtOneInstantMax} events at ${this.#nowMs} ms`);
+        throw new InvariantBroken(
+          'time moves on',
+          `${eventsAtOneInstantMax} events at ${formatDuration(this.#nowMs)}`,
+        );
       }
       if (this.tracer === undefined) run();
       else this.tracer.within(event.cause, run);

@@ -21,7 +21,7 @@ import {
   type TraceSubject,
   Tracer,
 } from '@cluster/core';
-import { argumentError } from '@cluster/core/support';
+import { argumentError, formatDuration } from '@cluster/core/support';
 import { hostClock, worldWallClock } from './clock.ts';
 import type { Counters } from './counters.ts';
 import { diskPort } from './disk/port.ts';
@@ -435,7 +435,7 @@ export class World {
     await runMicrotasks();
     while (!outcome.isThere) {
       if (!this.#kernel.step(endsMs)) {
-        this.fail('what is awaited comes', `the promise did not settle within ${withinMs} ms`);
+        this.fail('what is awaited comes', `the promise did not settle within ${formatDuration(withinMs)}`);
         this.runFor(0);
       }
       await runMicrotasks();

@@ -1,5 +1,6 @@
 /** The errors of this package. A refusal by a peer has the code that the peer gave. */
 import { ClusterError, type ClusterErrorOptions, describeError, type Fault, type Retry } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import { transportErrors } from './error-codes.ts';
 import type { Refusal } from './peer/lifecycle/refusal.ts';
 import type { SessionEnd } from './peer/lifecycle/session.machine.ts';
@@ -106,7 +107,7 @@ export const timedOut = (peer: string, timeoutMs: number, sent: boolean): Cluste
     'TRANSPORT_TIMEOUT',
     'environment',
     sent ? 'unsafe' : 'safe',
-    `No response from ${peer} within ${timeoutMs} ms${sent ? '; the message may have been delivered' : ''}.`,
+    `No response from ${peer} within ${formatDuration(timeoutMs)}${sent ? '; the message may have been delivered' : ''}.`,
     sent ? 'Retry only if the operation is idempotent.' : 'It was not sent. Retry, or use another node.',
   );
 
@@ -160,7 +161,7 @@ export const streamTimedOut = (peer: string, timeoutMs: number): ClusterError =>
   streamOver(
     'TRANSPORT_TIMEOUT',
     'environment',
-    `The stream with ${peer} did not finish within ${timeoutMs} ms.`,
+    `The stream with ${peer} did not finish within ${formatDuration(timeoutMs)}.`,
   );
 
 /** A stream was reset before both sides had ended it. `code` says why. @param byPeer whether the code comes from the peer. */
@@ -216,7 +217,7 @@ export const waitTimedOut = (peer: string, timeoutMs: number, taken: boolean): C
   waitOver(
     'TRANSPORT_TIMEOUT',
     'environment',
-    `The stream with ${peer} made no progress within ${timeoutMs} ms`,
+    `The stream with ${peer} made no progress within ${formatDuration(timeoutMs)}`,
     taken,
   );
 

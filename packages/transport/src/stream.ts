@@ -8,7 +8,7 @@ import {
   toPromise,
   withReason,
 } from '@cluster/core';
-import { onAbort } from '@cluster/core/support';
+import { formatDuration, onAbort } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { Priority } from './peer/outgoing.ts';
 import type { ByteStream, StreamHandlers } from './peer/byte-stream.ts';
@@ -158,7 +158,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
     if (timeoutMs !== undefined)
       deadline = clock.setTimer(timeoutMs, () => {
         const error = streamTimedOut(this.peer, timeoutMs);
-        this.#abort(error, error.code, `it did not finish within ${timeoutMs} ms`);
+        this.#abort(error, error.code, `it did not finish within ${formatDuration(timeoutMs)}`);
       });
     stopWaiting = onAbort(signal, () => this.#abort(withReason(streamAborted(this.peer), signal)));
   }

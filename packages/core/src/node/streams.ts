@@ -1,4 +1,5 @@
 import { connect, createServer, type Socket } from 'node:net';
+import { formatDuration } from '../duration.ts';
 import { assert, type ClusterError } from '../errors.ts';
 import { formatAddress, networkError } from '../port-errors.ts';
 import type { Address, Done, Duplex, DuplexHandlers, DuplexListener, DuplexPort } from '../ports.ts';
@@ -72,7 +73,12 @@ function dial(remote: Address, handlers: DuplexHandlers, timeoutMs: number, done
     fail(fromNetworkFailure(error, `Cannot connect to ${formatAddress(remote)}`));
   const timer = setTimeout(
     () =>
-      fail(networkError('NET_TIMEOUT', `Cannot connect to ${formatAddress(remote)} within ${timeoutMs} ms.`)),
+      fail(
+        networkError(
+          'NET_TIMEOUT',
+          `Cannot connect to ${formatAddress(remote)} within ${formatDuration(timeoutMs)}.`,
+        ),
+      ),
     timeoutMs,
   );
   socket.once('error', failed);

@@ -2,6 +2,7 @@
  * Tells the rare transitions and failures from routine traffic. A live node keeps these steps when its ring wraps, and the lab lists them.
  * It reads only what the trace format has, so it also works on the traces of earlier versions.
  */
+import { formatDuration } from '../duration.ts';
 import { ClusterError } from '../errors.ts';
 import type { TraceStep } from '../trace.ts';
 
@@ -63,7 +64,11 @@ export function notableOf(step: TraceStep): Notable | null {
 function inProcess(input: Fields, node: string): Notable | null {
   const { type, ms, message, code } = input;
   if (type === 'RESUMED' && typeof ms === 'number')
-    return { kind: 'stall', what: 'event loop stalled', reason: `The process did not run for ${ms} ms.` };
+    return {
+      kind: 'stall',
+      what: 'event loop stalled',
+      reason: `The process did not run for ${formatDuration(ms)}.`,
+    };
   if (type === 'SLOW')
     return { kind: 'stall', what: `slow ${String(input['resource'])}`, reason: textOf(input['detail']) };
   if (type === 'LOSSY') return { kind: 'stall', what: 'lossy link', subject: textOf(input['peer']) };

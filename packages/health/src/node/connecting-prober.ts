@@ -2,7 +2,7 @@
 import { isIP, type LookupFunction } from 'node:net';
 import { ClusterError } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
-import { withoutCredentials } from '@cluster/core/support';
+import { formatDuration, withoutCredentials } from '@cluster/core/support';
 import type { Prober } from '../ports.ts';
 import { HostAddresses } from './host-addresses.ts';
 
@@ -53,7 +53,7 @@ export function connectingProber(
       };
       const timer = systemClock.setTimer(timeoutMs, () => {
         const step = connection === undefined ? 'DNS lookup' : target.step;
-        fail(new Error(`${step} timed out after ${timeoutMs} ms`));
+        fail(new Error(`${step} timed out after ${formatDuration(timeoutMs)}`));
       });
       stopResolving = names.resolve(target.host, (outcome) =>
         outcome.ok ? connect(outcome.value) : fail(outcome.error),

@@ -3,6 +3,7 @@ import { type CallOptions, type ClusterError, toPromise } from '@cluster/core';
 import {
   aborted,
   CallChecks,
+  formatDuration,
   interruptible,
   onAbort,
   rules,
@@ -308,7 +309,10 @@ export class Leases implements Locks<FencingToken> {
 }
 
 const waitTimedOut = (name: string, timeoutMs: number): ClusterError =>
-  leasesError('MANAGER_LEASE_TIMEOUT', `Timed out after ${timeoutMs} ms waiting for lock ${name}.`);
+  leasesError(
+    'MANAGER_LEASE_TIMEOUT',
+    `Timed out after ${formatDuration(timeoutMs)} waiting for lock ${name}.`,
+  );
 
 function holderIn({ places }: Line): (LeaseHolder & FencingToken) | null {
   const [first] = places.values();

@@ -8,6 +8,7 @@ import {
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { createSecureContext } from 'node:tls';
 import { ClusterError, describeError } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import type { Cancellable } from '../store/control-store.ts';
 import type { EtcdHttp } from '../store/etcd-store.ts';
 
@@ -120,7 +121,7 @@ export function etcdHttps({ endpoints, tls = {} }: EtcdHttpsOptions): EtcdHttps 
         },
       });
       const timer = setTimeout(
-        () => request.destroy(new Error(`no response within ${timeoutMs} ms`)),
+        () => request.destroy(new Error(`no response within ${formatDuration(timeoutMs)}`)),
         timeoutMs,
       );
     },

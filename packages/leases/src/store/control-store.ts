@@ -7,6 +7,7 @@
  * is a compare-and-swap.
  */
 import type { ClusterError, Done } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import { leasesError } from '../errors.ts';
 
 /** A record as it is stored. */
@@ -109,8 +110,8 @@ export function storeTimedOut(
   timeoutMs: number,
 ): ClusterError {
   const message = cause
-    ? `Could not ${action} within ${timeoutMs} ms: ${cause.message}`
-    : `Could not ${action}: the control store did not respond within ${timeoutMs} ms.`;
+    ? `Could not ${action} within ${formatDuration(timeoutMs)}: ${cause.message}`
+    : `Could not ${action}: the control store did not respond within ${formatDuration(timeoutMs)}.`;
   const advice = `${cause?.advice ?? 'Check that a majority of the voters, or etcd, is up.'} No state changed.`;
   return leasesError('MANAGER_LEASE_TIMEOUT', message, { advice, ...(cause && { cause }) });
 }

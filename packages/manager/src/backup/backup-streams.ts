@@ -1,6 +1,6 @@
 /** Streams a backup from a member to a node without replicas. The reader requests one chunk at a time, which gives backpressure. */
 import { ClusterError, type TimerHandle } from '@cluster/core';
-import { throwIfAborted } from '@cluster/core/support';
+import { formatDuration, throwIfAborted } from '@cluster/core/support';
 import type { CompleteContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
@@ -130,7 +130,7 @@ export class BackupStreams {
     if (stream?.reader !== reader)
       throw managerError(
         'MANAGER_BACKUP_FAILED',
-        `The backup stream was closed after ${idleMs / 1000} s without a read.`,
+        `The backup stream was closed after ${formatDuration(idleMs, 's')} without a read.`,
       );
     stream.idle.cancel();
     this.#waiting.delete(id);

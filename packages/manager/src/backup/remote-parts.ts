@@ -5,6 +5,7 @@
  * the file, and are released if that node dies.
  */
 import type { TimerHandle } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import { managerError } from '../errors.ts';
 import { type ControlMessage, handleControl, settled, unwrap } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
@@ -143,7 +144,7 @@ export class RemoteParts {
     if (served !== undefined) return served;
     throw managerError(
       'MANAGER_BACKUP_FAILED',
-      `${this.#options.context.nodeId} has released its snapshots: it has restarted, or was unreachable for ${leaseMs.expiry / 1000} s.`,
+      `${this.#options.context.nodeId} has released its snapshots: it has restarted, or was unreachable for ${formatDuration(leaseMs.expiry, 's')}.`,
     );
   }
 

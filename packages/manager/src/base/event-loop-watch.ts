@@ -1,6 +1,6 @@
 /** Detects event loop stalls, so that `healthCheck()` can name them as the cause of lost locks and elections, and timeouts can allow for them. */
 import type { Clock } from '@cluster/core';
-import { StallMeter } from '@cluster/core/support';
+import { formatDuration, StallMeter } from '@cluster/core/support';
 
 const tickMs = 250;
 /** Shorter stalls cost at most an election, even with the default timeouts. */
@@ -73,7 +73,7 @@ export class EventLoopWatch {
     this.#note(this.meter.lateMs(nowMs), nowMs);
     if (this.#last === null || nowMs - this.#last.atMs > reportedMs) return null;
     const { delayMs, atMs } = this.#last;
-    return `event loop delay of ${Math.round(delayMs)} ms, ${Math.round((nowMs - atMs) / 1000)} s ago, exceeds stallToleranceMs (${this.#toleranceMs}): this node may lose its locks, sessions and leadership`;
+    return `event loop delay of ${formatDuration(delayMs)}, ${formatDuration(nowMs - atMs, 's')} ago, exceeds stallToleranceMs (${this.#toleranceMs}): this node may lose its locks, sessions and leadership`;
   }
 
   stop(): void {

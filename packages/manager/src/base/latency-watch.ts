@@ -8,6 +8,7 @@
  * The limits are fixed: a baseline would learn that a disk is normal if it was slow from the start. The watch has no timer.
  */
 import type { Clock, Logger, Tracer } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 
 /** A resource for which the requests of a node have recently had to wait. */
 export interface SlowResource {
@@ -307,10 +308,9 @@ function reportOf(
   const slow = seconds.flatMap(({ ms }) => (ms > 0 ? ms : [])).toSorted((a, b) => a - b);
   const latencyMs = Math.round(slow[slow.length >> 1] ?? 0);
   const { name, phrase } = resources[resource];
-  const figure = latencyMs < 1000 ? `${latencyMs} ms` : `${(latencyMs / 1000).toFixed(1)} s`;
   const durationMs = Math.round(lastSlowMs - sinceMs);
   const where =
     database === undefined ? '' : ` in ${database.startsWith('shard') ? '' : 'shard '}${database}`;
-  const detail = `${name}: ${phrase} ${figure}${where}${holder === undefined ? '' : `, last held by ${holder}`}`;
+  const detail = `${name}: ${phrase} ${formatDuration(latencyMs, 's')}${where}${holder === undefined ? '' : `, last held by ${holder}`}`;
   return { resource, ...(database !== undefined && { database }), latencyMs, durationMs, detail };
 }

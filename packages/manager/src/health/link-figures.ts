@@ -1,4 +1,5 @@
 /** The latency and packet loss of a link, in words. */
+import { formatDuration } from '@cluster/core/support';
 import type { PathView } from './ports.ts';
 
 /** TCP retransmissions slow a link long before its path counts as degraded. The first probes are too small a sample. */
@@ -8,7 +9,7 @@ const lossy = { ratioMin: 0.05, samplesMin: 8 };
 export function linkFigures({ averageMs, smoothedMs = averageMs, packetLoss, lossRatio }: PathView): string {
   const [packets, probes] = [packetLoss, lossRatio].map((ratio) => Math.round(100 * (ratio ?? 0)));
   const figures = [
-    smoothedMs === null ? [] : `round trip ${Math.round(smoothedMs)} ms`,
+    smoothedMs === null ? [] : `round trip ${formatDuration(smoothedMs)}`,
     packets ? `${packets}% packet loss` : probes ? `${probes}% of probes lost` : [],
   ].flat();
   return figures.length === 0 ? '' : ` (${figures.join(', ')})`;

@@ -4,7 +4,7 @@
  * aborted.
  */
 import { type Clock, ClusterError, describeError, withReason } from '@cluster/core';
-import { onAbort } from '@cluster/core/support';
+import { formatDuration, onAbort } from '@cluster/core/support';
 import { RemoteHandlerError } from '@cluster/transport';
 import type { ByteResponder, SendOptions } from './ports.ts';
 
@@ -54,7 +54,7 @@ export class Loopback {
           ended(
             'TRANSPORT_TIMEOUT',
             'environment',
-            `The handler on this node did not respond within ${timeoutMs} ms.`,
+            `The handler on this node did not respond within ${formatDuration(timeoutMs)}.`,
           ),
         ),
       );

@@ -11,7 +11,7 @@ import {
   type DuplexHandlers,
   type DuplexPort,
 } from '@cluster/core';
-import { asClusterError } from '@cluster/core/support';
+import { asClusterError, formatDuration } from '@cluster/core/support';
 import type {
   PeerDirectory,
   Place,
@@ -116,7 +116,7 @@ export class SimulatedStreams implements SecureStreamPort {
           abandon();
           end({ ok: false, error: connectFailed(message) });
         };
-        const silent = `${remote.host} did not answer within ${timeoutMs} ms.`;
+        const silent = `${remote.host} did not answer within ${formatDuration(timeoutMs)}.`;
         const timer = clock.setTimer(timeoutMs, () => fail(silent));
         open((outcome) => {
           if (!outcome.ok) return fail(outcome.error.message);

@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { type CallOptions, ClusterError, describeError } from '@cluster/core';
-import { failureSchema } from '@cluster/core/support';
+import { failureSchema, formatDuration } from '@cluster/core/support';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import { managerError } from '../errors.ts';
 import type { ClusterStatus } from '../health/cluster-status.ts';
@@ -78,7 +78,7 @@ async function open(
           reject(
             managerError(
               'MANAGER_CONNECT_FAILED',
-              `The node on ${dataDir} did not respond within ${timeoutMs} ms.`,
+              `The node on ${dataDir} did not respond within ${formatDuration(timeoutMs)}.`,
               {
                 advice:
                   'Its process is suspended or overloaded. A change that was requested may still be applied.',

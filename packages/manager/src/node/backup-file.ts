@@ -8,7 +8,7 @@ import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { ClusterError, describeError, toPromise } from '@cluster/core';
 import { fileDisk, renameDurably } from '@cluster/core/node';
-import { throwIfAborted } from '@cluster/core/support';
+import { formatDuration, throwIfAborted } from '@cluster/core/support';
 import { type BackupLog, verifyBackup } from '@cluster/raft/node';
 import { asClusterError, managerError } from '../errors.ts';
 import type { BackupOptions } from '../backup/backup.ts';
@@ -186,9 +186,9 @@ async function* received(
   const chunks = socket[Symbol.asyncIterator]() as AsyncIterableIterator<Buffer>;
   // Only the wait for the node counts, not the time that the reader takes.
   const next = async (): Promise<Buffer | undefined> => {
-    const giveUp = (): unknown =>
-      socket.destroy(failed(`The node on ${dataDir} sent nothing for ${timeoutMs} ms.`));
-    const timer = timeoutMs === undefined ? undefined : setTimeout(giveUp, timeoutMs);
+    const giveUp = (waitedMs: number): unknown =>
+      socket.destroy(failed(`The node on ${dataDir} sent nothing for ${formatDuration(waitedMs)}.`));
+    const timer = timeoutMs === undefined ? undefined : setTimeout(() => giveUp(timeoutMs), timeoutMs);
     try {
       return (await chunks.next()).value as Buffer | undefined;
     } catch (cause) {

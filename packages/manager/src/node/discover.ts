@@ -2,6 +2,7 @@
 import dns from 'node:dns/promises';
 import { connect } from 'node:tls';
 import { type Address, describeError, formatAddress } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import { parseAddress } from '../config.ts';
 import { managerError } from '../errors.ts';
 import { seedsOf } from './seeds.ts';
@@ -52,7 +53,7 @@ function nodeAt(
         resolve(identity.id);
       },
     );
-    socket.setTimeout(timeoutMs, () => fail(`no TLS handshake within ${timeoutMs} ms`));
+    socket.setTimeout(timeoutMs, () => fail(`no TLS handshake within ${formatDuration(timeoutMs)}`));
     socket.on('error', (error) => fail(describeError(error)));
     socket.on('close', () => signal.removeEventListener('abort', abort));
     if (signal.aborted) abort();

@@ -6,6 +6,7 @@
  * certificate and key do not match, the old pair stays in use and the new one is retried.
  */
 import type { Clock, Logger, TimerHandle } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import { asClusterError, managerError } from '../errors.ts';
 
 const everyMs = 5000;
@@ -87,7 +88,7 @@ export class CertificateRenewal<Tls extends object> {
       const { line } = asClusterError(error);
       if (line !== this.#lastReason) {
         this.#lastReason = line;
-        const again = `keeping the old ones, and retrying every ${everyMs / 1000} s`;
+        const again = `keeping the old ones, and retrying every ${formatDuration(everyMs, 's')}`;
         const message = `cannot load the changed certificate files ${this.#options.what}: ${again}`;
         this.#options.logger.log('warn', message, { reason: line });
       }

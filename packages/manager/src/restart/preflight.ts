@@ -2,6 +2,7 @@
  * The checks of a rolling restart: may a node stop, has it drained, has it returned? Each check is pure, and returns
  * the obstacle as a phrase, or null.
  */
+import { formatDuration } from '@cluster/core/support';
 import { failoverRecord, nodeLeaseRecord, type RecordsView } from '@cluster/leases';
 import { marginOf } from '../replication/fault-tolerance.ts';
 import type { NodeReport } from '../messaging/control-schemas.ts';
@@ -38,7 +39,7 @@ export function restartObstacle(node: string, situation: Situation): string | nu
   for (const [id, report] of reports) {
     if (!report?.life) return `${id} has no lease yet`;
     if (report.oldestTransactionMs > transactionMsMax)
-      return `a transaction on ${id} has been open for more than ${transactionMsMax} ms`;
+      return `a transaction on ${id} has been open for more than ${formatDuration(transactionMsMax)}`;
   }
   for (const [lease, { value }] of records.all(failoverRecord))
     if (value.step !== 'done') return `the failover of ${lease} is in progress`;

@@ -16,7 +16,7 @@ import {
   type Tracer,
   type Typed,
 } from '@cluster/core';
-import { backoffMs, type FailureDetails, FailureLog } from '@cluster/core/support';
+import { backoffMs, type FailureDetails, FailureLog, formatDuration } from '@cluster/core/support';
 import {
   type Cancellable,
   type ControlStore,
@@ -277,7 +277,9 @@ export class RollingRestart {
       const node = value.node as string;
       const obstacle =
         stopObstacle(node, situation) ??
-        (clock.nowMs() - askedMs > reportMs ? `the nodes took more than ${reportMs} ms to report` : null) ??
+        (clock.nowMs() - askedMs > reportMs
+          ? `the nodes took more than ${formatDuration(reportMs)} to report`
+          : null) ??
         // If the drained node was the lease controller, the next heartbeat finds the new one.
         (lease.isHeld() ? null : "this node's lease has lapsed");
       if (obstacle === null) return this.#callHook(node, revision);

@@ -82,7 +82,7 @@ test('an fsync that never returns is reported', async () => {
   const { disk, slow, pass } = node();
   disk.begin();
   await pass(8000);
-  expect(slow()).toEqual([expect.stringMatching(/^slow disk: .* \d\.\d s$/)]);
+  expect(slow()).toEqual([expect.stringMatching(/^slow disk: .* takes 8 s$/)]);
 });
 
 test('outliers, a backlog of fast writes and a full disk are not reported', async () => {
@@ -137,7 +137,7 @@ test('a stall counts for every second that it lasts', async () => {
     state.stalledMs += 3000;
     await pass(3000);
   }
-  expect(slow()).toEqual(['slow event loop: timers are delayed by 3.0 s']);
+  expect(slow()).toEqual(['slow event loop: timers are delayed by 3 s']);
 });
 
 test('an fsync counts for every second that it lasts', async () => {

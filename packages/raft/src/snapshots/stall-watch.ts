@@ -3,6 +3,7 @@
  * its retry would then be cancelled too.
  */
 import type { Clock, Done, Logger, TimerHandle } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import type { RaftStatus } from '../api.ts';
 
 const stalledAfterMs = 60_000;
@@ -67,7 +68,7 @@ export class StallWatch {
       if (call.idleMs === stalledAfterMs)
         this.#log(
           'warn',
-          `state machine snapshot or flush has made no progress for ${stalledAfterMs / 1000} s: the Raft log is not compacted, and no snapshot is sent`,
+          `state machine snapshot or flush has made no progress for ${formatDuration(stalledAfterMs, 's')}: the Raft log is not compacted, and no snapshot is sent`,
           { call: call.name },
         );
     });

@@ -1,4 +1,5 @@
 import { type Address, type ClusterError, formatAddress, networkError } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 
 export const addressInUse = (at: Address): ClusterError =>
   networkError('NET_ADDRESS_IN_USE', `${formatAddress(at)} is in use on this host.`);
@@ -10,7 +11,7 @@ export const refused = (at: Address): ClusterError =>
   networkError('NET_REFUSED', `Connection to ${formatAddress(at)} refused.`);
 
 export const dialTimedOut = (at: Address, timeoutMs: number): ClusterError =>
-  networkError('NET_TIMEOUT', `Cannot connect to ${formatAddress(at)} within ${timeoutMs} ms.`);
+  networkError('NET_TIMEOUT', `Cannot connect to ${formatAddress(at)} within ${formatDuration(timeoutMs)}.`);
 
 export const reset = (at: Address, why: string): ClusterError =>
   networkError('NET_RESET', `The stream to ${formatAddress(at)} was reset: ${why}.`);

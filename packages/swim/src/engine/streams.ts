@@ -3,6 +3,7 @@
  * and a size limit. Received messages are decoded here and passed to the core as inputs.
  */
 import type { Address, ClusterError, Duplex, TimerHandle } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import type { SeedFailure, SwimEffect } from '../core/effects.ts';
 import { noBytes, type PeerRecord, type Ping, type PushPull, type RejectReason } from '../core/messages.ts';
 import { seedFailureCode } from '../errors.ts';
@@ -281,7 +282,8 @@ export class Streams {
       this.#drop(id, conversation);
       result.fail(code, reason);
     };
-    const expire = (): void => fail(seedFailureCode.timeout, `no answer within ${config.streamTimeoutMs} ms`);
+    const expire = (): void =>
+      fail(seedFailureCode.timeout, `no answer within ${formatDuration(config.streamTimeoutMs)}`);
     const conversation: Conversation = {
       timer: ports.clock.setTimer(config.streamTimeoutMs, expire),
       stream: null,

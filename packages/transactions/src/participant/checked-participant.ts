@@ -3,7 +3,7 @@
  * completes once, in time, and with a value of the right type. Any other behaviour becomes a typed error.
  */
 import { type Clock, ClusterError, describeError, type Done, type Outcome } from '@cluster/core';
-import { type ErrorDetails, isPromise } from '@cluster/core/support';
+import { type ErrorDetails, formatDuration, isPromise } from '@cluster/core/support';
 import { transactionsError } from '../errors.ts';
 import type { Participant, Statement, TransactionOutcome, Vote } from '../ports/participant.ts';
 import { isSqlValue, sqlValueTypes } from '../sql/sql-values.ts';
@@ -119,7 +119,9 @@ export class CheckedParticipant implements Participant {
       state = 'timedOut';
       if (abandons !== null) onAbandoned?.(abandons);
       // Retrying is safe, and the participant may be faster next time.
-      done(this.#failed(`did not complete ${what} within ${callTimeoutMs} ms`, { retry: 'safe' }));
+      done(
+        this.#failed(`did not complete ${what} within ${formatDuration(callTimeoutMs)}`, { retry: 'safe' }),
+      );
     });
     const end = (outcome: Outcome<T>): void => {
       const before = state;

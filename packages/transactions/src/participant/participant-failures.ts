@@ -3,7 +3,12 @@
  * their errors. They are logged and traced here, and kept for the health check until the call succeeds.
  */
 import type { ClusterError } from '@cluster/core';
-import { FailureLog, type FailureLogOptions, withoutCredentials } from '@cluster/core/support';
+import {
+  FailureLog,
+  type FailureLogOptions,
+  formatDuration,
+  withoutCredentials,
+} from '@cluster/core/support';
 import type { TransactionOutcome } from '../ports/participant.ts';
 import { type PartKey, partName } from './participation-core.ts';
 
@@ -73,7 +78,7 @@ export class ParticipantFailures {
       if (first === undefined) return [];
       const { id, participant, outcome, sinceMs, error } = first;
       const others = all.length > 1 ? ` and ${all.length - 1} more` : '';
-      const age = `${Math.round((nowMs - sinceMs) / 1000)} s old`;
+      const age = `${formatDuration(nowMs - sinceMs, 's')} old`;
       return `${participant} cannot finish transaction ${id} (${outcome}, ${age})${others}, which may hold locks: ${reasonOf(error)}`;
     });
     const listings = [...this.#listings].map(

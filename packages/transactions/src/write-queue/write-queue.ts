@@ -11,7 +11,7 @@ import {
   type MachineEffect,
   type Tracer,
 } from '@cluster/core';
-import { backoffMs, FairQueue } from '@cluster/core/support';
+import { backoffMs, FairQueue, formatDuration } from '@cluster/core/support';
 import { transactionsError } from '../errors.ts';
 import type { DatabaseLoad } from '../ports/database.ts';
 import { type WriteQueueEvent, writeQueueMachine } from './write-queue.machine.ts';
@@ -134,7 +134,7 @@ export class WriteQueue<Lock> {
     const timer = clock.setTimer(waitMaxMs, () =>
       this.#handle(() => {
         this.#waiting.remove(client, waiter);
-        const message = `The database is locked: the transaction has waited for the limit of ${waitMaxMs} ms.`;
+        const message = `The database is locked: the transaction has waited for the limit of ${formatDuration(waitMaxMs)}.`;
         done({ ok: false, error: transactionsError('MANAGER_DATA_HELD', message) });
       }),
     );

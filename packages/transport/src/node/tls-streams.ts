@@ -20,7 +20,7 @@ import {
   type TimerHandle,
 } from '@cluster/core';
 import { listenOptions, markShared, systemClock, withoutAsyncContext } from '@cluster/core/node';
-import { StallMeter } from '@cluster/core/support';
+import { formatDuration, StallMeter } from '@cluster/core/support';
 import { type Attempt, dialPlace, type Stop } from '../staggered-dial.ts';
 import { identityOf, isRefusal } from '../peer/lifecycle/identity.ts';
 import type { Certified } from '../peer/lifecycle/protocol.ts';
@@ -248,7 +248,7 @@ export class TlsStreams implements SecureStreamPort {
     const closed = (): void =>
       fail('TRANSPORT_CONNECT_FAILED', 'closed the connection during the TLS handshake');
     const timer = new StallMeter(systemClock).setTimer(timeoutMs, () =>
-      fail('TRANSPORT_CONNECT_FAILED', `did not answer within ${timeoutMs} ms`),
+      fail('TRANSPORT_CONNECT_FAILED', `did not answer within ${formatDuration(timeoutMs)}`),
     );
     try {
       stopConnecting = connect((outcome) => {

@@ -1,4 +1,5 @@
 import type { ClusterError } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import { failure, type HealthCheck } from './check.ts';
 
 export interface ProcessInput {
@@ -37,7 +38,7 @@ export const databaseChecks = ({ stuckMs }: ProcessInput): HealthCheck[] =>
   stuckMs > stuckMsMax
     ? failure(
         'database',
-        `queries are queued, and none has completed for ${Math.round(stuckMs / 1000)} s`,
+        `queries are queued, and none has completed for ${formatDuration(stuckMs, 's')}`,
         true,
       )
     : [];

@@ -1,4 +1,5 @@
 import type { ClusterError } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import type { VoterReport } from '../../messaging/control-schemas.ts';
 import { groupLabel, mainGroupName, replicaIn, shardGroupOf } from '../../replication/fault-tolerance.ts';
 import { leaderlessMsMax } from '../../replication/voter-reports.ts';
@@ -32,7 +33,7 @@ export function replicaChecks({ log }: RaftInput): HealthCheck[] {
         leaderId ??
         (isCutOff
           ? 'this node was the leader, and has lost contact with the quorum'
-          : `no leader for ${Math.round(leaderlessMs ?? 0)} ms`),
+          : `no leader for ${formatDuration(leaderlessMs ?? 0)}`),
       isRequired: isLong || (isCutOff && !toleratesCutOff),
     },
     {

@@ -1,4 +1,5 @@
 import type { ClusterError } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import { describeDiskProblem, type DiskProblem } from '../../base/disk-problem.ts';
 import type { CompleteStatus } from '../../replication/ports.ts';
 import { failure, type HealthCheck } from './check.ts';
@@ -36,7 +37,7 @@ export function snapshotChecks({ groups }: StorageInput): HealthCheck[] {
     const detail =
       stall === undefined
         ? `snapshots or flushes of ${name} fail (${count} in a row), so ${effect}: ${reason}`
-        : `the state machine of ${name} has made no progress in ${stall.call} for ${stall.idleMs / 1000} s, so ${effect}: restart this node if the call hangs`;
+        : `the state machine of ${name} has made no progress in ${stall.call} for ${formatDuration(stall.idleMs, 's')}, so ${effect}: restart this node if the call hangs`;
     return failure('snapshots', detail, awaitsJump);
   });
 }

@@ -1,7 +1,7 @@
 /** One run of the suite: its current step, its first failure, and what it must close. */
 import { ClusterError, describeError } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
-import { abortable } from '@cluster/core/support';
+import { abortable, formatDuration } from '@cluster/core/support';
 import type { ConformanceFixture } from './fixture.ts';
 import { type Rule, violation } from './rules.ts';
 import type { StorageModel } from './storage-model.ts';
@@ -47,7 +47,7 @@ export class Run {
     this.#activity = activity;
     const timer = systemClock.setTimer(this.timeoutMs, () => {
       const calls = [...this.inFlight].map(({ name }) => `; ${name} has not completed`).join('');
-      this.fail(`it timed out after ${this.timeoutMs} ms${calls}`);
+      this.fail(`it timed out after ${formatDuration(this.timeoutMs)}${calls}`);
     });
     try {
       return await abortable(this.signal, ({ reason }) => reason as Error, work);

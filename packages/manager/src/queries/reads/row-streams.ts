@@ -3,7 +3,7 @@
  * backpressure.
  */
 import { type CallOptions, type Clock, ClusterError, type TimerHandle } from '@cluster/core';
-import { failureOf, Shares } from '@cluster/core/support';
+import { failureOf, formatDuration, Shares } from '@cluster/core/support';
 import type { SqlParams, SqlValue, ShardKey } from '@cluster/transactions';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { asClusterError, managerError } from '../../errors.ts';
@@ -115,7 +115,7 @@ export class RowStreams {
     if (found === undefined)
       throw managerError(
         'MANAGER_QUERY_FAILED',
-        `The result stream was closed after ${idleMs / 1000} s without a read.`,
+        `The result stream was closed after ${formatDuration(idleMs, 's')} without a read.`,
       );
     found.timer.cancel();
     this.#waiting.delete(name);

@@ -1,4 +1,5 @@
 /** The checks of `drain.machine.ts`, and the responses to them. Each check returns the obstacle as a phrase, or null. */
+import { formatDuration } from '@cluster/core/support';
 import type { CompleteContext } from '../../context.ts';
 import type { Deadline } from '../../deadline.ts';
 import { handleControl } from '../../messaging/control.ts';
@@ -70,7 +71,7 @@ export class DrainChecks {
     if (!messenger.isConnected(nodeId))
       return Math.min(reports.lostMsAgo(nodeId), context.clock.nowMs() - this.#startedMs) >= restartMs
         ? null
-        : `it is unreachable, and has ${restartMs / 1000} s to return and delete its replicas`;
+        : `it is unreachable, and has ${formatDuration(restartMs, 's')} to return and delete its replicas`;
     const reply = await tryControl(messenger, nodeId, controlMessages.drainedReplicas, undefined, call);
     if (reply.type === 'response') return describe(reply.value);
     // A release before 0.8 can neither open nor delete a placed replica.

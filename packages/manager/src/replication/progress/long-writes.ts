@@ -4,7 +4,7 @@
  * Only linearizable reads depend on the reports for their safety: see `progress.machine.ts`. Everything else here is advisory.
  */
 import type { ClusterError } from '@cluster/core';
-import { onAbort } from '@cluster/core/support';
+import { formatDuration, onAbort } from '@cluster/core/support';
 import type { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
 import type { CompleteLog } from '../ports.ts';
@@ -88,12 +88,12 @@ export class LongWrites {
   get blocker(): ClusterError | null {
     const applying = this.#blockingEntry();
     if (applying === null) return null;
-    const seconds = Math.ceil(applying.elapsedMs / 1000);
+    const elapsed = formatDuration(applying.elapsedMs, 's');
     return managerError(
       'MANAGER_WRITES_BLOCKED',
       this.#hasLongTransaction
-        ? `A long transaction has blocked other writes for ${seconds} s.`
-        : `The write in Raft log entry ${applying.index} has run for ${seconds} s, and blocks later writes.`,
+        ? `A long transaction has blocked other writes for ${elapsed}.`
+        : `The write in Raft log entry ${applying.index} has run for ${elapsed}, and blocks later writes.`,
     );
   }
 

@@ -13,7 +13,7 @@ import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ClusterError, type Done, type TimerHandle, toPromise } from '@cluster/core';
-import { onAbort, throwIfAborted } from '@cluster/core/support';
+import { formatDuration, onAbort, throwIfAborted } from '@cluster/core/support';
 import type { WriteAdmission } from '@cluster/transactions';
 import type { Script, SqlStep } from '../../script.ts';
 import { isSchemaChange, parseStatements } from '../../statements.ts';
@@ -309,7 +309,7 @@ const tooLong = (timeMaxMs: number): ClusterError =>
   new ClusterError({
     code: 'SQL_WRITE_TOO_LONG',
     fault: 'caller',
-    message: `The statement ${timeMaxMs === Infinity ? '' : `exceeded the limit of ${timeMaxMs} ms, or `}ran out of memory or disk space in a dry run. It was not executed.`,
+    message: `The statement ${timeMaxMs === Infinity ? '' : `exceeded the limit of ${formatDuration(timeMaxMs)}, or `}ran out of memory or disk space in a dry run. It was not executed.`,
     advice:
       'Check for an unbounded recursive CTE or a join without a condition. Split a write that needs more time, run it with migrate(), or raise `writeTimeMaxMs`.',
     retry: 'useless',

@@ -6,6 +6,7 @@
  * which also keeps the database lock, until it commits or has been idle for as long as a lock normally lasts.
  */
 import type { Clock, Done } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import type { DatabaseLoad } from '@cluster/transactions';
 import { readCommand } from '../../commands.ts';
 import { type Batch, changesSchema } from './batch-parts.ts';
@@ -163,10 +164,10 @@ export class LongWork {
 
   #warn({ entries }: Batch): void {
     const { dir, ports } = this.#options;
-    const seconds = slowMs / 1000;
+    const elapsed = formatDuration(slowMs, 's');
     const entry = entries.find(({ index }) => index === this.currentEntry);
-    const running = `in Raft log entry ${entry?.index} of ${dir} has run for ${seconds} s, and blocks other writes.`;
-    let message = `A transaction has blocked the writes to ${dir} for ${seconds} s. They resume when it ends.`;
+    const running = `in Raft log entry ${entry?.index} of ${dir} has run for ${elapsed}, and blocks other writes.`;
+    let message = `A transaction has blocked the writes to ${dir} for ${elapsed}. They resume when it ends.`;
     if (entry !== undefined)
       message = changesSchema(readCommand(entry.command))
         ? `The schema migration or VACUUM ${running} Let it finish: after a restart, it would run again from its start.`

@@ -3,6 +3,7 @@
  * this node forwards its calls: see `gateway-service.ts`.
  */
 import { ClusterError, describeError } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import { transactionsError } from '@cluster/transactions';
 import type { DatabaseHost } from '@cluster/transactions/database';
 import { noRows, type SqlColumn, type SqlSuccess } from '../../results.ts';
@@ -66,7 +67,9 @@ export class Gateway {
       }
       await sleep(clock, searchMs.pause);
     }
-    throw new SqliteError('SQLITE_BUSY', `no replica was available for ${searchMs.max} ms`, { cause });
+    throw new SqliteError('SQLITE_BUSY', `no replica was available for ${formatDuration(searchMs.max)}`, {
+      cause,
+    });
   }
 }
 

@@ -6,7 +6,7 @@
  * and fails.
  */
 import { ClusterError, type TimerHandle, toPromise } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import { complete, formatDuration } from '@cluster/core/support';
 import { transactionsError } from '@cluster/transactions';
 import type { InteractiveTransaction } from '@cluster/transactions/database';
 import { accepted } from '../../errors.ts';
@@ -185,7 +185,7 @@ export class LocalTransaction implements OpenTransaction {
     const { timeoutMs } = this.#options;
     this.#timer = clock.setTimer(delayMs, () => {
       const leftMs = timeoutMs - ((this.#busySinceMs ?? clock.nowMs()) - beganMs - this.#busyMs);
-      if (leftMs < 1) this.#control.abort(`it exceeded the limit of ${timeoutMs} ms`);
+      if (leftMs < 1) this.#control.abort(`it exceeded the limit of ${formatDuration(timeoutMs)}`);
       else this.#limitTime(beganMs, Math.max(leftMs, busyCheckMs));
     });
   }

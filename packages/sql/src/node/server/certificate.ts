@@ -5,6 +5,7 @@ import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { describeError } from '@cluster/core';
 import { readTextFile } from '@cluster/core/node';
+import { formatDuration } from '@cluster/core/support';
 import type { DatabaseHost } from '@cluster/transactions/database';
 
 const reloadMs = 5000;
@@ -98,7 +99,7 @@ export class ServerCertificate {
       this.#failure = { reason, count: reason === this.#failure.reason ? this.#failure.count + 1 : 1 };
       // One failure is normal while only one of the two files has been replaced.
       if (this.#failure.count !== 2) return;
-      const again = `keeping the old ones, and retrying every ${reloadMs / 1000} s`;
+      const again = `keeping the old ones, and retrying every ${formatDuration(reloadMs, 's')}`;
       logger?.log('warn', `cannot load the changed certificate files of the SQL port: ${again}`, { reason });
     }
   }

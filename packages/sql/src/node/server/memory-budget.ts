@@ -10,7 +10,7 @@
  *    requests that each hold a part of the pool cannot deadlock. Open transactions have an overdraft of their own, since the other requests
  *    may be waiting for them.
  */
-import { Shares } from '@cluster/core/support';
+import { formatDuration, Shares } from '@cluster/core/support';
 import { HttpError } from './http-error.ts';
 
 const allowanceBytes = 16 * 1024;
@@ -63,7 +63,7 @@ export class Lease {
   /** Waits until it has this size. @throws HttpError `SERVER_OVERLOADED` after a minute, or when the connection has closed */
   async resize(bytes: number, timeoutMs: number = waitMaxMs): Promise<void> {
     if (this.tryResize(bytes) || (await this.#budget.wait(this, bytes - this.bytes, timeoutMs))) return;
-    const message = `The request waited ${timeoutMs / 1000} s for ${bytes} bytes of memory, which other requests are using.`;
+    const message = `The request waited ${formatDuration(timeoutMs, 's')} for ${bytes} bytes of memory, which other requests are using.`;
     throw new HttpError(503, 'SERVER_OVERLOADED', message);
   }
 

@@ -13,7 +13,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { Shares } from '@cluster/core/support';
+import { formatDuration, Shares } from '@cluster/core/support';
 import { mainParticipant } from '@cluster/transactions/database';
 import { hostOf, type SqlCluster } from '../clients/cluster.ts';
 import {
@@ -74,7 +74,7 @@ export const expired = (): HttpError =>
   new HttpError(
     400,
     'STREAM_EXPIRED',
-    `The stream has expired: it was closed, its node is down, or it was idle for more than ${idleMaxMs.transaction / 1000} s. An open transaction was rolled back.`,
+    `The stream has expired: it was closed, its node is down, or it was idle for more than ${formatDuration(idleMaxMs.transaction, 's')}. An open transaction was rolled back.`,
   );
 
 export const shuttingDown = (): HttpError =>

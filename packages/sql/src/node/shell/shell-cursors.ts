@@ -1,6 +1,6 @@
 /** Describes the queries of `cluster sql`, and serves their results in pages. A cursor reads one snapshot, and has no size limit. */
 import { ClusterError, type TimerHandle } from '@cluster/core';
-import { failureOf, refusalFor } from '@cluster/core/support';
+import { failureOf, formatDuration, refusalFor } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import { ClusterAccess, type SqlCluster } from '../clients/cluster.ts';
@@ -96,6 +96,6 @@ const closed = (): ClusterError =>
   new ClusterError({
     code: 'MANAGER_QUERY_FAILED',
     fault: 'environment',
-    message: `The result stream was closed: it made no progress for ${idleMaxMs / 1000} s, or its node has restarted.`,
+    message: `The result stream was closed: it made no progress for ${formatDuration(idleMaxMs, 's')}, or its node has restarted.`,
     advice: 'Run the query again.',
   });
