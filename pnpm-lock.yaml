@@ -129,6 +129,9 @@ catalogs:
     reflect-metadata:
       specifier: ^0.2.2
       version: 0.2.2
+    rolldown:
+      specifier: 1.2.19
+      version: 1.2.19
     sqlite-previous:
       specifier: npm:@photostructure/sqlite@1.2.1
       version: 1.2.1
@@ -1016,6 +1019,9 @@ importers:
       publint:
         specifier: 'catalog:'
         version: 0.3.25
+      rolldown:
+        specifier: 'catalog:'
+        version: 1.2.19
       zod:
         specifier: 'catalog:'
         version: 4.6.7

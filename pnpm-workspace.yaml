@@ -48,6 +48,7 @@ catalog:
   publint: 0.3.25
   re2js: ^2.10.0
   reflect-metadata: ^0.2.2
+  rolldown: 1.2.19
   # The engine of earlier releases, for upgrade tests.
   sqlite-previous: npm:@photostructure/sqlite@1.2.1
   tsx: ^4.23.15

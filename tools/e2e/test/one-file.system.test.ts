@@ -1,9 +1,10 @@
-// The recipe of the guide "Deploy a cluster" for bundles, on the packed packages.
-import { execFileSync } from 'node:child_process';
+// The recipe of the guide "Deploy a cluster" for bundles, and what it says about stack traces, on the packed packages.
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -11,7 +12,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { installPacked, packTimeoutMs, type Project, root } from './testing.ts';
 
 const guide = readFileSync(join(root, 'docs/guides/deploy.md'), 'utf8');
@@ -80,4 +81,45 @@ it('the bundle also runs elsewhere, with the binding as its only dependency', ()
     join(out, 'node_modules/@photostructure'),
   );
   expect(bundleAndRun('module', out)).toBe('[[42]]\n');
+});
+
+describe('the installed code', () => {
+  const installed = (path: string): string => join(project.directory, 'node_modules/@cluster', path);
+
+  /** What Node prints for an uncaught error of the manager. */
+  function uncaught(...flags: readonly string[]): string {
+    const failing = `import { ClusterNetworkManager } from '@cluster/manager/node';
+      await ClusterNetworkManager.create({ stopTimeoutMs: 'soon' });`;
+    const args = [...flags, '--input-type=module', '-e', failing];
+    const env = { ...process.env, NODE_OPTIONS: '' };
+    return spawnSync(process.execPath, args, { cwd: project.directory, env, encoding: 'utf8' }).stderr;
+  }
+
+  it('prints one readable line for an uncaught error, and frames with the names of the source', () => {
+    const printed = uncaught();
+    expect(printed.split('\n')[1]).toMatch(/^\t+(return|throw) new \w+\(.{0,60}$/);
+    expect(printed).toMatch(
+      /at (async )?ClusterNetworkManager\.create \(\S+manager\/dist\/shared\/node\/create\.js:/,
+    );
+  });
+
+  it('has source maps that lead to the line in src', () => {
+    const frame = /\.create \(\S+@cluster\/(manager\/src\/node\/create\.ts):(\d+):/;
+    const [, path = '', line] = frame.exec(uncaught('--enable-source-maps')) ?? [];
+    expect(readFileSync(installed(path), 'utf8').split('\n')[Number(line) - 1]).toContain(
+      'parseGivenSettings(',
+    );
+  });
+
+  it('is in files without a hash in their name, and without what would waste heap', () => {
+    const files = readdirSync(installed('.'), { recursive: true, encoding: 'utf8' }).filter(
+      (path) => path.endsWith('.js') && !path.startsWith('sql/'),
+    );
+    // A trailing digit would mean that two chunks have one name, and that the bundler has numbered them.
+    expect(files.filter((path) => !/^[a-z/.-]+\.js$/.test(path))).toEqual([]);
+    const containing = (pattern: RegExp): readonly string[] =>
+      files.filter((path) => pattern.test(readFileSync(installed(path), 'utf8')));
+    expect(containing(/[\u0100-\uFFFF]/)).toEqual([]);
+    expect(containing(/zod\/v4\/locales\/(?!en\.)/)).toEqual([]);
+  });
 });

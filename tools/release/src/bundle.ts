@@ -1,15 +1,25 @@
-/** Node takes half a second to load five hundred modules, so the packages have their code in a few files. */
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, sep } from 'node:path';
+/**
+ * Node takes half a second to load five hundred modules, so the packages have their code in a few files. Users debug and patch those
+ * files, so they are formatted, and keep the names of the source.
+ *
+ * The bundler is Rolldown, because esbuild names shared files by a hash, and renames each class that refers to itself.
+ */
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { build, type Plugin } from 'esbuild';
-import type { Manifest } from './manifest.ts';
-
-interface BundleOptions {
-  /** Whether a compiled file stays as it is. */
-  readonly isLeft?: (path: string) => boolean;
-  readonly zod?: Plugin;
-}
+import { build, type Plugin } from 'rolldown';
+import { chunkName } from './chunk-names.ts';
+import { type Manifest, sharedZod } from './manifest.ts';
 
 /** The database finds the program of its threads beside itself, so it keeps a file for each module. */
 export const unbundled = 'sql';
@@ -20,50 +30,33 @@ export const compiledFiles = (folder: string): string[] =>
     .filter((path) => `${sep}${path}`.includes(`${sep}dist${sep}`) && /\.(js|d\.ts)$/.test(path))
     .map((path) => join(folder, path));
 
-/**
- * Puts the used part of zod into the bundle: loading all of its eighty modules takes longer than loading ours. Its licence
- * goes with it. Other packages stay dependencies.
- */
-const withZod: Plugin = {
-  name: 'with-zod',
-  setup(esbuild) {
-    const entry = fileURLToPath(import.meta.resolve('zod'));
-    esbuild.onResolve({ filter: /^zod$/ }, () => ({ path: entry, sideEffects: false }));
-    esbuild.onLoad({ filter: /[\\/]zod[\\/]index\.js$/ }, ({ path }) => {
-      const licence = readFileSync(join(dirname(path), 'LICENSE'), 'utf8');
-      return { contents: `/*! zod\n${licence}*/\n${readFileSync(path, 'utf8')}` };
-    });
-  },
-};
-
-/** Where single packages find zod. A copy in each of them would take 10 MiB more. */
-const sharedZod = { owner: '@cluster/core', entry: './zod', path: '@cluster/core/zod' } as const;
-
-const withSharedZod: Plugin = {
-  name: 'with-shared-zod',
-  setup: (esbuild) =>
-    esbuild.onResolve({ filter: /^zod$/ }, () => ({ path: sharedZod.path, external: true })),
-};
+const zodDirectory = dirname(fileURLToPath(import.meta.resolve('zod')));
 
 /**
- * Bundles a package that is installed beside its siblings.
+ * Bundles a package in place. The owner of the shared zod gets the used part of it: loading all of its eighty modules takes longer than
+ * loading ours. Other packages stay dependencies.
  * @param zodNames what all packages use of zod.
  * @returns its manifest, with the entries that it has now.
  */
-export async function bundleSingle(
+export async function bundle(
   folder: string,
   manifest: Manifest,
   zodNames: readonly string[],
 ): Promise<Manifest> {
   if (manifest.name !== sharedZod.owner) {
-    await bundle(folder, 'dist', manifest, { zod: withSharedZod });
+    await replaceModules(folder, manifest);
     return manifest;
   }
   const entry = { types: './dist/zod.d.ts', default: './dist/zod.js' };
   for (const file of Object.values(entry))
     writeFileSync(join(folder, file), `export { ${zodNames.join(', ')} } from 'zod';\n`);
   const withEntry = { ...manifest, exports: { ...manifest.exports, [sharedZod.entry]: entry } };
-  await bundle(folder, 'dist', withEntry);
+  // The bundle names each of its modules, and through this link no name depends on where the checkout is.
+  const modules = join(folder, 'node_modules');
+  mkdirSync(modules);
+  symlinkSync(zodDirectory, join(modules, 'zod'), 'junction');
+  await replaceModules(folder, withEntry);
+  rmSync(modules, { recursive: true });
   return withEntry;
 }
 
@@ -75,44 +68,77 @@ export async function zodNamesIn(folders: readonly string[]): Promise<readonly s
   return Object.keys(await import('zod')).filter((name) => used.has(name));
 }
 
-/**
- * Puts the code behind the entries of a package into a few files, in place of one for each module. Types stay as they are.
- * @param folder the package.
- * @param inside the folder in it that holds all code.
- */
-export async function bundle(
-  folder: string,
-  inside: 'dist' | 'packages',
-  { bin = {}, exports }: Pick<Manifest, 'bin' | 'exports'>,
-  { isLeft = () => false, zod = withZod }: BundleOptions = {},
-): Promise<void> {
+/** Continues the compiler's source maps, so that those of the bundle lead to `src`. Code without a map stays unmapped. */
+const withSourceMaps: Plugin = {
+  name: 'with-source-maps',
+  load: (path) =>
+    existsSync(path)
+      ? {
+          code: readFileSync(path, 'utf8'),
+          map: existsSync(`${path}.map`) ? readFileSync(`${path}.map`, 'utf8') : { mappings: '' },
+        }
+      : null,
+};
+
+/** Puts the code behind the entries of a package into a few files, in place of one for each module. Types stay as they are. */
+async function replaceModules(folder: string, { name, bin = {}, exports }: Manifest): Promise<void> {
+  const dist = join(folder, 'dist');
+  const isOurs = (path: string): boolean => path.startsWith(dist + sep);
+  const isZod = (path: string): boolean => path.startsWith(join(folder, 'node_modules/zod'));
+  const nameOf = (path: string): string => relative(dist, path).replaceAll(sep, '/').replace(/\.js$/, '');
   const entries = Object.values(exports)
     .flatMap((entry) => (typeof entry === 'string' ? [] : [entry['default'] as string]))
     .concat(Object.values(bin))
-    .map((path) => join(folder, path))
-    .filter((path) => !isLeft(path));
-  const modules = compiledFiles(folder).filter((path) => path.endsWith('.js') && !isLeft(path));
+    .map((path) => join(folder, path));
+  const modules = compiledFiles(folder)
+    .filter(isOurs)
+    .filter((path) => path.endsWith('.js'));
+  const imports = new Map<string, readonly string[]>();
   const outdir = join(folder, 'bundled');
   await build({
-    entryPoints: entries,
-    outdir,
-    outbase: join(folder, inside),
-    chunkNames: 'shared/[hash]',
-    bundle: true,
-    splitting: true,
-    packages: 'external',
-    plugins: [zod],
-    format: 'esm',
+    cwd: folder,
+    input: Object.fromEntries(entries.map((path) => [nameOf(path), path])),
     platform: 'node',
-    target: 'node20',
-    // V8 keeps the source in its heap, with two bytes a character if a comment has one beyond Latin-1.
-    minifyWhitespace: true,
-    lineLimit: 160,
-    sourcemap: true,
-    sourcesContent: false,
-    logLevel: 'error',
+    resolve: { symlinks: false },
+    preserveEntrySignatures: 'strict',
+    external: (path, _importer, isResolved) =>
+      !isResolved &&
+      /^[@\w]/.test(path) &&
+      !entries.includes(path) &&
+      !(path === 'zod' && name === sharedZod.owner),
+    plugins: [
+      withSourceMaps,
+      {
+        name: 'imports',
+        moduleParsed: ({ id, importedIds }) => void imports.set(id, importedIds.map(nameOf)),
+      },
+    ],
+    // A warning, such as an import that was not found, means a broken package.
+    onLog: (level, log, report) => report(level === 'warn' ? 'error' : level, log),
+    checks: { pluginTimings: false },
+    output: {
+      dir: outdir,
+      paths: { zod: sharedZod.path },
+      chunkFileNames({ name, moduleIds }) {
+        if (moduleIds.some(isZod)) return 'shared/zod.js';
+        const ours = moduleIds.filter(isOurs).map((path) => [nameOf(path), imports.get(path) ?? []] as const);
+        // Without modules, it has the bundler's helpers, or the re-exports for an `import()`.
+        return `shared/${ours.length === 0 ? name : chunkName(new Map(ours))}.js`;
+      },
+      banner: ({ moduleIds }) =>
+        moduleIds.some(isZod) ? `/*! zod\n${readFileSync(join(zodDirectory, 'LICENSE'), 'utf8')}*/` : '',
+      minify: false,
+      minifyInternalExports: false,
+      keepNames: true,
+      // V8 keeps the source in its heap, with two bytes a character if one of them is beyond Latin-1.
+      comments: { legal: true, annotation: false, jsdoc: false },
+      charset: 'ascii',
+      sourcemap: true,
+      sourcemapExcludeSources: true,
+    },
   });
   for (const file of modules) for (const one of [file, `${file}.map`]) rmSync(one, { force: true });
-  cpSync(outdir, join(folder, inside), { recursive: true });
+  cpSync(outdir, dist, { recursive: true });
   rmSync(outdir, { recursive: true });
+  for (const command of Object.values(bin)) chmodSync(join(folder, command), 0o755);
 }

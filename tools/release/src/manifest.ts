@@ -23,6 +23,9 @@ export const scope = '@cluster/';
 /** A dependency in the repository, and a copy inside the published package: see `vendor-binding.ts`. */
 export const vendoredBinding = '@photostructure/sqlite';
 
+/** Where the bundled packages find zod. A copy in each of them would take 10 MiB more. */
+export const sharedZod = { owner: '@cluster/core', entry: './zod', path: '@cluster/core/zod' } as const;
+
 /** Only this repository's own tools read its TypeScript sources; an installed package has the compiled code. */
 const sourceCondition = '@cluster/source';
 

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { basename, join, relative } from 'node:path';
-import { bundleSingle, unbundled, zodNamesIn } from './bundle.ts';
+import { bundle, unbundled, zodNamesIn } from './bundle.ts';
 import { type Manifest, withPeers } from './manifest.ts';
 import { unpackedFolder, writeEntryFiles } from './repository-manifest.ts';
 import { readManifest, writeWholePackage } from './whole-package.ts';
@@ -45,7 +45,7 @@ export async function writeUnpacked(root: string): Promise<void> {
     await compile(root);
     const target = join(root, unpackedFolder);
     rmSync(target, { recursive: true, force: true });
-    await writeWholePackage('manager', await stagePackages(root, work), target);
+    writeWholePackage('manager', await stagePackages(root, work), target);
     writeEntryFiles(target);
   } finally {
     rmSync(work, { recursive: true, force: true });
@@ -60,21 +60,15 @@ export async function writeRelease(options: ReleaseOptions): Promise<Release> {
   try {
     print('compiling');
     await compile(root);
-    print('collecting the files of each package, and building the lab');
+    print('bundling each package, and building the lab');
     const staged = await stagePackages(root, work);
-    print('bundling');
     const whole = join(work, 'whole');
-    await writeWholePackage('manager', staged, whole);
+    writeWholePackage('manager', staged, whole);
     copyLicences(root, whole);
     clearRelease(target);
     mkdirSync(join(target, 'single'), { recursive: true });
     cpSync(join(root, 'tools/release/image'), join(target, 'image'), { recursive: true });
-    const zodNames = await zodNamesIn([...staged.values()]);
-    for (const [name, folder] of staged) {
-      const read = readManifest(folder);
-      const manifest = name === unbundled ? read : await bundleSingle(folder, read, zodNames);
-      writeManifest(folder, withPeers(manifest));
-    }
+    for (const folder of staged.values()) writeManifest(folder, withPeers(readManifest(folder)));
     // The largest goes first, so that the other cores pack the rest meanwhile.
     const folders = [whole, ...staged.values()];
     let packed = 0;
@@ -132,7 +126,7 @@ const compile = (root: string): Promise<string> =>
     root,
   );
 
-/** Each package as it is published: with versions in place of `workspace:` and `catalog:`, and the licences. */
+/** Each package as it is published: bundled, with versions in place of `workspace:` and `catalog:`, and the licences. */
 async function stagePackages(root: string, work: string): Promise<Map<string, string>> {
   const packed = join(work, 'packed');
   mkdirSync(packed);
@@ -154,6 +148,9 @@ async function stagePackages(root: string, work: string): Promise<Map<string, st
     if (manifest.name === '@cluster/lab') await writeLabPage(root, folder);
     staged.set(manifest.name.replace(/^@[^/]+\//, ''), folder);
   }
+  const zodNames = await zodNamesIn([...staged.values()]);
+  for (const [name, folder] of staged)
+    if (name !== unbundled) writeManifest(folder, await bundle(folder, readManifest(folder), zodNames));
   return staged;
 }
 

@@ -5,10 +5,10 @@
  */
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
-import { bundle, compiledFiles, unbundled } from './bundle.ts';
-import { type Manifest, publishedManifest, scope } from './manifest.ts';
+import { compiledFiles } from './bundle.ts';
+import { type Manifest, publishedManifest, scope, sharedZod } from './manifest.ts';
 
-/** `from '@cluster/x/y'`, `import('@cluster/x')` and `import '@cluster/x'`, as tsc writes them. */
+/** `from '@cluster/x/y'`, `import('@cluster/x')` and `import '@cluster/x'`, as tsc and the bundler write them. */
 const siblingImport = /(\bfrom\s*|\bimport\s*\(\s*|\bimport\s+)(['"])@cluster\/([^'"]+)\2/g;
 
 /**
@@ -16,11 +16,7 @@ const siblingImport = /(\bfrom\s*|\bimport\s*\(\s*|\bimport\s+)(['"])@cluster\/(
  * @param main the package whose name and entries the whole takes.
  * @param staged the folder of each package, as it is published, by its name without the scope.
  */
-export async function writeWholePackage(
-  main: string,
-  staged: ReadonlyMap<string, string>,
-  target: string,
-): Promise<void> {
+export function writeWholePackage(main: string, staged: ReadonlyMap<string, string>, target: string): void {
   const manifests = new Map([...staged].map(([name, folder]) => [name, readManifest(folder)]));
   const members = membersOf(main, manifests);
   mkdirSync(target, { recursive: true });
@@ -38,9 +34,6 @@ export async function writeWholePackage(
   };
   for (const file of compiledFiles(target)) redirectSiblings(file, entryOf);
   const manifest = wholeManifest(main, manifests);
-  await bundle(target, 'packages', manifest, {
-    isLeft: (path) => path.includes(join('packages', unbundled, 'dist')),
-  });
   writeFileSync(join(target, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   cpSync(join(staged.get(main) as string, 'README.md'), join(target, 'README.md'));
 }
@@ -84,7 +77,7 @@ export function wholeManifest(main: string, manifests: ReadonlyMap<string, Manif
     const manifest = manifests.get(name) as Manifest;
     const prefix = name === main ? '.' : `./${name}`;
     for (const [path, target] of Object.entries(manifest.exports)) {
-      if (typeof target === 'string') continue;
+      if (typeof target === 'string' || manifest.name + path.slice(1) === sharedZod.path) continue;
       exports[`${prefix}${path.slice(1)}`] = Object.fromEntries(
         Object.entries(target).map(([condition, file]) => [condition, `./packages/${name}/${file.slice(2)}`]),
       );

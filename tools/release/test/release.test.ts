@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { bundle, bundleSingle, zodNamesIn } from '../src/bundle.ts';
+import { bundle, zodNamesIn } from '../src/bundle.ts';
 import {
   installedFields,
   packageNames,
@@ -97,21 +97,21 @@ describe('the all-in-one package', () => {
     import(pathToFileURL(join(whole(), path)).href) as Promise<Record<string, unknown>>;
 
   it('runs without its siblings installed, and shares what they share', async () => {
-    await writeWholePackage('manager', staged(), whole());
+    writeWholePackage('manager', staged(), whole());
     const node = await load('packages/manager/dist/node.js');
     await expect((node['open'] as () => Promise<unknown>)()).resolves.toEqual(['started', 'core']);
     const { Raft } = await load('packages/raft/dist/index.js');
     expect(node['Raft']).toBe(Raft);
   });
 
-  it('has types that find their siblings', async () => {
-    await writeWholePackage('manager', staged(), whole());
+  it('has types that find their siblings', () => {
+    writeWholePackage('manager', staged(), whole());
     const types = readFileSync(join(whole(), 'packages/manager/dist/index.d.ts'), 'utf8');
     expect(types).toContain('import("../../raft/dist/index.js").Raft');
   });
 
-  it('depends on third parties only, and has an entry for each package in it', async () => {
-    await writeWholePackage('manager', staged(), whole());
+  it('depends on third parties only, and has an entry for each package in it', () => {
+    writeWholePackage('manager', staged(), whole());
     const manifest = JSON.parse(readFileSync(join(whole(), 'package.json'), 'utf8')) as Manifest;
     expect(manifest).toMatchObject({
       name: '@cluster/manager',
@@ -134,9 +134,9 @@ describe('the all-in-one package', () => {
     expect(manifest).not.toHaveProperty('scripts');
   });
 
-  it('resolves every entry through the export pattern of an installation from git', async () => {
+  it('resolves every entry through the export pattern of an installation from git', () => {
     const installed = join(folder, 'node_modules/from-git');
-    await writeWholePackage('manager', staged(), join(installed, 'release/package'));
+    writeWholePackage('manager', staged(), join(installed, 'release/package'));
     writeEntryFiles(join(installed, 'release/package'));
     const { exports } = installedFields(join(import.meta.dirname, '../../..'));
     writeFileSync(join(installed, 'package.json'), JSON.stringify({ exports }));
@@ -149,12 +149,10 @@ describe('the all-in-one package', () => {
     );
   });
 
-  it('rejects a sibling that it does not contain', async () => {
+  it('rejects a sibling that it does not contain', () => {
     const packages = staged();
     writeFileSync(join(folder, 'core/dist/index.js'), `import '@cluster/spare';\n`);
-    await expect(writeWholePackage('manager', packages, whole())).rejects.toThrow(
-      '@cluster/spare is not part of',
-    );
+    expect(() => writeWholePackage('manager', packages, whole())).toThrow('@cluster/spare is not part of');
   });
 });
 
@@ -169,10 +167,10 @@ it('a package has its code in a few files, which its entries share', async () =>
       'dist/raft.d.ts': `export declare class Raft {}\n`,
     },
   );
-  await bundle(raft, 'dist', readManifest(raft));
+  await bundle(raft, readManifest(raft), []);
   const node = readFileSync(join(raft, 'dist/node.js'), 'utf8');
-  expect(node).toContain('from"@cluster/core"');
-  expect(node).not.toContain('class Raft');
+  expect(node).toContain('from "@cluster/core"');
+  expect(node).toContain('from "./shared/raft.js"');
   const files = readdirSync(join(raft, 'dist')).filter((name) => !name.endsWith('.map'));
   expect(files.toSorted()).toEqual(['index.js', 'node.js', 'raft.d.ts', 'shared']);
 });
@@ -187,7 +185,7 @@ it('individual packages share one zod, with only the parts that they use', async
   const names = await zodNamesIn([core, raft]);
   expect(names).toEqual(['int', 'string']);
   for (const one of [core, raft]) {
-    const manifest = await bundleSingle(one, readManifest(one), names);
+    const manifest = await bundle(one, readManifest(one), names);
     writeFileSync(join(one, 'package.json'), JSON.stringify({ ...manifest, type: 'module' }));
   }
   mkdirSync(join(folder, 'node_modules/@cluster'), { recursive: true });
@@ -197,6 +195,7 @@ it('individual packages share one zod, with only the parts that they use', async
   const said = execFileSync(process.execPath, ['--input-type=module', '-e', program], { cwd: folder });
   expect(String(said)).toBe('true Too big: expected number to be <=3\n');
   expect(statSync(join(raft, 'dist/index.js')).size).toBeLessThan(500);
+  expect(readFileSync(join(core, 'dist/shared/zod.js'), 'utf8')).toMatch(/^\/\*! zod\nMIT License/);
 });
 
 it('the packages import zod in the one way that keeps its sixty locales out of a bundle', () => {
