@@ -403,7 +403,9 @@ export const managerConfigSchema = z
             .max(10_000)
             .default(2)
             .meta(
-              meta('Sustained rate at which one client may open sessions on this node.', { unit: '1/s' }),
+              meta('Sustained rate at which one client may open sessions in one database on this node.', {
+                unit: '1/s',
+              }),
             ),
           burst: z
             .number()

@@ -306,6 +306,18 @@ describe('a placed shard', () => {
   });
 });
 
+it('a client opens a session in more shards than `sessionOpens` allows in one', async () => {
+  const limited = await startCluster(['a'], (dir) => ({
+    database: sqlite({ dir }),
+    shards: { count: 3, open: (shard) => sqlite({ dir: shard.dir }) },
+    sessionOpens: { perSecond: 0.01, burst: 2 },
+  }));
+  const client = await limited.connect('web', { queryTimeoutMs: 60_000 });
+  for (const { group } of await client.shards()) await client.query('CREATE TABLE t (k TEXT)', { group });
+  await client.openSession({ group: 5 });
+  await expect(client.openSession({ group: 5 })).rejects.toMatchObject({ code: 'MANAGER_RATE_LIMITED' });
+});
+
 describe('the SQL port', () => {
   const send = (url: string, body?: object, token = 'root'): Promise<Response> =>
     fetch(url, {

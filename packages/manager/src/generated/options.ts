@@ -123,7 +123,7 @@ export type ManagerConfigInput = {
   clients?: ManagerConfigInputValues['clients'];
   /** Rate limit of `openSession()` for each client. */
   sessionOpens?: {
-    /** Sustained rate at which one client may open sessions on this node. Default `2` 1/s, 0.01 to 10000. */
+    /** Sustained rate at which one client may open sessions in one database on this node. Default `2` 1/s, 0.01 to 10000. */
     perSecond?: NonNullable<ManagerConfigInputValues['sessionOpens']>['perSecond'];
     /** Sessions that one client may open in a burst. Default `20`, 1 to 10000. */
     burst?: NonNullable<ManagerConfigInputValues['sessionOpens']>['burst'];

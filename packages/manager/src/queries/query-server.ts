@@ -364,17 +364,18 @@ export class QueryServer {
       metrics,
     } = this.#options;
     const sender = identityOf(role, from);
-    if (role === 'client' && !this.#writerOpens.take(sender, clock.nowMs())) {
+    // A node may open a client session on behalf of a client that it serves; a client only for itself.
+    const owner = role === 'node' ? (named ?? sender) : sender;
+    const group = requested ?? this.groupOf(owner);
+    // A client needs a session in each shard, and each Raft group has its own session table to protect.
+    if (role === 'client' && !this.#writerOpens.take(`${group} ${sender}`, clock.nowMs())) {
       metrics.add('session_opens_refused');
       throw managerError(
         'MANAGER_RATE_LIMITED',
         `${sender} exceeds the limit of ${config.sessionOpens.perSecond} new client sessions per second.`,
       );
     }
-    // A node may open a client session on behalf of a client that it serves; a client only for itself.
-    const owner = role === 'node' ? (named ?? sender) : sender;
     const { replicas } = this.#options;
-    const group = requested ?? this.groupOf(owner);
     const replica = group === undefined ? null : replicas.serving(group);
     const via = group !== undefined && replicas.isPlaced(group) ? group : requested;
     if (replica === null && role === 'node' && via === requested)
