@@ -30,8 +30,8 @@ export const placementDefaults: PlacementBenchOptions = {
   sizes: [6, 9],
   shards: 24,
   rowsPerShard: 4000,
-  writesPerSecond: 150,
-  seconds: 10,
+  writesPerSecond: 50,
+  seconds: 30,
 };
 export const placementQuick: PlacementBenchOptions = {
   sizes: [4],
@@ -43,7 +43,7 @@ export const placementQuick: PlacementBenchOptions = {
 
 const replicas = 3;
 /** For all moves of a run together. */
-const movesLimitMs = 135_000;
+const movesLimitMs = 900_000;
 
 const figures = {
   diskMb: ['fullest data directory', 'MB'],

@@ -28,6 +28,9 @@ serveParent({
       dataDir,
       join: [...seeds],
       voters: { expect: 3 },
+      // As the manual advises for many shards on few cores: up to nine nodes share this machine.
+      raft: { heartbeatMs: 500, electionTimeoutMinMs: 3000, electionTimeoutMaxMs: 6000 },
+      stallToleranceMs: 2000,
       database: sqlite({ dir: join(dataDir, 'sql') }),
       shards: { count: shards, replicas: 3, open: ({ dir }) => sqlite({ dir }) },
       logger: silentLogger,

@@ -93,7 +93,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--seconds <n>',
-      'sim-cost: how long that pool runs (60); swim-join: time limit for each pool (45); cluster: how long readiness and idle cost are watched (30); groups: the same for idle cost (5); placement: length of each warm-up and measurement (10)',
+      'sim-cost: how long that pool runs (60); swim-join: time limit for each pool (45); cluster: how long readiness and idle cost are watched (30); groups: the same for idle cost (5); placement: length of each warm-up and measurement (30)',
       integer(1, 3600),
     )
     .option(
