@@ -55,6 +55,7 @@ const figures = {
   moveWrites: ['writes during the moves', 'count'],
   moveFailures: ['failed writes during the moves', 'count'],
   moveP99Ms: ['p99 of writes during the moves', 'ms'],
+  moveMaxMs: ['slowest write during the moves', 'ms'],
 } as const;
 type Sample = Partial<Record<keyof typeof figures, number>> & { readonly nodes: number };
 
@@ -121,14 +122,20 @@ export function benchPlacement(options: PlacementBenchOptions, say: Say): Promis
     for (const size of sizes) {
       const startMs = performance.now();
       const endMs = startMs + leftMs;
-      const { failed, p99Ms, writes } = await underLoad(async () => {
+      const { failed, maxMs, p99Ms, writes } = await underLoad(async () => {
         await growTo(size);
         while (performance.now() < endMs && !(await isBalanced(dataDirs(), shards))) await sleep(250);
       });
       leftMs = endMs - performance.now();
       if (leftMs <= 0) break;
       const moveSeconds = (performance.now() - startMs) / 1000;
-      await measure({ moveSeconds, moveWrites: writes, moveFailures: failed, moveP99Ms: p99Ms });
+      await measure({
+        moveSeconds,
+        moveWrites: writes,
+        moveFailures: failed,
+        moveP99Ms: p99Ms,
+        moveMaxMs: maxMs,
+      });
     }
     return resultOf(options, samples, await client.call<WriteTotals>('totals'));
   }, options.folder);

@@ -8,6 +8,7 @@ import { ascending, quantile, sum } from '../statistics.ts';
 export interface WriteRun {
   readonly writes: number;
   readonly p99Ms: number;
+  readonly maxMs: number;
   readonly failed: number;
 }
 
@@ -20,6 +21,7 @@ export interface WriteTotals {
 
 const rowsPerInsert = 250;
 const warmUpCallers = 16;
+/** The moves saturate a small machine. The slowest write shows whether a shorter timeout would have failed. */
 const patient = { timeoutMs: 40_000 };
 
 let client: ClusterClient;
@@ -50,7 +52,7 @@ async function fill(rowsPerShard: number): Promise<void> {
 }
 
 async function write(): Promise<void> {
-  const call = { group: groups[below(groups.length)] as number, params: [1 + below(rows)] };
+  const call = { ...patient, group: groups[below(groups.length)] as number, params: [1 + below(rows)] };
   await client.query('UPDATE notes SET edits = edits + 1 WHERE id = ?', call).then(
     () => acknowledged++,
     (error: unknown) => errors.push(describeError(error)),
@@ -76,8 +78,9 @@ async function run(perSecond: number): Promise<WriteRun> {
     if (!isRunning) break;
     latencies.push(write().then(() => performance.now() - dueMs));
   }
-  const p99Ms = quantile(ascending(await Promise.all(latencies)), 0.99);
-  return { writes: latencies.length, p99Ms, failed: errors.length - failedBefore };
+  const sorted = ascending(await Promise.all(latencies));
+  const [p99Ms, maxMs] = [quantile(sorted, 0.99), quantile(sorted, 1)];
+  return { writes: latencies.length, p99Ms, maxMs, failed: errors.length - failedBefore };
 }
 
 async function totals(): Promise<WriteTotals> {
