@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { countedRecord } from '../../src/replication/catalogue/catalogue.ts';
+import { NodeCatalogue } from '../../src/replication/catalogue/node-catalogue.ts';
 import { type HostSources, placedSpares } from '../../src/voters/hosts.ts';
 import { PlacedCluster } from '../placed-cluster.ts';
 
@@ -77,7 +78,15 @@ describe('the hosts of placed shards', () => {
     await cluster.untilReady('n3');
     cluster.shards = { count: 1 };
     expect(await cluster.start('n3').catch(String)).toContain('the cluster keeps 3 replicas of each shard');
-    // Like a release before 0.8, it announces no number.
+    // Like a release before 0.8, n3 announces no number and responds to every Raft message.
+    const accepts = Reflect.get(NodeCatalogue.prototype, 'acceptsRaftFrom');
+    const spy = vi.spyOn(NodeCatalogue.prototype, 'acceptsRaftFrom').mockImplementation(function (
+      this: NodeCatalogue,
+      from,
+    ) {
+      return from !== 'n3' || accepts.call(this, from);
+    });
+    onTestFinished(() => spy.mockRestore());
     cluster.wipe('n3');
     await cluster.start('n3');
     await cluster.world.pass(3000);
