@@ -10,10 +10,12 @@ import {
 /**
  * Null unless `replicas` is a number.
  * @param trusted the nodes that may name the hosts.
+ * @param log the ID of the main log that this node has or follows; null if it is unknown.
  */
 export function placementOf(
   trusted: readonly string[],
   reports: ReadonlyMap<string, PeerReport>,
+  log: string | null,
 ): ReportedPlacement | null {
   const reportsOf = (ids: readonly string[]) =>
     ids.flatMap((nodeId) => {
@@ -22,11 +24,13 @@ export function placementOf(
     });
   const [newest] = reportsOf(trusted)
     .flatMap(({ placement }) => placement ?? [])
+    // Indexes of different logs cannot be compared, and that of a restored log is far ahead.
+    .filter((placement) => log === null || placement.log === log)
     .toSorted((a, b) => b.index - a.index || b.hosts.length - a.hosts.length);
   if (newest === undefined) return null;
-  // A host that was left out of a restore has a listed name, but the generations and configurations of the former cluster.
+  // A host that was left out of a restore, or restored alone, has a listed name, but the configurations of another cluster.
   const ofHosts = reportsOf(newest.hosts).filter(
-    ({ placement }) => newest.log === null || (placement?.log ?? newest.log) === newest.log,
+    ({ placement }) => newest.log === null || placement?.log === newest.log,
   );
   const generations = new Map<string, number>();
   for (const { placement } of ofHosts)

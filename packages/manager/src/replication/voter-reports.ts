@@ -237,8 +237,10 @@ export class VoterReports {
       const report = id === context.nodeId ? this.#own : this.#received.get(id);
       return typeof report === 'object' && report.placement !== undefined;
     });
+    const log =
+      knownVoters.role === 'replica' ? (this.#own.placement?.log ?? null) : knownVoters.advertisedLogId;
     this.#isPlacementCurrent = true;
-    return (this.#placement = isPlaced ? placementOf([...trusted], this.#reachable(this.#own)) : null);
+    return (this.#placement = isPlaced ? placementOf([...trusted], this.#reachable(this.#own), log) : null);
   }
 
   /** The nodes that can serve data: those of `KnownVoters.hosts()`, and with placed shards the learners of the main group. */

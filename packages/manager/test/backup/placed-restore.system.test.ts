@@ -155,6 +155,32 @@ describe('a restore', () => {
   });
 
   it.each([
+    // A gateway has no log of its own, so it may take a restored leader for that of its cluster.
+    ['as the only voter', { voters: ['n3'] }, 'n2'],
+    ['without a quorum', { hosts: ['n3', 'n4', 'n5'] }, 'n6'],
+  ])('of one host %s takes no shard from the running cluster', async (_, options, writer) => {
+    const cluster = await PlacedCluster.started(3, shards);
+    cluster.shards = { count: shards.count };
+    await cluster.start('n6', { voters: nodes(3), join: cluster.seeds(...nodes(3)) });
+    cluster.shards = shards;
+    for (let write = 1; write <= 10; write++)
+      expect(await cluster.queryShard('n6', 3, 'ADD a 1')).toBe(write);
+    await cluster.world.settle(cluster.at('n1').backup('own'));
+    cluster.world.crash('n3');
+    cluster.wipe('n3');
+    await cluster.world.pass(3000);
+    const dataDir = newPath();
+    await restoreHost(Readable.from([cluster.backups.get('own')]), { dataDir, nodeId: 'n3', ...options });
+    await startOn(cluster, 'n3', dataDir);
+    for (let write = 1; write <= 12; write++) {
+      await cluster.world.pass(500);
+      expect(await cluster.queryShard(write % 2 === 0 ? 'n1' : writer, 3, 'ADD w 1', 3000)).toBe(write);
+    }
+    cluster.world.crash('n3');
+    expect(await cluster.queryShard('n2', 3, 'GET w')).toBe(12);
+  });
+
+  it.each([
     [{ hosts: nodes(2) }, 'needs 3 hosts, but the list has 2'],
     [{ hosts: ['n1', 'n2', 'n2'] }, 'include n2 twice'],
     [{ hosts: ['n1', 'n2', 'n 3'] }, 'not a valid node ID'],

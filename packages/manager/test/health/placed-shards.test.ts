@@ -51,7 +51,7 @@ function cluster(
       },
     ]),
   );
-  const placement = placementOf(['a'], reports) as ReportedPlacement;
+  const placement = placementOf(['a'], reports, null) as ReportedPlacement;
   const sets = voterSetsOf(['a'], reports, placement).filter((set) => set.group === group);
   return {
     placement,
