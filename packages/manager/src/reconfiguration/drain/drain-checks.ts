@@ -131,7 +131,8 @@ export class DrainChecks {
     // Without the main log, a node neither opens nor deletes replicas, so waiting for it would not end.
     if (replicas.data === null) return [];
     // On a full disk, it can neither learn of the drain nor write the tombstone that precedes a deletion.
-    if (context.diskProblems.current.some(({ task }) => task === 'log')) return [];
+    if (context.diskProblems.current.some(({ error, task }) => task === 'log' && error.code === 'DISK_FULL'))
+      return [];
     return catalogue.draining.includes(context.nodeId) ? shardHost.stored() : null;
   }
 }
