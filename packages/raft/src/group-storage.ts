@@ -9,7 +9,7 @@
  */
 import { type Done, type Task, wait } from '@cluster/core';
 import { deletionUnfinished } from './errors.ts';
-import { originDigits } from './core/origin.ts';
+import { originDigits, originOf } from './core/origin.ts';
 import { logName } from './event-bodies.ts';
 import type { LogStorage, RecoveredLog, SnapshotStorage } from './ports.ts';
 import { SnapshotFence } from './snapshots/fence.ts';
@@ -94,9 +94,12 @@ export class GroupStorage {
       const named = entries.findLast(({ kind, command }) => kind === 'noop' && decodeStorages(command));
       const lastIndex = base.index + entries.length;
       const id = logName(storage?.log || ((named && decodeStorages(named.command)?.log) ?? 0));
+      const origin = storage?.origin ?? 0;
       return {
         log: id,
-        origin: id === null ? logName(storage?.origin ?? 0)?.slice(0, originDigits) : undefined,
+        // The origin of a sole voter's log may be its whole ID, whose first digits another log can share.
+        origin:
+          id === null && origin === originOf(origin) ? logName(origin)?.slice(0, originDigits) : undefined,
         term: hardState.term,
         commitIndex: base.index,
         lastIndex,
