@@ -422,9 +422,10 @@ export const managerConfigSchema = z
             .default(4096)
             .meta(
               meta(
-                'Maximum number of clients whose rate is tracked. The least recently active one is evicted.',
+                'Maximum number of clients whose rate is tracked, each counted once per shard. The least recently active one is evicted.',
                 {
-                  advice: 'At least the number of client certificates in use.',
+                  advice:
+                    'At least the number of client certificates in use, times the shards that each uses.',
                 },
               ),
             ),

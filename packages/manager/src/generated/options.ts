@@ -127,7 +127,7 @@ export type ManagerConfigInput = {
     perSecond?: NonNullable<ManagerConfigInputValues['sessionOpens']>['perSecond'];
     /** Sessions that one client may open in a burst. Default `20`, 1 to 10000. */
     burst?: NonNullable<ManagerConfigInputValues['sessionOpens']>['burst'];
-    /** Maximum number of clients whose rate is tracked. The least recently active one is evicted. At least the number of client certificates in use. Default `4096`, 1 to 1000000. */
+    /** Maximum number of clients whose rate is tracked, each counted once per shard. The least recently active one is evicted. At least the number of client certificates in use, times the shards that each uses. Default `4096`, 1 to 1000000. */
     clientsMax?: NonNullable<ManagerConfigInputValues['sessionOpens']>['clientsMax'];
   } | undefined;
   /** Events buffered for a slow subscriber. Default `1024`, 16 to 1000000. */
