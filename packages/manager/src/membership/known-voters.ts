@@ -17,7 +17,6 @@ export class KnownVoters {
   readonly #listed: readonly string[];
   readonly #log: MainLog | undefined;
   #advertised: readonly string[] = [];
-  #advertisedLogId: string | null = null;
   /** On a gateway whose list of voters is outdated: those that it has followed since. */
   #followed: readonly string[] | null = null;
   /** The log ID that the listed or followed voters have announced. */
@@ -49,20 +48,13 @@ export class KnownVoters {
     return this.#advertised;
   }
 
-  /** The last log ID that those voters have announced; null if there was none. */
-  get advertisedLogId(): string | null {
-    return this.#advertisedLogId;
-  }
-
   /**
    * Called by bootstrap after each survey. A gateway follows the configuration changes that gossip shows, but never to a different cluster.
    * Gossip can skip the configurations in which old and new voters overlap, so the log ID also identifies the cluster.
    */
   surveyed(advertised: readonly string[], logId: string | null): void {
-    const isOtherLog = logId !== null && logId !== (this.#advertisedLogId ?? logId);
-    const isNew = isOtherLog || !plainEqual(advertised, this.#advertised);
+    const isNew = !plainEqual(advertised, this.#advertised);
     this.#advertised = advertised;
-    this.#advertisedLogId = logId ?? this.#advertisedLogId;
     const known = this.#followed ?? this.#listed;
     const kept = advertised.filter((id) => known.includes(id)).length;
     if (kept > 0) this.#followedLogId = logId;
@@ -71,7 +63,7 @@ export class KnownVoters {
     if (isNew) for (const listener of this.#listeners) listener();
   }
 
-  /** Calls the listener when `advertised` or their log has changed. In a large cluster, that may be some time after the membership event. */
+  /** Calls the listener when `advertised` has changed. In a large cluster, that may be some time after the membership event. */
   onAdvertised(listener: () => void): void {
     this.#listeners.push(listener);
   }

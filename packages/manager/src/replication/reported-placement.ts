@@ -1,4 +1,5 @@
 /** Where the replicas of placed shards are, according to the voter reports. A gateway needs neither settings nor the catalogue for this. */
+import type { VoterReport } from '../messaging/control-schemas.ts';
 import { countedShards } from './catalogue/catalogue.ts';
 import {
   groupName,
@@ -7,31 +8,40 @@ import {
   type ReportedReplica,
 } from './fault-tolerance.ts';
 
+/** The main log that most nodes with a leader report, or else most nodes; null if none has an ID. */
+function prevailingLog(reports: readonly VoterReport[]): string | null {
+  const withLog = reports.filter(({ placement }) => placement?.log != null);
+  const led = withLog.filter(({ hasLeader }) => hasLeader);
+  const logs = (led.length > 0 ? led : withLog).map(({ placement }) => placement?.log);
+  const countOf = (log: (typeof logs)[number]): number => logs.filter((other) => other === log).length;
+  return [...new Set(logs)].toSorted((a, b) => countOf(b) - countOf(a))[0] ?? null;
+}
+
 /**
  * Null unless `replicas` is a number.
  * @param trusted the nodes that may name the hosts.
- * @param log the ID of the main log that this node has or follows; null if it is unknown.
+ * @param ownLog the ID of this node's main log; null if it is not a member, or does not know the ID yet.
  */
 export function placementOf(
   trusted: readonly string[],
   reports: ReadonlyMap<string, PeerReport>,
-  log: string | null,
+  ownLog: string | null,
 ): ReportedPlacement | null {
   const reportsOf = (ids: readonly string[]) =>
     ids.flatMap((nodeId) => {
       const report = reports.get(nodeId);
       return typeof report === 'object' ? { nodeId, ...report } : [];
     });
-  const [newest] = reportsOf(trusted)
+  const ofTrusted = reportsOf(trusted);
+  const log = ownLog ?? prevailingLog(ofTrusted);
+  const [newest] = ofTrusted
     .flatMap(({ placement }) => placement ?? [])
     // Indexes of different logs cannot be compared, and that of a restored log is far ahead.
-    .filter((placement) => log === null || placement.log === log)
+    .filter((placement) => placement.log === log)
     .toSorted((a, b) => b.index - a.index || b.hosts.length - a.hosts.length);
   if (newest === undefined) return null;
   // A host that was left out of a restore, or restored alone, has a listed name, but the configurations of another cluster.
-  const ofHosts = reportsOf(newest.hosts).filter(
-    ({ placement }) => newest.log === null || placement?.log === newest.log,
-  );
+  const ofHosts = reportsOf(newest.hosts).filter(({ placement }) => log === null || placement?.log === log);
   const generations = new Map<string, number>();
   for (const { placement } of ofHosts)
     for (const [group, generation] of placement?.generations ?? [])

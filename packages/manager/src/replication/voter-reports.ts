@@ -237,8 +237,7 @@ export class VoterReports {
       const report = id === context.nodeId ? this.#own : this.#received.get(id);
       return typeof report === 'object' && report.placement !== undefined;
     });
-    const log =
-      knownVoters.role === 'replica' ? (this.#own.placement?.log ?? null) : knownVoters.advertisedLogId;
+    const log = knownVoters.role === 'replica' ? (this.#own.placement?.log ?? null) : null;
     this.#isPlacementCurrent = true;
     return (this.#placement = isPlaced ? placementOf([...trusted], this.#reachable(this.#own), log) : null);
   }

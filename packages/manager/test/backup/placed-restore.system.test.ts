@@ -49,6 +49,12 @@ function startOn(
   return cluster.start(name, { voters: { expect: 3 }, bootstrap, join: cluster.seeds(...nodes(5)) });
 }
 
+async function startGateway(cluster: PlacedCluster, name: string, voters: string[]): Promise<void> {
+  cluster.shards = { count: shards.count };
+  await cluster.start(name, { voters, join: cluster.seeds(...voters) });
+  cluster.shards = shards;
+}
+
 async function expectValues(
   cluster: PlacedCluster,
   name: string,
@@ -155,14 +161,26 @@ describe('a restore', () => {
   });
 
   it.each([
+    ['is a voter again', nodes(6)],
+    ['is not listed', nodes(7).filter((id) => id !== 'n3')],
+  ])('serves a gateway although a former voter, which %s, starts on its old disk', async (_, hosts) => {
+    const cluster = new PlacedCluster(shards);
+    for (const id of hosts) if (id !== 'n3') await startOn(cluster, id, await restored(id, { hosts }));
+    await expectValues(cluster, 'n1', { 4: 5 });
+    await startGateway(cluster, 'n9', hosts.slice(0, 3));
+    await startOn(cluster, 'n3', stopped.directories.get('n3') as string);
+    await cluster.world.pass(5000);
+    await expectValues(cluster, 'n9', { 4: 105 });
+    expect(await cluster.failing('n9')).not.toHaveProperty('records');
+  });
+
+  it.each([
     // A gateway has no log of its own, so it may take a restored leader for that of its cluster.
     ['as the only voter', { voters: ['n3'] }, 'n2'],
     ['without a quorum', { hosts: ['n3', 'n4', 'n5'] }, 'n6'],
   ])('of one host %s takes no shard from the running cluster', async (_, options, writer) => {
     const cluster = await PlacedCluster.started(3, shards);
-    cluster.shards = { count: shards.count };
-    await cluster.start('n6', { voters: nodes(3), join: cluster.seeds(...nodes(3)) });
-    cluster.shards = shards;
+    await startGateway(cluster, 'n6', nodes(3));
     for (let write = 1; write <= 10; write++)
       expect(await cluster.queryShard('n6', 3, 'ADD a 1')).toBe(write);
     await cluster.world.settle(cluster.at('n1').backup('own'));

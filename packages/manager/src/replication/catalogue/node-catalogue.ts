@@ -328,8 +328,8 @@ export class NodeCatalogue implements CatalogueComponent {
 
   /** Why `shards.replicas` is not in effect, or a shard is not founded, for the health report. */
   get placementProblem(): string | null {
-    const { declared } = this.#options;
-    if (declared.count === null || this.#record?.count == null) return null;
+    const { declared, foundings } = this.#options;
+    if (foundings.mainLog === null || declared.count === null || this.#record?.count == null) return null;
     const conflict = replicasConflict(declared, this.#record);
     if (conflict !== null) return `this node hosts no shards: it ${conflict}`;
     const awaited = this.#engine.rolloutAwaits;
