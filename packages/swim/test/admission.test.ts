@@ -7,7 +7,7 @@ import { isWithin, parseNetwork } from '../src/wire/networks.ts';
 import { encodeSerf } from '../src/wire/serf.ts';
 import { encodePushPull } from '../src/wire/stream.ts';
 import { alive, peer, vsn } from './core-rig.ts';
-import { Pool } from './pool.ts';
+import { Pool, withoutDelay } from './pool.ts';
 
 const within = (host: string, ...networks: string[]): boolean =>
   isWithin(
@@ -197,6 +197,7 @@ describe('the application', () => {
       name === vetoing ? { admission: { admitsMerge: () => false } } : {},
     );
     for (const name of ['n1', 'n2']) pool.spawn(name);
+    pool.world.setNetwork(withoutDelay);
     pool.world.runFor(100);
     const joined = pool.join('n2', 'n1');
     expect(pool.engine(vetoing).members()).toHaveLength(1);

@@ -15,6 +15,9 @@ export interface Seen extends MemberHappening {
   readonly worldMs: number;
 }
 
+/** For tests in which no gossip may be sent while another message is in flight. */
+export const withoutDelay = { delayMinMs: 1e-6, delayMeanMs: 1e-6 } as const;
+
 /** A world of members that join through the first of them. */
 export class Pool {
   readonly world: World;

@@ -20,6 +20,7 @@ import {
   encodeSerfState,
 } from '../src/wire/serf.ts';
 import { CoreRig } from './core-rig.ts';
+import { withoutDelay } from './pool.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const at = (n: number) => ({ host: `10.0.0.${n}`, port: 7946 });
@@ -880,6 +881,7 @@ describe('a simulated pool of our members', () => {
   it('receives the past events of a joiner’s pool, even while it is joining elsewhere itself', () => {
     const { world, engines, heard } = pool(1, 6);
     const late: string[] = [];
+    world.setNetwork(withoutDelay);
     world.spawn('late', ({ host, clock, datagrams, streams, seed }) => {
       const config = parseSwimConfig({ name: 'late', bind: { host, port: 7946 } });
       const engine = new SwimEngine(config, { clock, datagrams, streams, seed });

@@ -2,7 +2,7 @@
 import { diskPeers, type SwimConfigInput } from '@cluster/swim';
 import { decode, encode } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
-import { Pool } from './pool.ts';
+import { Pool, withoutDelay } from './pool.ts';
 
 class Listening {
   readonly pool: Pool;
@@ -98,7 +98,9 @@ describe('a burst of user events', () => {
 });
 
 it('identical events of two members both arrive, if one is received before the other has left', () => {
-  const test = new Listening(2, 6);
+  // The response to a probe or a push/pull would carry the other event at once.
+  const test = new Listening(2, 6, { probePeriodMs: 60_000, pushPullPeriodMs: 0 });
+  test.pool.world.setNetwork(withoutDelay);
   for (let round = 0; round < 10; round++) {
     for (const name of test.pool.names) test.send(name, 1, 'job-done');
     test.pool.world.runFor(3170);

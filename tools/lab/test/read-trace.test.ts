@@ -10,7 +10,7 @@ import { bytesMax, readTrace, readTraceFile } from '../src/page/run/read-trace.t
 const firstFormat = '../../../packages/lab/test/format-1.jsonl';
 
 const run = openRun({ world: 'raft', seed: 1, nodes: 3 });
-run.advance({ untilMs: 400 });
+run.advance({ untilMs: 1500 });
 const text = encodeTrace([run.header, ...run.records]);
 
 test('a trace opens with all of its steps', () => {

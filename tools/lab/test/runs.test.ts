@@ -1,3 +1,4 @@
+// @module-tag fixed-seeds
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { traceHeader, Prng, type TraceStep } from '@cluster/core';
