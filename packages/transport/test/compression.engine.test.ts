@@ -181,10 +181,13 @@ describe('compression', () => {
     const prng = Prng.fromSeed(3, 'cuts');
     world.network.latencyMs = 20;
     const bodies = Array.from({ length: 12 }, (_, i) => mixed(100_000 + prng.below(200_000), i));
-    for (const bytes of bodies) {
+    for (const [i, bytes] of bodies.entries()) {
+      // A random cut may find no connection or nothing in flight. Every third message is cut on a live connection, before it arrives.
+      const isCutInFlight = i % 3 === 0;
+      if (isCutInFlight) world.run(2000);
       a.engine.post('b', type, bytes, 'Normal', undefined, true);
-      world.run(prng.below(80));
-      if (prng.chance(0.6)) world.network.cutAll();
+      world.run(isCutInFlight ? 5 + prng.below(10) : prng.below(80));
+      if (isCutInFlight || prng.chance(0.6)) world.network.cutAll();
     }
     world.run(20_000);
     expect(got.map((bytes, i) => same(bytes, bodies[i] as Uint8Array))).toEqual(bodies.map(() => true));

@@ -80,6 +80,8 @@ it('writes nothing to a socket that has filled again before its drain event arri
 
 it.each(['a Critical message', 'a ping', 'the answer to a ping'])(
   'has 32 ms in flight for one priority, for which %s waits only once',
+  // The second wait is from 2 to 6 ms, depending on the seed. The bound below is that of this seed.
+  { tags: ['fixed-seeds'] },
   (what) => {
     const world = new EngineWorld();
     const [a, b] = [world.boot('a'), world.boot('b')];
