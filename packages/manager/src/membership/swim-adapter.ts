@@ -17,20 +17,20 @@ export function membershipComponent(
   let hidden: ReadonlySet<string> = new Set();
   const listed = (): readonly Member[] =>
     hidden.size === 0 ? swim.members() : swim.members().filter(({ name }) => !hidden.has(name));
-  /** The members that the listeners know, and whether they take each for running. */
-  const reported = new Map<string, boolean>();
+  /** The members that the listeners know, and the last state that they were told. */
+  const reported = new Map<string, MemberView['state']>();
   const addRunning = (): void => {
-    for (const member of listed()) if (isRunning(member)) reported.set(member.name, true);
+    for (const member of listed()) if (isRunning(member)) reported.set(member.name, member.state);
   };
   addRunning();
   const publish = (change: MembershipChange): void => {
     const { type, member } = change;
     if (member === null) addRunning();
-    else if (type !== 'Reaped') reported.set(member.id, isRunning(member));
+    else if (type !== 'Reaped') reported.set(member.id, member.state);
     else {
-      // Applications drop a member on `Left` or `Dead`, so one of them precedes `Reaped`.
-      if (reported.get(member.id) === true)
-        publish({ type: member.state === 'Dead' ? 'Dead' : 'Left', member });
+      // Applications drop a member on `Left` or `Dead`, so the event of its final state precedes `Reaped`.
+      const final = member.state === 'Dead' ? 'Dead' : 'Left';
+      if (reported.has(member.id) && reported.get(member.id) !== final) publish({ type: final, member });
       reported.delete(member.id);
     }
     for (const listener of listeners) listener(change);
