@@ -180,10 +180,10 @@ describe('compression', () => {
     const { world, a, b, got } = stage(patient, patient);
     const prng = Prng.fromSeed(3, 'cuts');
     world.network.latencyMs = 20;
-    const bodies = Array.from({ length: 12 }, (_, i) => mixed(100_000 + prng.below(200_000), i));
+    const bodies = Array.from({ length: 16 }, (_, i) => mixed(100_000 + prng.below(200_000), i));
     for (const [i, bytes] of bodies.entries()) {
-      // A random cut may find no connection or nothing in flight. Every third message is cut on a live connection, before it arrives.
-      const isCutInFlight = i % 3 === 0;
+      // A random cut may find no connection or nothing in flight. The last four messages are cut on a live connection, before they arrive.
+      const isCutInFlight = i >= 12;
       if (isCutInFlight) world.run(2000);
       a.engine.post('b', type, bytes, 'Normal', undefined, true);
       world.run(isCutInFlight ? 5 + prng.below(10) : prng.below(80));
@@ -192,8 +192,8 @@ describe('compression', () => {
     world.run(20_000);
     expect(got.map((bytes, i) => same(bytes, bodies[i] as Uint8Array))).toEqual(bodies.map(() => true));
     expect(a.metrics.value('resends')).toBeGreaterThan(2);
-    expect(a.metrics.value('messages_compressed')).toBe(12);
-    expect(b.metrics.value('messages_expanded')).toBe(12);
+    expect(a.metrics.value('messages_compressed')).toBe(16);
+    expect(b.metrics.value('messages_expanded')).toBe(16);
   });
 
   it('of an in-flight message is undone if the peer restarts with compression off', () => {

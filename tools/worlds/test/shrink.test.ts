@@ -38,9 +38,18 @@ function folder(): string {
   return made;
 }
 
+/** The bug needs a coincidence, which a few seeds may lack. */
+function failingSeeds() {
+  for (let first = 1; first < 200; first += 8) {
+    const { violations } = runSeeds(toy, { first, last: first + 7 }, { failures: folder() });
+    if (violations.length > 0) return violations;
+  }
+  return [];
+}
+
 describe('a failing seed shrinks', () => {
   test('to the faults that the bug needs', () => {
-    const { violations } = runSeeds(toy, { first: 1, last: 8 }, { failures: folder() });
+    const violations = failingSeeds();
     expect(violations.length).toBeGreaterThan(0);
     for (const { script, shrunkFrom } of violations) {
       expect(shrunkFrom).toBeGreaterThan(30);
@@ -65,7 +74,7 @@ describe('a failing seed shrinks', () => {
   });
 
   test('and its trace is that of the shrunk script', () => {
-    const [violation] = runSeeds(toy, { first: 1, last: 8 }, { failures: folder() }).violations;
+    const [violation] = failingSeeds();
     const { records } = decodeTrace(readFileSync(violation?.trace ?? '', 'utf8'));
     const inputs = records.flatMap((record) => (record.kind === 'step' ? [record.input.type] : []));
     expect(inputs.filter((type) => type.startsWith('FAULT_')).length).toBe(violation?.script?.length);

@@ -128,7 +128,7 @@ test.each([
   ['deathsUntold', 22, 'a member that is heard from does not stay dead'],
   ['deadNeverSought', 1, 'a living, connected member does not stay dead'],
   ['suspicionsProlonged', 1, 'a suspicion ends in time'],
-] as const)('the bug %s is found by seed %i: %s', (bug, seed, invariant) => {
+] as const)('the bug %s is found by seed %i: %s', { tags: ['fixed-seeds'] }, (bug, seed, invariant) => {
   expect(() => plantedBugs['swim']?.[bug]?.run(seed, quietly)).toThrow(invariant);
 });
 

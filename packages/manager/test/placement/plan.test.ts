@@ -144,9 +144,13 @@ function expectConvergence(seed: number, hostCount: number, shardCount: number):
   const best = crowdingOf(firstTargets(remaining, [3], model.replicas).get(3));
   for (const voters of model.voters.values())
     expect([voters.length, crowdingOf(voters)]).toEqual([model.replicas, best]);
+  // A host can take nothing from another whose shards it all stores, whatever its capacity.
+  const canMove = (from: Host, to: Host): boolean =>
+    [...model.voters.values()].some((voters) => voters.includes(from.id) && !voters.includes(to.id));
   const uneven = remaining.filter((a, i) =>
     remaining.some(
       (b, j) =>
+        canMove(a, b) &&
         a.datacenter === b.datacenter &&
         a.rack === b.rack &&
         ((loads[i] ?? 0) - 0.51) / a.capacity > ((loads[j] ?? 0) + 0.51) / b.capacity,
