@@ -58,6 +58,25 @@ describe.each([0, 2, newestRules])('under command version %i', (rules) => {
     'CREATE VIRTUAL TABLE f USING fts5(a); CREATE UNIQUE INDEX once ON f_docsize (sz)',
   ])('%s is rejected', (sql) => expect(run(sql, rules)).toMatch(/shadow tables/));
 
+  it.each([
+    ['f_data (missing)', 'f'],
+    ['F_CONFIG (missing)', 'IF NOT EXISTS main.f'],
+    ['"a ""b_data" (missing)', '/* c */ "MAIN" . [A "b]'],
+    ['f_data (id) ON DELETE CASCADE', "'f'"],
+  ])('a full-text table is rejected if a foreign key already refers to %s', (parent, name) => {
+    run(`CREATE TABLE child (a REFERENCES ${parent})`, rules);
+    expect(run(`CREATE VIRTUAL TABLE ${name} USING fts5(a)`, rules)).toMatch(/shadow tables/);
+    takesWrites();
+    expect(run('CREATE VIRTUAL TABLE other USING fts5(a)', rules)).toEqual([]);
+  });
+
+  it('a foreign key to an ordinary table with the name of a shadow table changes no result', () => {
+    run('CREATE TABLE f_data (id PRIMARY KEY); CREATE TABLE child (a REFERENCES f_data)', rules);
+    expect(run('CREATE VIRTUAL TABLE f USING fts5(a)', rules)).toMatch(/already exists/);
+    run('CREATE TABLE g (a); CREATE TABLE other (a REFERENCES g_data (missing))', rules);
+    expect(run('CREATE VIRTUAL TABLE IF NOT EXISTS g USING fts5(a)', rules)).toEqual([]);
+  });
+
   it('a temporary table cannot shadow an internal one', () => {
     expect(run('CREATE TABLE temp._CLUSTER_META (a)', rules)).toEqual(expect.any(String));
     takesWrites();
@@ -98,6 +117,10 @@ it.each(attachments)('a replica on which 0.3 has applied %s starts, with its ses
 
 it.each([
   ['CREATE TABLE temp.x (a)', /temporary objects/],
+  [
+    'CREATE TABLE temp.child (a REFERENCES f_data (missing)); CREATE VIRTUAL TABLE temp.f USING fts5(a)',
+    /temporary/,
+  ],
   ['CREATE TRIGGER temp.x AFTER INSERT ON t BEGIN DELETE FROM t; END', /temporary objects/],
   ['CREATE TEMP VIEW x AS SELECT 1; INSERT INTO t (a) VALUES (1)', /drop x before the commit/],
   ['CREATE TEMP TABLE x (a); ANALYZE x; DROP TABLE x', /drop sqlite_stat/],

@@ -5,6 +5,7 @@ import type { SqlResult } from '../../../results.ts';
 import type { Statement } from '../../../statements.ts';
 import { onlyTemporary, reserved, reservedName } from '../../sqlite/authorizer.ts';
 import type { Connection } from '../../sqlite/connection.ts';
+import { unquoted } from '../../sqlite/identifiers.ts';
 
 const isReserved = (column: string): string =>
   `lower(substr(${column}, 1, ${reserved.length})) = '${reserved}'`;
@@ -47,6 +48,9 @@ export function guardSchemaChange(
   const query = isCurrent ? queryOfNewTable(sql) : null;
   const queryDenial = query === null ? null : connection.denialInWrite(query);
   if (queryDenial !== null) return { ok: false, error: queryDenial };
+  const table = newFullTextTable(sql);
+  if (table !== null && (isCurrent || table.schema === 'main') && hasReferencedShadow(connection, table))
+    return { ok: false, error: table.schema === 'main' ? onShadow : onlyTemporary };
 
   const counts = [
     { query: countReserved, error: reservedName, applies: sql.toLowerCase().includes(reserved) },
@@ -65,6 +69,40 @@ export function guardSchemaChange(
     if (denial !== null) return { ok: false, error: denial };
   }
   return result;
+}
+
+interface NewTable {
+  readonly schema: 'main' | 'temp';
+  readonly name: string;
+}
+
+/** The table of `CREATE VIRTUAL TABLE [IF NOT EXISTS] [schema.]name USING fts5`; null for any other statement. */
+function newFullTextTable(sql: string): NewTable | null {
+  const words: string[] = [];
+  for (const { start, end } of sqlTokens(sql)) {
+    const word = sql.slice(start, end);
+    if (words.length === 1 && word.toLowerCase() !== 'virtual') return null;
+    if (words.at(-1)?.toLowerCase() === 'using') {
+      const schema = words.at(-3) === '.' ? unquoted(words.at(-4) ?? '').toLowerCase() : 'main';
+      const isKnown = (schema === 'main' || schema === 'temp') && unquoted(word).toLowerCase() === 'fts5';
+      return isKnown ? { schema, name: unquoted(words.at(-2) ?? '') } : null;
+    }
+    words.push(word);
+  }
+  return null;
+}
+
+/**
+ * Whether a foreign key refers to a shadow table that FTS5 would create and write to now. If that write fails, SQLite reports corruption
+ * and refuses the rest of the transaction, so the check cannot follow the statement.
+ */
+function hasReferencedShadow(connection: Connection, { schema, name }: NewTable): boolean {
+  const query = `
+    SELECT 1 FROM ${schema}.sqlite_schema AS s, temp.pragma_foreign_key_list(s.name, '${schema}') AS k
+    WHERE s.type = 'table' AND k."table" COLLATE NOCASE IN (?1 || '_data', ?1 || '_config') AND NOT EXISTS (
+      SELECT 1 FROM ${schema}.sqlite_schema
+      WHERE type != 'trigger' AND name COLLATE NOCASE IN (?1, ?1 || '_data', ?1 || '_config'))`;
+  return connection.all(query, name).length > 0;
 }
 
 /** The query of `CREATE TABLE … AS`. As part of that statement it could read the rowids of `sqlite_schema`, because SQLite itself does. */
