@@ -63,6 +63,7 @@ describe.each([0, 2, newestRules])('under command version %i', (rules) => {
     ['F_CONFIG (missing)', 'IF NOT EXISTS main.f'],
     ['"a ""b_data" (missing)', '/* c */ "MAIN" . [A "b]'],
     ['f_data (id) ON DELETE CASCADE', "'f'"],
+    ['"x\u00A0f_data" (missing)', 'x\u00A0f'],
   ])('a full-text table is rejected if a foreign key already refers to %s', (parent, name) => {
     run(`CREATE TABLE child (a REFERENCES ${parent})`, rules);
     expect(run(`CREATE VIRTUAL TABLE ${name} USING fts5(a)`, rules)).toMatch(/shadow tables/);
@@ -75,6 +76,12 @@ describe.each([0, 2, newestRules])('under command version %i', (rules) => {
     expect(run('CREATE VIRTUAL TABLE f USING fts5(a)', rules)).toMatch(/already exists/);
     run('CREATE TABLE g (a); CREATE TABLE other (a REFERENCES g_data (missing))', rules);
     expect(run('CREATE VIRTUAL TABLE IF NOT EXISTS g USING fts5(a)', rules)).toEqual([]);
+  });
+
+  it('a foreign key to a missing shadow table leaves other names and invalid statements as they were', () => {
+    run('CREATE TABLE child (a REFERENCES f_data (missing))', rules);
+    expect(run('CREATE VIRTUAL TABLE x\u00A0f USING fts5(a)', rules)).toEqual([]);
+    expect(run("CREATE VIRTUAL TABLE f USING fts5(a, tokenize = 'nope')", rules)).toMatch(/tokenizer/);
   });
 
   it('a temporary table cannot shadow an internal one', () => {
@@ -98,6 +105,14 @@ describe.each([0, 2, newestRules])('under command version %i', (rules) => {
     expect(run("UPDATE t SET b = 1 WHERE a = 'ann' AND b > date('now') RETURNING a", rules)).toEqual([]);
     takesWrites();
   });
+});
+
+it('a full-text table that 0.7 admitted behind a temporary table is still created', () => {
+  run('CREATE TABLE child (a REFERENCES f_data (id))');
+  expect(
+    run('CREATE TEMP TABLE child (a); CREATE VIRTUAL TABLE f USING fts5(a); DROP TABLE temp.child'),
+  ).toEqual([]);
+  expect(run('DROP TABLE child; INSERT INTO f VALUES (1); SELECT count(*) FROM f')).toEqual([[1]]);
 });
 
 it.each(attachments)('a replica on which 0.3 has applied %s starts, with its sessions', (sql) => {

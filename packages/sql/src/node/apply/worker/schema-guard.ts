@@ -5,7 +5,7 @@ import type { SqlResult } from '../../../results.ts';
 import type { Statement } from '../../../statements.ts';
 import { onlyTemporary, reserved, reservedName } from '../../sqlite/authorizer.ts';
 import type { Connection } from '../../sqlite/connection.ts';
-import { unquoted } from '../../sqlite/identifiers.ts';
+import { DatabaseFile } from '../../sqlite/driver.ts';
 
 const isReserved = (column: string): string =>
   `lower(substr(${column}, 1, ${reserved.length})) = '${reserved}'`;
@@ -48,9 +48,11 @@ export function guardSchemaChange(
   const query = isCurrent ? queryOfNewTable(sql) : null;
   const queryDenial = query === null ? null : connection.denialInWrite(query);
   if (queryDenial !== null) return { ok: false, error: queryDenial };
-  const table = newFullTextTable(sql);
-  if (table !== null && (isCurrent || table.schema === 'main') && hasReferencedShadow(connection, table))
-    return { ok: false, error: table.schema === 'main' ? onShadow : onlyTemporary };
+  if (createsVirtualTable(sql)) {
+    if (writesReferencedShadow(connection, sql, 'main')) return { ok: false, error: onShadow };
+    if (isCurrent && writesReferencedShadow(connection, sql, 'temp'))
+      return { ok: false, error: onlyTemporary };
+  }
 
   const counts = [
     { query: countReserved, error: reservedName, applies: sql.toLowerCase().includes(reserved) },
@@ -71,38 +73,48 @@ export function guardSchemaChange(
   return result;
 }
 
-interface NewTable {
-  readonly schema: 'main' | 'temp';
-  readonly name: string;
-}
-
-/** The table of `CREATE VIRTUAL TABLE [IF NOT EXISTS] [schema.]name USING fts5`; null for any other statement. */
-function newFullTextTable(sql: string): NewTable | null {
-  const words: string[] = [];
-  for (const { start, end } of sqlTokens(sql)) {
-    const word = sql.slice(start, end);
-    if (words.length === 1 && word.toLowerCase() !== 'virtual') return null;
-    if (words.at(-1)?.toLowerCase() === 'using') {
-      const schema = words.at(-3) === '.' ? unquoted(words.at(-4) ?? '').toLowerCase() : 'main';
-      const isKnown = (schema === 'main' || schema === 'temp') && unquoted(word).toLowerCase() === 'fts5';
-      return isKnown ? { schema, name: unquoted(words.at(-2) ?? '') } : null;
-    }
-    words.push(word);
-  }
-  return null;
-}
-
 /**
- * Whether a foreign key refers to a shadow table that FTS5 would create and write to now. If that write fails, SQLite reports corruption
- * and refuses the rest of the transaction, so the check cannot follow the statement.
+ * Whether a foreign key refers to a shadow table that this statement would create and write to. If that write fails, SQLite reports
+ * corruption and refuses the rest of the transaction, so the check cannot follow the statement. It must reject only what the counts would
+ * reject afterwards, because replicas of older releases apply the same entries.
  */
-function hasReferencedShadow(connection: Connection, { schema, name }: NewTable): boolean {
-  const query = `
-    SELECT 1 FROM ${schema}.sqlite_schema AS s, temp.pragma_foreign_key_list(s.name, '${schema}') AS k
-    WHERE s.type = 'table' AND k."table" COLLATE NOCASE IN (?1 || '_data', ?1 || '_config') AND NOT EXISTS (
-      SELECT 1 FROM ${schema}.sqlite_schema
-      WHERE type != 'trigger' AND name COLLATE NOCASE IN (?1, ?1 || '_data', ?1 || '_config'))`;
-  return connection.all(query, name).length > 0;
+function writesReferencedShadow(connection: Connection, sql: string, schema: 'main' | 'temp'): boolean {
+  const parents = connection
+    .all<{ name: string }>(
+      `SELECT lower(k."table") AS name FROM ${schema}.sqlite_schema AS s, temp.pragma_foreign_key_list(s.name) AS k
+       WHERE s.type = 'table' AND (k."table" LIKE '%data' OR k."table" LIKE '%config')`,
+    )
+    .map(({ name }) => name);
+  const created = parents.length === 0 ? [] : tablesCreatedBy(sql, schema);
+  const existing = `SELECT 1 FROM ${schema}.sqlite_schema WHERE type != 'trigger' AND lower(name) = ?`;
+  return (
+    created.some(({ name, isShadow }) => isShadow && parents.includes(name)) &&
+    created.every(({ name }) => connection.all(existing, name).length === 0)
+  );
+}
+
+/** What a `CREATE VIRTUAL TABLE` statement creates in an empty database: nothing if it is invalid. */
+function tablesCreatedBy(sql: string, schema: string): readonly { name: string; isShadow: boolean }[] {
+  const scratch = new DatabaseFile(':memory:');
+  try {
+    scratch.prepare(sql).run([]);
+    return scratch
+      .prepare(
+        "SELECT lower(name), type FROM temp.pragma_table_list WHERE schema = ? AND type IN ('virtual', 'shadow')",
+      )
+      .all([schema])
+      .map(([name, type]) => ({ name: String(name), isShadow: type === 'shadow' }));
+  } catch {
+    // The real statement reports the error.
+    return [];
+  } finally {
+    scratch.close();
+  }
+}
+
+function createsVirtualTable(sql: string): boolean {
+  const [, second] = sqlTokens(sql);
+  return second !== undefined && sql.slice(second.start, second.end).toLowerCase() === 'virtual';
 }
 
 /** The query of `CREATE TABLE … AS`. As part of that statement it could read the rowids of `sqlite_schema`, because SQLite itself does. */
