@@ -114,11 +114,13 @@ class Run {
     }
     for (const voter of this.#voters.values())
       Object.assign(voter, { isFit: true, isLagging: false, isSuspended: false });
+    // A survey cannot know of an operation that begins after it, so the operation begins before there is anything to move.
+    const first = this.#voter('n1');
+    first.isSuspended = true;
     yield* pass(times.quietMs);
     // Two nodes have all shards, as near the end of a rolling restart, so that their offers compete.
     for (const group of this.#leaders.keys()) this.#setLeader(group, prng.pick(['n1', 'n2']) as string);
-    const first = this.#voter('n1');
-    first.isSuspended = this.#isFrozen = this.#isCalm = true;
+    this.#isFrozen = this.#isCalm = true;
     yield* pass(times.suspendedMs);
     first.isSuspended = this.#isFrozen = false;
     for (const endMs = world.nowMs + times.calmMs; !this.#isEven; yield* pass(times.pollMs))
