@@ -115,6 +115,20 @@ it('a full-text table that 0.7 admitted behind a temporary table is still create
   expect(run('DROP TABLE child; INSERT INTO f VALUES (1); SELECT count(*) FROM f')).toEqual([[1]]);
 });
 
+it('a foreign key of a temporary table does not count for a full-text table in main', () => {
+  run('CREATE TABLE child (a)');
+  expect(
+    run(
+      'CREATE TABLE temp.child (a REFERENCES f_data (id)); CREATE VIRTUAL TABLE f USING fts5(a); DROP TABLE temp.child',
+    ),
+  ).toEqual([]);
+});
+
+it('a denied virtual table keeps its reason if a foreign key refers to its shadow table', () => {
+  run('CREATE TABLE child (a REFERENCES f_data (missing))', 2);
+  expect(run('CREATE VIRTUAL TABLE f USING FTS5(a)', 2)).toMatch(/module FTS5 is not supported/);
+});
+
 it.each(attachments)('a replica on which 0.3 has applied %s starts, with its sessions', (sql) => {
   replica.engine.close();
   const file = new DatabaseSync(replica.path);

@@ -226,8 +226,8 @@ export class Connection {
   }
 
   /** Why the authorizer would deny this SQL in a write; null if it would not. Other errors are ignored. */
-  denialInWrite(sql: string): string | null {
-    this.asUser('write', () => (this.#compile(sql), noRows));
+  denialInWrite(sql: string, purpose: 'write' | 'create' = 'write'): string | null {
+    this.asUser(purpose, () => (this.#compile(sql), noRows));
     return this.#denial;
   }
 

@@ -82,14 +82,15 @@ function writesReferencedShadow(connection: Connection, sql: string, schema: 'ma
   const parents = connection
     .all<{ name: string }>(
       `SELECT lower(k."table") AS name FROM ${schema}.sqlite_schema AS s, temp.pragma_foreign_key_list(s.name) AS k
-       WHERE s.type = 'table' AND (k."table" LIKE '%data' OR k."table" LIKE '%config')`,
+       WHERE s.type = 'table' AND s.sql LIKE '%references%' AND (k."table" LIKE '%data' OR k."table" LIKE '%config')`,
     )
     .map(({ name }) => name);
   const created = parents.length === 0 ? [] : tablesCreatedBy(sql, schema);
   const existing = `SELECT 1 FROM ${schema}.sqlite_schema WHERE type != 'trigger' AND lower(name) = ?`;
   return (
     created.some(({ name, isShadow }) => isShadow && parents.includes(name)) &&
-    created.every(({ name }) => connection.all(existing, name).length === 0)
+    created.every(({ name }) => connection.all(existing, name).length === 0) &&
+    connection.denialInWrite(sql, 'create') === null
   );
 }
 
