@@ -226,7 +226,7 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   reapedWithoutLeaving: {
     name: 'a revoked node is reaped without `Left`',
     patches: [
-      { file: 'membership/swim-adapter.ts', find: 'reported.get(member.id) === true', replace: 'false' },
+      { file: 'membership/swim-adapter.ts', find: 'reported.get(member.id) !== final', replace: 'false' },
     ],
     breaks: [invariants.goneBeforeReaped],
     needs: (plan) => endsWith(plan, 'removeRevoked') && plan.voters === 3,
