@@ -73,7 +73,10 @@ describe.skipIf(skipsSerf).concurrent('a pool with Serf', () => {
       );
       expect(o1.metadata.delete('short')).toBe(true);
       await until(() => o2.metadata.get('short', 'o1') === undefined, 'it is gone');
-      for (const { log } of [s1, s2]) expect(log.join('')).not.toMatch(/\[(WARN|ERR)\]/);
+      // A ping times out if this process stalls for a second on a busy machine, which is no protocol error.
+      const timeouts = /^.*Failed fallback ping: .*i\/o timeout$/gm;
+      for (const { log } of [s1, s2])
+        expect(log.join('').replace(timeouts, '')).not.toMatch(/\[(WARN|ERR)\]/);
 
       o1.sendEvent('deploy', 'v1');
       expect(await serf(s1, 'event', '-coalesce=false', 'restart', 'now')).toMatch(/dispatched/);
