@@ -22,6 +22,7 @@ export { replicaProgressMachine } from './replication/progress/progress.machine.
 export { bootstrapMachine } from './bootstrap/bootstrap.machine.ts';
 export { tombstonesMachine } from './removals/tombstones.machine.ts';
 export { autopilotMachine } from './voters/autopilot.machine.ts';
+export { generationMachine } from './shard-recovery/generation.machine.ts';
 export { shardRecoveryMachine } from './shard-recovery/shard-recovery.machine.ts';
 export { lifecycleMachine } from './lifecycle/lifecycle.machine.ts';
 export { rollingRestartMachine } from './restart/rolling-restart.machine.ts';

@@ -275,6 +275,7 @@ const notableStates: Readonly<Record<string, Labels>> = {
   'manager.move': { '*': ['change', 'replica move'] },
   'manager.deletion': { deleting: ['change', 'replica deletion'], idle: ['change', 'replica deletion'] },
   'manager.shardRecovery': { '*': ['change', 'shard recovery'] },
+  'manager.generation': { unlocking: ['change', 'replica generation checked'] },
   'manager.divergence': {
     outvoted: ['failure', 'replica diverged'],
     comparing: ['suspicion', 'checksum mismatch'],

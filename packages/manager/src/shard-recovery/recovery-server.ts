@@ -32,7 +32,6 @@ const pollMs = 50;
 export function serveRecovery(parts: RecoveryServerParts, generations: Generations | null): void {
   const { catalogue, context, databases, logs, members, messenger, revocations } = parts;
   const { clock, nodeId } = context;
-  const hostOf = (group: number): Generations | null => (logs.has(group) ? generations : null);
   const nodeReport = (): SurvivorReport => ({
     replicas: [],
     has: 'nothing',
@@ -40,7 +39,7 @@ export function serveRecovery(parts: RecoveryServerParts, generations: Generatio
     prepared: databases.flatMap(({ watch }) => watch.preparedId ?? []),
   });
   const report = async (group: number): Promise<SurvivorReport> => {
-    const hosted = await hostOf(group)?.report(group);
+    const hosted = await generations?.of(group)?.report();
     return { ...nodeReport(), ...hosted };
   };
 
@@ -76,21 +75,21 @@ export function serveRecovery(parts: RecoveryServerParts, generations: Generatio
 
   const take = async (request: RecoveryStep, signal: AbortSignal): Promise<SurvivorReport> => {
     const { generation, group, log } = request;
-    const [deadline, host] = [new Deadline(clock, stepMs, signal), hostOf(group)];
+    const [deadline, host] = [new Deadline(clock, stepMs, signal), generations?.of(group)];
     if (request.step === 'fence') {
       for (const id of request.revoked) await awaitRevocation(`node/${id}`, deadline);
-      await host?.fence(group, generation, log);
+      await host?.fence({ generation, log });
       return report(group);
     }
     if (request.step === 'record') await catalogue.recordGeneration(group, generation, log, deadline);
-    else if (host === null) return cannotHost(group);
+    else if (host === undefined) return cannotHost(group);
     else if (request.step === 'stage') {
       const { directory: survivor } = request;
-      await host.stage(group, { type: 'staged', generation, log, survivor }, (copy, setAside) =>
+      await host.stage({ type: 'staged', generation, log, survivor }, (copy, setAside) =>
         copy.recoverFrom(setAside.logIn(survivor), { nodeId, log }),
       );
     } else {
-      await host.reconcile(group);
+      await host.reconcile();
       await awaitService(request, signal);
     }
     return nodeReport();

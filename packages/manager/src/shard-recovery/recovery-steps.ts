@@ -83,6 +83,7 @@ export class RecoverySteps {
     const { backup, from } = this.#options;
     const { generation, group, log } = this.#next;
     const { source } = this.plan;
+    const host = this.#generations?.of(group);
     if (source.type === 'survivor') {
       // A replica may have advanced between the survey and its stop.
       const stopped = survivorsIn(this.#fenced, source.log).filter(
@@ -91,9 +92,9 @@ export class RecoverySteps {
       const best = bestSurvivor(group, stopped, from);
       this.plan = { ...this.plan, source: { type: 'survivor', ...withoutDetails(best) } };
       await this.#ask(best.nodeId, { ...this.#next, step: 'stage', directory: best.directory as string });
-    } else if (backup === undefined || this.#generations === null) await cannotHost(group);
+    } else if (backup === undefined || host === undefined) await cannotHost(group);
     else
-      await this.#generations.stage(group, { type: 'staged', generation, log, survivor: null }, (copy) =>
+      await host.stage({ type: 'staged', generation, log, survivor: null }, (copy) =>
         copy.restoreFrom(
           backup(),
           { index: source.lastIndex, timeMs: source.timeMs },

@@ -42,12 +42,12 @@ export class ShardRecovery {
     } = parts;
     const groups = databases.flatMap(({ group, isCounted }) => (isCounted && logs.has(group) ? group : []));
     const isHost = files !== undefined && groups.length > 0 && context.config.dataDir !== undefined;
-    this.#generations = isHost ? new Generations({ ...parts, files, groups }) : null;
+    this.#generations = isHost ? new Generations({ ...parts, files }, groups) : null;
     serveRecovery(parts, this.#generations);
   }
 
   noteUncommittedLog(group: number, log: string): void {
-    this.#generations?.noteUncommittedLog(group, log);
+    this.#generations?.of(group)?.noteUncommittedLog(log);
   }
 
   async plan(group: number, options: ShardRecoveryOptions): Promise<ShardRecoveryPlan> {

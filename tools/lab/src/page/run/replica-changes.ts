@@ -31,6 +31,13 @@ const phrases: ReadonlyMap<string, string> = new Map(
       'deleting DELETED': 'has deleted its replica',
       unfinished: 'cannot remove the files of its deleted replica',
     },
+    'manager.generation': {
+      'locked.comparing': 'compares its replica with the catalogue',
+      'locked.closing': 'stops its replica',
+      'locked.settingAside': 'sets its replica aside',
+      'locked.settingAside SET_ASIDE': 'has set its replica aside',
+      'locked.installing': 'installs the new Raft log',
+    },
     'manager.shardRecovery': {
       planning: 'checks the recovery plan',
       revoking: 'revokes the unreachable hosts',
