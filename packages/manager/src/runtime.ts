@@ -500,6 +500,7 @@ export class Runtime {
         onBug,
       }),
     );
+    const isStaying = (): boolean => isOpen() && departure.obstacle === null;
     const { autopilot: expected } = context.config;
     const autopilot =
       expected === undefined
@@ -516,9 +517,9 @@ export class Runtime {
                 requireRoster,
                 catalogue,
                 bootstrap,
-                isLeaveBlocked: () => departure.isBlocking,
+                isLeaveBlocked: () => departure.blocked.length > 0,
                 isRemoved: (id) => removals.isRemoved(id),
-                isOpen,
+                isOpen: isStaying,
                 onBug,
               },
               expected,
@@ -530,7 +531,8 @@ export class Runtime {
         context,
         replicas,
         reports,
-        isOpen,
+        departure,
+        isOpen: isStaying,
         isInMaintenance: () => backups.isInProgress || restarts?.agent.isInProgress === true,
         onBug,
       }),

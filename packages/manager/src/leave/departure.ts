@@ -2,13 +2,14 @@
 import { toPromise } from '@cluster/core';
 import { complete, onAbort, withStandardNames } from '@cluster/core/support';
 import type { KnownVoters } from '../membership/known-voters.ts';
-import { tagNames } from '../membership/node-info.ts';
+import { tagNames, unreadyAmong } from '../membership/node-info.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
-import { marginOf, upcomingSetsOf, weakestOf } from '../replication/fault-tolerance.ts';
+import { numberedShard } from '../replication/catalogue/catalogue.ts';
+import { marginOf, shardGroupOf, upcomingSetsOf, weakestOf } from '../replication/fault-tolerance.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
-import { GracefulLeave } from './graceful-leave.ts';
+import { GracefulLeave, type LeaveSteps } from './graceful-leave.ts';
 import { LeavePermits } from './leave-permits.ts';
 import { leaveSteps, type LeavingNode } from './leave-steps.ts';
 import { leaveTimings } from './leave.machine.ts';
@@ -25,6 +26,9 @@ export class Departure {
   readonly #options: DepartureOptions;
   readonly #permits: LeavePermits;
   readonly #leave: GracefulLeave;
+  readonly #blockedListeners: (() => void)[] = [];
+  /** The shards that the last warning has named. */
+  #atRisk: readonly string[] = [];
 
   constructor(options: DepartureOptions) {
     this.#options = options;
@@ -35,6 +39,9 @@ export class Departure {
     this.#permits = new LeavePermits({
       ...shared,
       boots: () => this.#boots(),
+      onBlocked: () => {
+        for (const listener of this.#blockedListeners) listener();
+      },
       // The leader knows by itself which voters respond.
       voterSets: () => [...reports.voterSets(() => true), ...upcomingSetsOf(reports.placement)],
     });
@@ -59,9 +66,14 @@ export class Departure {
     return this.#leave.obstacle;
   }
 
-  /** At the leader: whether a voter is waiting to leave, because too few others would remain. */
-  get isBlocking(): boolean {
-    return this.#permits.isBlocking;
+  /** At the leader: the nodes that are waiting to leave, because too few voters would remain in some Raft group. */
+  get blocked(): readonly string[] {
+    return this.#permits.blocked;
+  }
+
+  /** Calls the listener when a node has been added to {@link Departure.blocked}. */
+  onBlocked(listener: () => void): void {
+    this.#blockedListeners.push(listener);
   }
 
   /**
@@ -82,7 +94,14 @@ export class Departure {
 
   drain(): Promise<void> {
     this.#warnOfQuorumLoss();
-    return toPromise((done) => this.#leave.drain(leaveSteps(this.#options), done));
+    this.#warnOfShardsAtRisk();
+    const steps = leaveSteps(this.#options);
+    // A permit may expire during the drain, and the wait for the next one ends before this step.
+    const releaseLease: LeaveSteps['releaseLease'] = (done) => {
+      this.#warnOfShardsAtRisk();
+      steps.releaseLease(done);
+    };
+    return toPromise((done) => this.#leave.drain({ ...steps, releaseLease }, done));
   }
 
   stop(): void {
@@ -101,6 +120,26 @@ export class Departure {
         voters: set.voters,
         remaining: set.available.filter((id) => id !== context.nodeId),
       });
+  }
+
+  /** Names the placed shards that may lack a quorum once this node has left without a permit. */
+  #warnOfShardsAtRisk(): void {
+    const { context, membership, reports } = this.#options;
+    if (this.#leave.isPermitted || reports.placement === null) return;
+    // A node that waits for a permit is not ready, and its wait may end at the same moment.
+    const leaving = [context.nodeId, ...unreadyAmong(membership.members())];
+    const shards = reports.voterSets().flatMap((set) => {
+      const group = shardGroupOf(set.group);
+      const isAtRisk = group !== null && set.voters.includes(context.nodeId) && marginOf(set, leaving) < 0;
+      return isAtRisk ? numberedShard(group).name : [];
+    });
+    if (shards.every((name) => this.#atRisk.includes(name))) return;
+    this.#atRisk = [...new Set(shards)];
+    context.logger.log(
+      'warn',
+      'leaving without a permit puts shards at risk: keep the disk of this node, which may have their last replica',
+      { shards: this.#atRisk },
+    );
   }
 
   async #request(leaderId: string, timeoutMs: number): Promise<string | null> {

@@ -20,6 +20,8 @@ export interface LeavePermitsOptions {
   /** Boot ID of each live member. */
   readonly boots: () => Readonly<Record<string, string>>;
   readonly onBug: (error: unknown) => void;
+  /** Called when a node begins to wait, because too few voters would remain. */
+  readonly onBlocked?: () => void;
   /** A machine with an injected bug, for testing the invariant checkers. */
   readonly machine?: typeof leavePermitsMachine | undefined;
 }
@@ -28,13 +30,14 @@ export interface LeavePermitsOptions {
 export class LeavePermits {
   readonly #options: LeavePermitsOptions;
   readonly #driver: Driver<LeavePermitsEvent, MachineEffect<typeof leavePermitsMachine>>;
-  /** Callbacks of the requests that the machine has yet to answer, oldest first. */
-  readonly #responders: ((denial: string | null) => void)[] = [];
+  /** The requests that the machine has yet to answer, oldest first. */
+  readonly #requests: { readonly from: string; readonly respond: (denial: string | null) => void }[] = [];
   /** The term in which this node leads. Null if it does not. */
   #term: number | null = null;
   // Not `{ index: Infinity, ... }`: V8 would then store the index of every `{ index, term }` as a double, which slows Raft.
   #lastRequest = { atMs: -Infinity, index: 0 };
-  #blockedAtMs = -Infinity;
+  /** When each node was last denied a permit for lack of voters. */
+  readonly #blockedAtMs = new Map<string, number>();
 
   constructor(options: LeavePermitsOptions) {
     this.#options = options;
@@ -47,18 +50,17 @@ export class LeavePermits {
       clock,
       tracer,
       view: () => ({ leavePermits: core.state || 'following' }),
-      execute: (effect) => {
-        if (effect.type === 'deny' && effect.lacksVoters === true) this.#blockedAtMs = clock.nowMs();
-        this.#responders.shift()?.(effect.type === 'deny' ? effect.reason : null);
-      },
+      execute: (effect) => this.#respond(effect),
       onBug,
     });
   }
 
-  /** Whether a voter is waiting to leave, because too few others would remain. */
-  get isBlocking(): boolean {
+  /** The nodes that are waiting to leave, because too few voters would remain in some Raft group. */
+  get blocked(): readonly string[] {
     const { clock, timings } = this.#options;
-    return clock.nowMs() - this.#blockedAtMs < 3 * timings.retryMs;
+    for (const [nodeId, atMs] of this.#blockedAtMs)
+      if (clock.nowMs() - atMs >= 3 * timings.retryMs) this.#blockedAtMs.delete(nodeId);
+    return [...this.#blockedAtMs.keys()];
   }
 
   /** Reads the Raft role. Call it when the role may have changed, so that the first request need not wait. */
@@ -94,11 +96,23 @@ export class LeavePermits {
     const voterSets = [{ group: mainGroupName, voters, available: caughtUp }, ...others] as const;
     const boots = this.#options.boots();
     const boot = Object.hasOwn(boots, from) ? (boots[from] as string) : null;
-    this.#responders.push(respond);
+    this.#requests.push({ from, respond });
     this.#driver.dispatch({ type: 'PERMIT_REQUESTED', nodeId: from, boot, atMs, voterSets, boots });
   }
 
   stop(): void {
     this.#driver.stop();
+  }
+
+  #respond(effect: MachineEffect<typeof leavePermitsMachine>): void {
+    const request = this.#requests.shift();
+    if (request === undefined) return;
+    if (effect.type === 'grant') this.#blockedAtMs.delete(request.from);
+    else if (effect.lacksVoters === true) {
+      const isNew = !this.blocked.includes(request.from);
+      this.#blockedAtMs.set(request.from, this.#options.clock.nowMs());
+      if (isNew) this.#options.onBlocked?.();
+    }
+    request.respond(effect.type === 'deny' ? effect.reason : null);
   }
 }

@@ -34,6 +34,7 @@ function setUp(unreachable = '') {
     context: { nodeId: 'a', clock: { nowMs: () => nowMs } },
     replaceAfterMs: 300_000,
     catalogue: { draining: [] },
+    departure: { blocked: [] },
     logs: new Map([[3, null]]),
     membership: { member: () => ({ tags: {} }) },
     messenger: { isConnected: (id: string) => id !== unreachable },

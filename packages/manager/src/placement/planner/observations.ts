@@ -23,6 +23,8 @@ const limitsMs = {
   stable: 3000,
   /** How long a move waits for a faulty replica, or for a leader. */
   grace: 10_000,
+  /** How long a host may be unreachable while another one waits to leave. The main group allows its voters the same. */
+  departed: 2500,
   stall: 60_000,
   /** A longer gap between two observations was not witnessed. */
   gap: 8000,
@@ -178,8 +180,8 @@ export class Observations {
 
   /** The shard's leader decides whether a replica responds. A host that only the planner cannot reach keeps its replicas. */
   #fault({ hosts }: Survey, leader: Leader, id: string, isNew: boolean): Fault | null {
-    const { bytes, followers, group, voters } = leader;
-    const { replaceAfterMs, reports } = this.#options;
+    const { bytes, followers, group, learners, voters } = leader;
+    const { departure, replaceAfterMs, reports } = this.#options;
     const [host, isVoter] = [hosts.get(id), voters.includes(id)];
     const state = reports.placement?.shards.get(groupName(group))?.find(({ nodeId }) => nodeId === id)?.state;
     const isSilent = followers.some((one) => one.nodeId === id && one.isSilent);
@@ -190,8 +192,17 @@ export class Observations {
     ].find((one) => one !== false);
     if (problem !== undefined) {
       const forMs = Math.max(this.#heldMs(`faulty ${group} ${id}`), this.#unreachable.of(id) ?? 0);
+      // The wait of a leaving member is far shorter than `replaceAfterMs`, and its disk may be discarded afterwards.
+      const blocksLeave = departure.blocked.some(
+        (one) => one !== id && [...voters, ...learners].includes(one),
+      );
+      const isOverdue = blocksLeave && forMs >= (host === undefined ? limitsMs.departed : limitsMs.grace);
       const severity =
-        isVoter && forMs >= replaceAfterMs ? 'failed' : forMs >= limitsMs.grace ? 'down' : 'unfit';
+        isVoter && (isOverdue || forMs >= replaceAfterMs)
+          ? 'failed'
+          : forMs >= limitsMs.grace
+            ? 'down'
+            : 'unfit';
       return { severity, reason: `${id} ${problem}` };
     }
     const failsVoterCheck = isNew && leader.problem?.startsWith(`${id} `) === true;

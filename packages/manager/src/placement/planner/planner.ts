@@ -81,6 +81,7 @@ export class Planner {
       ({ member }) => (member === null || this.#members.includes(member.id)) && changed(),
     );
     catalogue.onChange(changed);
+    options.departure.onBlocked(changed);
     context.diskProblems.onChange(changed);
     for (const [group, log] of logs)
       log.onEvent(

@@ -1,5 +1,6 @@
 /** What the planner needs of its node. */
 import type { CompleteContext } from '../../context.ts';
+import type { Departure } from '../../leave/departure.ts';
 import type { MembershipPort } from '../../membership/ports.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
@@ -13,6 +14,7 @@ export interface PlannerOptions {
   readonly context: CompleteContext;
   readonly replaceAfterMs: number;
   readonly catalogue: CatalogueComponent;
+  readonly departure: Pick<Departure, 'blocked' | 'onBlocked'>;
   readonly logs: ReadonlyMap<number, CompleteLog>;
   readonly membership: Pick<MembershipPort, 'member' | 'onEvent'>;
   readonly messenger: MessengerComponent;

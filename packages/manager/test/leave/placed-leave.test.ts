@@ -1,0 +1,83 @@
+// Whole nodes with placed shards. An orchestrator stops hosts gracefully, and discards their disks.
+import { expect, it } from 'vitest';
+import { PlacedCluster } from '../placed-cluster.ts';
+
+const config = { voters: { expect: 3 }, leaveQuorumWaitMs: 60_000 };
+
+async function grownTo(hosts: number, leaveQuorumWaitMs = config.leaveQuorumWaitMs): Promise<PlacedCluster> {
+  const cluster = await PlacedCluster.started(3, { count: 4, replicas: 3 }, { ...config, leaveQuorumWaitMs });
+  for (const group of cluster.groups) await cluster.queryShard('n1', group, `SET x ${group}`);
+  const added = cluster.world.nodes.slice(3, hosts);
+  for (const id of added) await cluster.start(id, { ...config, join: cluster.seeds('n1') });
+  await cluster.untilReady(...added);
+  await cluster.world.pass(12_000);
+  return cluster;
+}
+
+async function discard(cluster: PlacedCluster, ...names: readonly string[]): Promise<void> {
+  const stop = async (name: string): Promise<void> => {
+    await cluster.at(name).leave();
+    await cluster.at(name).stop();
+  };
+  await cluster.world.settle(Promise.all(names.map(stop)), 120_000);
+  for (const name of names) {
+    cluster.world.crash(name);
+    cluster.wipe(name);
+  }
+}
+
+async function expectIntact(cluster: PlacedCluster, name: string): Promise<void> {
+  for (const group of cluster.groups) expect(await cluster.queryShard(name, group, 'GET x')).toBe(group);
+  expect(cluster.warnings.filter((line) => line.includes('keep the disk'))).toEqual([]);
+}
+
+it('an instance refresh loses no shard', async () => {
+  const cluster = await grownTo(3);
+  for (const [old, next] of [
+    ['n1', 'n4'],
+    ['n2', 'n5'],
+    ['n3', 'n6'],
+  ] as const) {
+    await cluster.start(next, { ...config, join: cluster.seeds(old) });
+    await cluster.untilReady(next);
+    await discard(cluster, old);
+  }
+  await expectIntact(cluster, 'n4');
+});
+
+it('three of six hosts that are stopped concurrently hand over their shards', async () => {
+  const cluster = await grownTo(6);
+  await discard(cluster, 'n4', 'n5', 'n6');
+  await expectIntact(cluster, 'n1');
+});
+
+it('a blocked leave also replaces a host that has crashed', async () => {
+  const cluster = await grownTo(5);
+  cluster.world.crash('n5');
+  await cluster.world.pass(1000);
+  await discard(cluster, 'n4');
+  await discard(cluster, 'n3');
+  await expectIntact(cluster, 'n1');
+});
+
+it('a rolling restart moves no replica', async () => {
+  const cluster = await grownTo(4);
+  cluster.infos.length = 0;
+  for (const id of ['n1', 'n2', 'n3', 'n4']) {
+    await cluster.leave(id);
+    await cluster.world.pass(12_000);
+    await cluster.start(id, { ...config, join: cluster.seeds('n1', 'n2') });
+    await cluster.untilReady(id);
+  }
+  expect(cluster.infos.filter((line) => line.includes('moving a replica'))).toEqual([]);
+});
+
+it('a host whose wait ends first names the shards at risk', async () => {
+  const cluster = await grownTo(3, 8000);
+  const warnings: unknown[] = [];
+  cluster.onLog = (name, message, fields) =>
+    message.includes('keep the disk') && warnings.push([name, fields]);
+  await discard(cluster, 'n3');
+  await discard(cluster, 'n2');
+  expect(warnings).toEqual([['n2', { shards: ['shard-3', 'shard-4', 'shard-5', 'shard-6'] }]]);
+});
