@@ -2,7 +2,7 @@
 import { assert, describeError, Driver, MachineCore, type MachineEffect } from '@cluster/core';
 import type { CompleteContext } from '../context.ts';
 import { Deadline } from '../deadline.ts';
-import { codeOf, managerError } from '../errors.ts';
+import { asClusterError, codeOf, managerError } from '../errors.ts';
 import type { ReplicaExtent, SurvivorReport } from '../messaging/recovery-schemas.ts';
 import { numberedShard } from '../replication/catalogue/catalogue.ts';
 import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
@@ -153,7 +153,7 @@ export class Generation {
 
   async #request(fence: Fence | null): Promise<void> {
     const { failure } = await this.#lock(fence);
-    if (failure !== undefined) throw failure;
+    if (failure !== undefined) throw asClusterError(failure);
   }
 
   /** Holds the replica until the machine unlocks it. */
