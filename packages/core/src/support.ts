@@ -2,6 +2,7 @@
 export * from './package-support.ts';
 export { withStandardNames } from './aliases.ts';
 export { CachedResults } from './cached-results.ts';
+export { diskSpaceOf, type FileSystemStats } from './disk-space.ts';
 export { formatDuration } from './duration.ts';
 export { LazySignal } from './lazy-signal.ts';
 export { signalFor } from './signal-for.ts';

@@ -12,8 +12,8 @@ import { serveSql } from '../src/node/server.ts';
 
 const mebibyte = 1024 * 1024;
 const patiently = { timeout: 60_000, interval: 200 };
-/** What the system reports of every disk, in mebibytes. */
-const disk = vi.hoisted(() => ({ blocks: 1000, bavail: 900, bsize: 1024 * 1024 }));
+/** What the system reports of every disk, in mebibytes. As on virtiofs, `bsize` is not the unit. */
+const disk = vi.hoisted(() => ({ blocks: 1000, bavail: 900, frsize: 1024 * 1024, bsize: 256 * 1024 * 1024 }));
 vi.mock('node:fs', async (original) => ({ ...(await original<object>()), statfsSync: () => disk }));
 vi.mock('node:fs/promises', async (original) => ({
   ...(await original<object>()),

@@ -1,5 +1,6 @@
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
+import { diskSpaceOf } from '../disk-space.ts';
 import { normalizePath } from '../memory-disk.ts';
 import { diskError } from '../port-errors.ts';
 import type { Disk, DiskFile, Done, NextWrite } from '../ports.ts';
@@ -71,7 +72,7 @@ export function fileDisk(root: string): Disk {
 
     freeBytes: (done) =>
       fs.statfs(base, (error, stats) =>
-        done({ ok: true, value: error || stats.blocks === 0 ? Infinity : stats.bavail * stats.bsize }),
+        done({ ok: true, value: error ? Infinity : (diskSpaceOf(stats)?.freeBytes ?? Infinity) }),
       ),
   };
 }

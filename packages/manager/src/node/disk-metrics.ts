@@ -2,7 +2,7 @@
 import { stat, statfs } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { Logger, Metrics } from '@cluster/core';
-import { askUser } from '@cluster/core/support';
+import { askUser, diskSpaceOf } from '@cluster/core/support';
 import type { Shard } from '../replication/shard.ts';
 
 const pollMs = 5000;
@@ -66,9 +66,9 @@ export class DiskMetrics {
     // The replica of a shard has moved away.
     if (stats === null)
       for (const name of ['disk_free_bytes', 'disk_size_bytes']) metrics.remove?.(name, { directory });
-    // Some file systems report no size.
-    if (stats === null || stats.blocks === 0 || this.#isStopped) return;
-    const [freeBytes, sizeBytes] = [stats.bavail * stats.bsize, stats.blocks * stats.bsize];
+    const space = stats && diskSpaceOf(stats);
+    if (space === null || this.#isStopped) return;
+    const { freeBytes, sizeBytes } = space;
     const labels = { directory };
     metrics
       .gauge('disk_free_bytes', { help: 'Free space on the disk of a directory.', labels })

@@ -2,6 +2,7 @@
 import { mkdirSync, readdirSync, renameSync, rmSync, type StatsFs, statfsSync, writeFileSync } from 'node:fs';
 import { mkdir, readdir, rename, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { diskSpaceOf } from '@cluster/core/support';
 import { reservedBytes } from '../backup-file.ts';
 import { parseTraceNames, traceFileName, type TraceName } from './trace-name.ts';
 
@@ -64,9 +65,8 @@ export function writeTraceSync(dataDir: string, trace: TraceToSave): string {
   return path;
 }
 
-function checkSpace({ bavail, blocks, bsize }: StatsFs, trace: TraceToSave): void {
-  // Some file systems report no size.
-  if (blocks > 0 && bavail * bsize - trace.bytes.length < reservedBytes)
+function checkSpace(stats: StatsFs, trace: TraceToSave): void {
+  if ((diskSpaceOf(stats)?.freeBytes ?? Infinity) - trace.bytes.length < reservedBytes)
     throw new Error(`it would leave less than ${reservedBytes / 2 ** 20} MiB of disk space for writes`);
 }
 

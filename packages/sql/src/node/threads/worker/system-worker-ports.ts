@@ -1,6 +1,7 @@
 /** The ports of a worker thread on Node. They avoid `@cluster/core/node`, of which each thread would load a copy. */
 import { statfsSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
+import type { FileSystemStats } from '@cluster/core/support';
 import type { WorkerPorts } from '../../worker-ports.ts';
 import { DatabaseFile } from '../../sqlite/driver.ts';
 
@@ -10,9 +11,10 @@ export const systemWorkerPorts: WorkerPorts = {
   connect: (path) => new DatabaseFile(path, { timeout: 60_000 }),
   freeBytes: (directory) => {
     try {
-      const { blocks, bavail, bsize } = statfsSync(directory);
+      // As `diskSpaceOf()`, whose entry point is too large for a thread.
+      const { blocks, bavail, bsize, frsize }: FileSystemStats = statfsSync(directory);
       // A tmpfs without a limit, and many FUSE file systems, report no size.
-      return blocks === 0 ? Infinity : bavail * bsize;
+      return blocks === 0 ? Infinity : bavail * (frsize || bsize);
     } catch {
       // Some file systems do not report free space. SQLite then reports a full disk itself.
       return Infinity;
