@@ -4,6 +4,12 @@ export { withStandardNames } from './aliases.ts';
 export { CachedResults } from './cached-results.ts';
 export { diskSpaceOf, type FileSystemStats } from './disk-space.ts';
 export { formatDuration } from './duration.ts';
+export {
+  type EngineContents,
+  engineContentsKey,
+  engineContentsOf,
+  type EngineState,
+} from './engine-contents.ts';
 export { LazySignal } from './lazy-signal.ts';
 export { signalFor } from './signal-for.ts';
 export { type StateMachineOverrides, wrapStateMachine } from './wrap-state-machine.ts';

@@ -1,5 +1,5 @@
 /** The directories of the counted shards, on a real file system. */
-import { constants, copyFile, lstat, mkdir, open, readdir, rm, stat } from 'node:fs/promises';
+import { constants, copyFile, lstat, mkdir, open, readdir, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, resolve, sep } from 'node:path';
 import { toPromise } from '@cluster/core';
 import { fileDisk, fromDiskFailure } from '@cluster/core/node';
@@ -12,9 +12,13 @@ const nullIfMissing = (cause: unknown): null => {
   throw error;
 };
 
+/** The root of a mounted file system has `lost+found`, which only root can read. */
+const namesIn = async (directory: string): Promise<readonly string[]> =>
+  (await readdir(directory)).filter((name) => name !== 'lost+found');
+
 async function sizeOf(directory: string): Promise<number> {
   let bytes = 0;
-  for (const name of (await readdir(directory).catch(nullIfMissing)) ?? []) {
+  for (const name of (await namesIn(directory).catch(nullIfMissing)) ?? []) {
     const path = join(directory, name);
     const stats = await lstat(path).catch(nullIfMissing);
     bytes += stats?.isDirectory() === true ? await sizeOf(path) : (stats?.size ?? 0);
@@ -38,10 +42,27 @@ export async function copyDurably(from: string, to: string): Promise<void> {
     }
   } else if (stats?.isDirectory() === true) {
     await mkdir(to, { recursive: true, mode: stats.mode });
-    for (const name of await readdir(from)) await copyDurably(join(from, name), join(to, name));
+    for (const name of await namesIn(from)) await copyDurably(join(from, name), join(to, name));
     await syncDirectory(to);
     await syncDirectory(dirname(to));
   }
+}
+
+/** A mount point is only emptied, and so are the directories above it. Does not follow symbolic links. @returns whether the path is gone. */
+async function removeContents(path: string): Promise<boolean> {
+  if ((await lstat(path).catch(nullIfMissing))?.isDirectory() !== true)
+    return rm(path, { force: true }).then(() => true);
+  let isEmpty = true;
+  for (const name of await readdir(path))
+    if (name === 'lost+found' || !(await removeContents(join(path, name)))) isEmpty = false;
+  try {
+    if (isEmpty) return await rmdir(path).then(() => true);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EBUSY') throw error;
+  }
+  // Syncing the data directory does not cover another file system.
+  await syncDirectory(path);
+  return false;
 }
 
 export const isInside = (path: string, directory: string): boolean =>
@@ -55,7 +76,7 @@ export const shardDirectoriesIn = (dataDir: string): ShardDirectories => ({
     }),
   remove: async (names) => {
     for (const path of names.map((name) => join(dataDir, name)))
-      await rm(path, { recursive: true, force: true }).catch((cause: unknown) => {
+      await removeContents(path).catch((cause: unknown) => {
         throw fromDiskFailure(cause, `Cannot remove the deleted replica in ${path}`);
       });
     await syncDirectory(dataDir);

@@ -291,8 +291,15 @@ export class Generation {
       await this.#setAside.discard(staged as StagedLog & SetAsideEntry);
       return { type: 'DISCARDED', hasReplica: true };
     },
-    openReplica: async ({ replica }) => {
-      await replica.open();
+    openReplica: async ({ fence, replica }) => {
+      await replica.open().catch((error: unknown) => {
+        // The recovery may continue from the data that this engine has kept.
+        if (fence === null || codeOf(error) !== 'RAFT_ENGINE_NOT_EMPTY') throw error;
+        this.#options.context.logger.log('warn', 'cannot open a replica of a shard', {
+          group: this.#group,
+          error: describeError(error),
+        });
+      });
       return { type: 'OPENED' };
     },
     reopenReplica: async ({ replica }) => {

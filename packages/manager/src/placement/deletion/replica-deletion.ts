@@ -146,7 +146,7 @@ export class ReplicaDeletion {
   #delete(): Promise<DeletionEvent> {
     const { context, group } = this.#options;
     return this.#withReplica(async (replica) => {
-      await replica.delete();
+      await replica.delete({ isConfirmed: true });
       context.logger.log('info', 'deleted a replica that its shard no longer needs', { group });
       return { type: 'DELETED' };
     });

@@ -4,14 +4,15 @@
  * A database may open its files as soon as it is created. So files are removed only while the shard's database is released, and a
  * replica only ever runs on a database that was created after the last removal.
  */
-import { describeError, type Logger } from '@cluster/core';
-import { callUser } from '@cluster/core/support';
+import { assert, describeError, type Logger } from '@cluster/core';
+import { callUser, type EngineContents, engineContentsOf } from '@cluster/core/support';
 import type { OpenGroup } from '../raft-adapter.ts';
 import type { Database } from '@cluster/transactions';
 import { asClusterError, managerError } from '../../errors.ts';
 import type { CompleteLog, CompleteStatus, LogChange } from '../ports.ts';
 import type { LogFolder } from '../raft-groups.ts';
 import type { Shard } from '../shard.ts';
+import type { LeftoverData } from './leftover-data.ts';
 import type { HeldReplica, HostedState, ReplicaPosition, ShardDirectories } from './ports.ts';
 import type { ShardStore } from './shard-store-adapter.ts';
 
@@ -27,6 +28,7 @@ export interface HostedReplicaOptions {
   readonly slot: LogSlot;
   readonly store: ShardStore;
   readonly directories: ShardDirectories;
+  readonly leftovers: LeftoverData;
   readonly logger: Logger;
   readonly signal: AbortSignal;
   readonly isStored: boolean;
@@ -121,13 +123,41 @@ export class HostedReplica implements HeldReplica {
     };
   }
 
-  delete(): Promise<void> {
-    const { logger, shard, store } = this.#options;
+  async delete({ isConfirmed = false } = {}): Promise<void> {
+    const { leftovers, logger, shard, store } = this.#options;
+    if (this.#hasEngine && this.#isStored) {
+      await leftovers.retain();
+      if (isConfirmed) {
+        const stored = (await this.close())?.lastIndex ?? 0;
+        // A replica that has started on the data owns it, also if its log does not show that yet.
+        const lastIndex = this.#lastStatus === null ? stored : Infinity;
+        // A corrupt engine or a full disk must not block the deletion.
+        await this.#withEngine((engine) => leftovers.release(engine, lastIndex)).catch((error: unknown) =>
+          logger.log('warn', 'cannot record the fingerprint of a deleted replica', {
+            database: shard.name,
+            error: describeError(error),
+          }),
+        );
+      }
+    }
     return this.#rewrite(async () => {
       await store.delete(shard.group);
       callUser(logger, 'database.deleted()', () => this.#lastUsed?.deleted?.());
       this.#lastUsed = null;
     });
+  }
+
+  async clear(): Promise<void> {
+    const { leftovers, shard, store } = this.#options;
+    assert(!this.#isStored, 'only the place of a deleted replica is cleared');
+    if (!this.#hasEngine) return;
+    await this.#close();
+    try {
+      await this.#withEngine((engine) => leftovers.clear(engine));
+    } finally {
+      // Opening the engine has created files.
+      if (!this.signal.aborted) await store.delete(shard.group);
+    }
   }
 
   withStorage<T>(use: (ports: OpenGroup['ports']) => Promise<T>): Promise<T> {
@@ -147,9 +177,11 @@ export class HostedReplica implements HeldReplica {
     const { directories, shard, store } = this.#options;
     const isDeleted = (await store.list()).get(shard.group);
     // The deletion may be unfinished, or an earlier attempt may have left files.
-    if (isDeleted === true) await this.delete();
-    // After a crash, a directory without a log would be orphaned. Files that exist already are not known to be ours to delete.
-    else if (isDeleted === undefined && !withMainLog && (await directories.sizeOf(shard.name)) === 0) {
+    if (isDeleted === true) {
+      await this.delete();
+      await this.clear();
+    } else if (isDeleted === undefined && !withMainLog && (await directories.sizeOf(shard.name)) === 0) {
+      // After a crash, a directory without a log would be orphaned. Files that exist already are not known to be ours to delete.
       await store.register(shard.group);
       this.#isStored = true;
     }
@@ -208,6 +240,25 @@ export class HostedReplica implements HeldReplica {
       const groups = await store.list().catch(() => null);
       if (groups !== null) this.#isStored = groups.get(shard.group) === false;
       onChange();
+    }
+  }
+
+  get #hasEngine(): boolean {
+    return engineContentsOf(this.#options.shard.database.stateMachine) !== undefined;
+  }
+
+  /** The replica must be closed. A released database may be unusable, so this takes a new one. */
+  async #withEngine(use: (engine: EngineContents) => Promise<void>): Promise<void> {
+    const { shard } = this.#options;
+    await shard.renew();
+    this.#isStarting = true;
+    try {
+      this.#checkRunning();
+      const engine = engineContentsOf(shard.database.stateMachine);
+      if (engine !== undefined) await use(engine);
+    } finally {
+      this.#isStarting = false;
+      await shard.release();
     }
   }
 

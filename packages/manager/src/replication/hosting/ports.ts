@@ -21,8 +21,13 @@ export interface HeldReplica {
   open(): Promise<void>;
   /** Stops the replica and releases its database. @returns how far it has come; null if it is absent. */
   close(): Promise<ReplicaPosition | null>;
-  /** Closes the replica, writes its tombstone, and removes its files. The caller must know that this is safe. */
-  delete(): Promise<void>;
+  /**
+   * Closes the replica, writes its tombstone, and removes its files. The caller must know that this is safe.
+   * @param options.isConfirmed the shard has all its writes, so the next replica may overwrite what its engine keeps outside its directory.
+   */
+  delete(options?: { readonly isConfirmed: boolean }): Promise<void>;
+  /** Prepares a deleted replica's place for new data. @throws ClusterError `RAFT_ENGINE_NOT_EMPTY` if its engine has data that must be kept. */
+  clear(): Promise<void>;
   /** Closes the replica, and lends its Raft log and snapshots. The log can be recovered once in each call. */
   withStorage<T>(use: (ports: OpenGroup['ports']) => Promise<T>): Promise<T>;
 }

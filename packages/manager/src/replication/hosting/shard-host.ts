@@ -11,6 +11,7 @@ import type { Logs, NodeFolder } from '../raft-groups.ts';
 import type { Shard } from '../shard.ts';
 import { directoriesOn } from './disk-directories.ts';
 import { HostedReplica, type LogSlot } from './hosted-replica.ts';
+import { LeftoverData } from './leftover-data.ts';
 import {
   cannotHost,
   type HeldReplica,
@@ -177,6 +178,7 @@ export class ShardHost implements ShardHostComponent {
       slot: slotOf(group),
       store,
       directories: this.#directories,
+      leftovers: new LeftoverData(folder.disk, shard.name),
       logger,
       signal,
       isStored,

@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type FolderLock, lockFolder, makeFolder } from '@cluster/core/node';
-import { complete } from '@cluster/core/support';
+import { complete, type EngineContents, engineContentsKey } from '@cluster/core/support';
 import { dataNotTaken } from '../../errors.ts';
 import type { ByteSource, StateImages, StateMachine } from '../../ports.ts';
 import type { AppliedState, VerifiableSource } from '../../snapshots/executor.ts';
@@ -33,6 +33,11 @@ export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> im
     this.#options = options;
     this.#dir = resolve(options.dir);
     this.logDir = join(this.#dir, 'log');
+    const contents: EngineContents = {
+      inspect: () => this.#visit((replica) => replica.inspect()),
+      clear: () => this.#visit((replica) => replica.clear()),
+    };
+    Object.defineProperty(this, engineContentsKey, { value: contents });
   }
 
   /**
@@ -48,7 +53,10 @@ export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> im
 
   /** Opens the engine. The replica calls it. */
   readonly restore: StateMachine['restore'] = (done) =>
-    void complete(() => this.#enqueue(() => this.#open()), done);
+    void complete(
+      () => this.#enqueue(() => this.#open((replica) => replica.restore(this.#onCorruption))),
+      done,
+    );
 
   /** Applies a batch. The replica calls it. */
   readonly apply: StateMachine['apply'] = (batch, done) =>
@@ -103,7 +111,18 @@ export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> im
     return result;
   }
 
-  async #open(): Promise<AppliedState> {
+  /** Opens the engine for one operation, which `abortInstall()` and `close()` can abort. */
+  #visit<T>(use: (replica: ReplicatedEngine<Engine>) => Promise<T>): Promise<T> {
+    return this.#enqueue(async () => {
+      this.#isInstalling = true;
+      const result = await this.#open(use).finally(() => (this.#isInstalling = false));
+      await this.#close();
+      return result;
+    });
+  }
+
+  /** The engine stays open, unless `use` fails. */
+  async #open<T>(use: (replica: ReplicatedEngine<Engine>) => Promise<T>): Promise<T> {
     const path = join(this.#dir, 'engine');
     // Not every engine locks its files.
     const lock = await promisify(makeFolder)(path)
@@ -112,7 +131,7 @@ export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> im
     try {
       const handle = await EngineHandle.open(path, () => this.#options.open(path));
       this.#opened = { replica: new ReplicatedEngine(handle, this.#dir), lock };
-      return await this.#replica.restore(this.#onCorruption);
+      return await use(this.#replica);
     } catch (error) {
       // The first error is the cause.
       await (this.#opened === null ? lock.release() : this.#close()).catch(() => undefined);

@@ -10,6 +10,7 @@
  * Each batch deletes the index key of its predecessor. A power failure may keep an unsynced batch and lose an earlier one, for example
  * just after LevelDB has switched log files. Two index keys then remain, and reveal the gap.
  */
+import { createHash } from 'node:crypto';
 import { BlockCopier } from '@cluster/core/support';
 import { ByteReader, ByteWriter, u32At } from '../../bytes.ts';
 import type { SessionRecord } from '../../core/types.ts';
@@ -97,6 +98,18 @@ export async function readMetadata(values: EngineIterable<Uint8Array>): Promise<
   if (appliedIndex === undefined || records.some(({ owner }) => owner === undefined))
     return corrupt('is incomplete');
   return { type: 'intact', state: { appliedIndex, sessions: records } };
+}
+
+/** A hash of the values that does not depend on their order. */
+export async function fingerprintOf(values: EngineIterable<Uint8Array>): Promise<string> {
+  const hashes: string[] = [];
+  for await (const value of await values)
+    hashes.push(
+      createHash('sha256')
+        .update(ArrayBuffer.isView(value) ? value : '')
+        .digest('base64'),
+    );
+  return createHash('sha256').update(hashes.toSorted().join()).digest('hex');
 }
 
 const corrupt = (problem: string): StoredMetadata => ({

@@ -1,6 +1,6 @@
 /** The rules that make an open engine a safe replica: what it may hold at startup, what a batch stores, and the order of an install. */
 import { toPromise } from '@cluster/core';
-import { rules, signalFor } from '@cluster/core/support';
+import { type EngineState, rules, signalFor } from '@cluster/core/support';
 import { applyCallOf } from '../../errors.ts';
 import type { ApplyBatch } from '../../ports.ts';
 import type { AppliedState, VerifiableSource } from '../../snapshots/executor.ts';
@@ -8,7 +8,7 @@ import { noState } from '../../state-recovery.ts';
 import type { EngineHandle } from './engine-handle.ts';
 import { engineNotEmpty, engineUnavailable } from './errors.ts';
 import { hasInstallMarker, setInstallMarker } from './install-marker.ts';
-import { metadataOf, MetadataWriter, readMetadata, type StoredMetadata } from './metadata.ts';
+import { fingerprintOf, metadataOf, MetadataWriter, readMetadata, type StoredMetadata } from './metadata.ts';
 import { RecordReader } from './record-stream.ts';
 import type { EngineBatch, MetadataChange, SnapshotRecord, StorageEngine } from './storage-engine.ts';
 
@@ -87,6 +87,34 @@ export class ReplicatedEngine<Engine extends StorageEngine> {
     this.#serve(state);
   }
 
+  /** As `EngineContents.inspect`. */
+  async inspect(): Promise<EngineState | null> {
+    const { handle } = this;
+    if (await hasInstallMarker(this.#dir)) return { fingerprint: null, appliedIndex: null, isPartial: true };
+    const stored = await handle.call('metadata()', (engine) => readMetadata(engine.metadata()));
+    if (
+      stored.type === 'none' &&
+      !(await handle.call('snapshot()', (engine) => hasData(engine, handle.signal)))
+    )
+      return null;
+    if (stored.type !== 'intact' && stored.type !== 'corrupt')
+      return { fingerprint: null, appliedIndex: null, isPartial: false };
+    await handle.call('flush()', (engine) => engine.flush());
+    return {
+      fingerprint: await handle.call('metadata()', (engine) => fingerprintOf(engine.metadata())),
+      appliedIndex: stored.type === 'intact' ? stored.state.appliedIndex : null,
+      isPartial: false,
+    };
+  }
+
+  /** Installs a snapshot without records. */
+  clear(): Promise<void> {
+    return this.handle.call('install()', async (engine) => {
+      await this.#refill(engine, { next: async () => null });
+      await engine.flush();
+    });
+  }
+
   async read<T>(query: (engine: Engine) => T | PromiseLike<T>): Promise<T> {
     if (this.#unavailability !== null) throw engineUnavailable(this.#unavailability);
     const installs = this.#installs;
@@ -96,7 +124,7 @@ export class ReplicatedEngine<Engine extends StorageEngine> {
     });
   }
 
-  async #refill(engine: Engine, records: RecordReader): Promise<void> {
+  async #refill(engine: Engine, records: Pick<RecordReader, 'next'>): Promise<void> {
     const { handle } = this;
     let isComplete = false;
     async function* batches(): AsyncGenerator<readonly SnapshotRecord[]> {
