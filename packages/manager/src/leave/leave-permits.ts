@@ -108,7 +108,7 @@ export class LeavePermits {
     const request = this.#requests.shift();
     if (request === undefined) return;
     if (effect.type === 'grant') this.#blockedAtMs.delete(request.from);
-    else if (effect.lacksVoters === true) {
+    else if (effect.type === 'deny' && effect.lacksVoters === true) {
       const isNew = !this.blocked.includes(request.from);
       this.#blockedAtMs.set(request.from, this.#options.clock.nowMs());
       if (isNew) this.#options.onBlocked?.();
