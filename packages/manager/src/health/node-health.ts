@@ -44,7 +44,8 @@ import { type PlannedMove, shardReportOf, type ShardStatus, surveyShards, withMo
 import { surveyPace, surveyTimeoutMs } from './survey-pace.ts';
 import { lostGroupAdvice, recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
 import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
-import { affectsReadiness, shardReadiness } from './shard-readiness.ts';
+import { ShardMemory } from './shard-memory.ts';
+import { affectsReadiness, type ShardReadiness, shardReadiness } from './shard-readiness.ts';
 import type { Drains } from '../reconfiguration/drain/drains.ts';
 
 /** What health reporting reads of a running node. */
@@ -92,6 +93,7 @@ export class HealthReporter {
   #announcer: ReadinessAnnouncer | null = null;
   /** Whether this process has been ready while it knew of placed shards. */
   #wasReady = false;
+  #shardMemory: ShardMemory | null = null;
 
   constructor(options: HealthReporterOptions) {
     this.#options = options;
@@ -102,6 +104,7 @@ export class HealthReporter {
     const { context, guard, lifecycle } = this.#options;
     context.eventLoop.start(this.#sampler(node));
     const { membership, messenger } = node.components;
+    this.#memoryOf(node);
     this.#announcer = new ReadinessAnnouncer({
       clock: context.clock,
       logger: context.logger,
@@ -176,7 +179,7 @@ export class HealthReporter {
   stop(): void {
     this.#options.context.eventLoop.stop();
     this.#announcer?.stop();
-    this.#announcer = null;
+    this.#announcer = this.#shardMemory = null;
   }
 
   /** @param started null before the start. */
@@ -229,7 +232,7 @@ export class HealthReporter {
     const recovery = recoveryAdvice(votersOf(sets[0], reports), isInMemory);
     const { placement } = node.reports;
     const lostGroup = recovery === null ? lostGroupAdvice(sets, reports, isInMemory, placement) : null;
-    const shards = placement && shardReadiness({ nodeId, placement, reports, wasReady: this.#wasReady });
+    const shards = this.#shardReadiness(node, reports);
     const isRequired = (name: string): boolean =>
       affectsReadiness(
         shards,
@@ -288,6 +291,17 @@ export class HealthReporter {
       advertisedVoters: node.knownVoters.advertised,
       quorum: components.quorum?.view ?? null,
     };
+  }
+
+  #memoryOf({ components }: MonitoredNode): ShardMemory {
+    return (this.#shardMemory ??= new ShardMemory(components.messenger));
+  }
+
+  #shardReadiness(node: MonitoredNode, reports: HealthInput['reports']): ShardReadiness | null {
+    const { placement } = node.reports;
+    if (placement === null) return null;
+    const input = { nodeId: this.#options.context.nodeId, placement, reports, wasReady: this.#wasReady };
+    return shardReadiness(input, this.#memoryOf(node).observe(input));
   }
 
   async status(node: MonitoredNode, options: CallOptions): Promise<ClusterStatus> {

@@ -1,13 +1,14 @@
 /**
  * What placed shards mean for the readiness of a host. A rollout stops the next node as soon as this one is ready, so it must be able to
  * vote wherever a shard counts on it. But a shard that has lost its quorum, a move and a removed replica must not take the node's other
- * shards out of service.
+ * shards out of service. The exception is a host that has started without its data of such a shard: the next host may have the last replica.
  */
 import {
   hasData,
   majorityOf,
   newestOf,
   type PeerReport,
+  replicaIn,
   type ReportedPlacement,
   type ReportedReplica,
   shardGroupOf,
@@ -18,6 +19,8 @@ export interface ShardReadiness {
   readonly needed: ReadonlyMap<string, ReportedReplica['state']>;
   /** The shards that lack a quorum, even once all running replicas have caught up. */
   readonly lost: readonly string[];
+  /** Those of them that list this node as a voter, although it has started without their data. */
+  readonly missing: readonly string[];
   /** The hosts whose reports a starting node needs in order to know its shards. A wiped host learns them only from the others. */
   readonly awaited: readonly string[];
 }
@@ -30,12 +33,20 @@ export interface ShardReadinessInput {
   readonly wasReady: boolean;
 }
 
-export function shardReadiness({
-  nodeId,
-  placement,
-  reports,
-  wasReady,
-}: ShardReadinessInput): ShardReadiness {
+/** What the current reports do not show. */
+export interface RememberedShards {
+  /** The shards whose data this process has had. */
+  readonly held: ReadonlySet<string>;
+  /** The shards that had this node as a voter when they were last reported to another host. */
+  readonly listing: ReadonlySet<string>;
+  /** The hosts that have yet to tell that. */
+  readonly awaited: readonly string[];
+}
+
+export function shardReadiness(
+  { nodeId, placement, reports, wasReady }: ShardReadinessInput,
+  { awaited, held, listing }: RememberedShards,
+): ShardReadiness {
   const reportOf = (id: string) => {
     const report = reports.get(id);
     return typeof report === 'object' ? report : undefined;
@@ -49,6 +60,9 @@ export function shardReadiness({
     : placement.hosts.filter((id) => !reports.has(id) && placement.hosts.some((host) => reaches(host, id)));
   const needed = new Map<string, ReportedReplica['state']>();
   const lost: string[] = [];
+  const missing: string[] = [];
+  const lacksData = (group: string): boolean =>
+    !hasData(replicaIn(reports.get(nodeId), group) ?? { state: 'none' }) && !(wasReady && held.has(group));
   let isUncertain = false;
   for (const [group, replicas] of placement.shards) {
     const { voters = [], outgoing = [] } = newestOf(replicas) ?? {};
@@ -61,12 +75,17 @@ export function shardReadiness({
       ids.filter(mayVote).length < majorityOf({ voters: ids });
     const state = replicas.find((one) => one.nodeId === nodeId)?.state ?? 'none';
     const isArriving = wasReady && state === 'catchingUp' && voters.length > placement.replicas;
-    if (lacksQuorum(voters) || (outgoing.length > 0 && lacksQuorum(outgoing))) lost.push(group);
+    if (lacksQuorum(voters) || (outgoing.length > 0 && lacksQuorum(outgoing))) {
+      lost.push(group);
+      const isListed = voters.length === 0 ? listing.has(group) : [...voters, ...outgoing].includes(nodeId);
+      if (isListed && lacksData(group)) missing.push(group);
+    }
     // A running node that is being removed learns that before the others report it.
     else if (voters.includes(nodeId) && !isArriving && !(wasReady && state === 'none'))
       needed.set(group, state);
   }
-  return { needed, lost, awaited: isUncertain && placement.hosts.includes(nodeId) ? pending : [] };
+  const unheard = isUncertain && placement.hosts.includes(nodeId) ? pending : [];
+  return { needed, lost, missing, awaited: [...unheard, ...awaited] };
 }
 
 /** Whether a fault of this node's replica of the group makes the node unready. */

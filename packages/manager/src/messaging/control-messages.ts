@@ -582,6 +582,13 @@ export const controlMessages = {
     request: flag,
     response: json('shard settings', shardSettingsSchema, perGroupBytesMax),
   }),
+  /** The placed shards whose last reported configuration had the sender as a voter: `health/shard-memory.ts`. */
+  listingShards: since('0.9', {
+    id: extended(110),
+    from: nodes,
+    request: empty,
+    response: json('list of shards', z.array(identity), 64 * kibi),
+  }),
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

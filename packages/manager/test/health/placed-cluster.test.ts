@@ -39,3 +39,28 @@ it('a restarted host is ready only once it votes in its shards, and the leaders 
   for (const { hosts, leaderId } of shards)
     for (const { id } of hosts) expect(leads(leaderId) - leads(id)).toBeLessThan(2);
 });
+
+it.each([1, 2])(
+  'a wiped host is not ready while the %i other hosts of its shard that have its data are down',
+  async (down) => {
+    const cluster = await PlacedCluster.started(7, { count: 2, replicas: 3 });
+    await cluster.world.pass(2000);
+    const [wiped = '', ...others] = cluster
+      .hostsOf(3)
+      .toSorted((a, b) => +cluster.hostsOf(4).includes(a) - +cluster.hostsOf(4).includes(b));
+    const unlisted = cluster.hostsOf(4).find((id) => !cluster.hostsOf(3).includes(id)) as string;
+    for (const id of others.slice(0, down)) cluster.world.crash(id);
+    for (const id of [wiped, unlisted]) {
+      cluster.world.crash(id);
+      cluster.wipe(id);
+      await cluster.start(id);
+      for (let poll = 0; poll < 60; poll++, await cluster.world.pass(100))
+        expect(await cluster.isReady(wiped)).toBe(false);
+    }
+    await cluster.untilReady(unlisted);
+    expect((await cluster.failing(wiped))['replica']).toContain('without its data of shard 3');
+    expect(await cluster.queryShard(wiped, 4, 'COUNT')).toBe(0);
+    for (const id of others.slice(0, down)) await cluster.start(id);
+    await cluster.untilReady(wiped);
+  },
+);

@@ -56,7 +56,11 @@ function cluster(
   return {
     placement,
     margin: Math.min(...sets.map((set) => marginOf(set))),
-    readiness: (nodeId: string, wasReady = false) => shardReadiness({ nodeId, placement, reports, wasReady }),
+    readiness: (nodeId: string, wasReady = false, held: readonly string[] = []) =>
+      shardReadiness(
+        { nodeId, placement, reports, wasReady },
+        { held: new Set(held), listing: new Set(), awaited: [] },
+      ),
   };
 }
 
@@ -102,7 +106,20 @@ describe('readiness', () => {
   });
 
   it('does not wait for a shard without a quorum', () => {
-    expect(cluster({ d: behind }).readiness('d')).toEqual({ needed: new Map(), lost: [group], awaited: [] });
+    expect(cluster({ d: behind }).readiness('d')).toEqual({
+      needed: new Map(),
+      lost: [group],
+      missing: [],
+      awaited: [],
+    });
+  });
+
+  it('waits for a shard without a quorum that lists the node, unless this process has had its data', () => {
+    for (const d of [null, replica('def', 1, { state: 'wiped' }), replica('def', 1, { state: 'corrupt' })]) {
+      const { readiness } = cluster({ d, e: def });
+      expect([readiness('d').missing, readiness('d', true).missing]).toEqual([[group], [group]]);
+      expect([readiness('d', true, [group]).missing, readiness('a').missing]).toEqual([[], []]);
+    }
   });
 
   it('waits for running hosts that have not reported yet', () => {

@@ -48,7 +48,8 @@ const lastIds = {
   '0.5': extended(14),
   '0.6': extended(19),
   '0.7': extended(35),
-  '0.8': Infinity,
+  '0.8': extended(86),
+  '0.9': Infinity,
 };
 
 it('each message declares the first release that has its ID', () => {

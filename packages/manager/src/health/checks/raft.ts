@@ -82,7 +82,7 @@ export function voteChecks({ log, logFailure, nodeId, reports, shards, voters }:
 
 export function placedShardChecks({ shards }: RaftInput): HealthCheck[] {
   if (shards === null) return [];
-  const { awaited, lost, needed } = shards;
+  const { awaited, lost, missing, needed } = shards;
   const named = (all: readonly string[]): string =>
     all.slice(0, groupsNamedMax).join(', ') +
     (all.length > groupsNamedMax ? ` and ${all.length - groupsNamedMax} more` : '');
@@ -94,6 +94,13 @@ export function placedShardChecks({ shards }: RaftInput): HealthCheck[] {
     );
   return [
     ...cannotVote(Array.from(needed, ([group, state]) => ({ group, state }))),
+    ...failure(
+      'replica',
+      missing.length === 0
+        ? null
+        : `this node has started without its data of ${named(missing)}, and no quorum can refill it: keep the disks of the other hosts, and start them or run \`cluster recover --shard\``,
+      true,
+    ),
     ...failure(
       'copies',
       lost.length === 0
