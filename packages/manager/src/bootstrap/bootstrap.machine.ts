@@ -42,7 +42,7 @@ export type BootstrapEvent =
 export interface BootstrapTimings {
   /** How long the proposer waits for more nodes before it proposes. */
   readonly settleMs: number;
-  /** How long a node with a list of voters waits for its `join` addresses. */
+  /** How long a node with a list of voters, or a restored sole voter, waits for its `join` addresses. */
   readonly discoveryMs: number;
   /** Interval at which peers with another log are asked again. */
   readonly pollMs: number;
@@ -75,6 +75,8 @@ export const bootstrapMachine = setup({
     isUnconfirmed: surveyed(({ log }) => log === 'unconfirmed'),
     isProvisional: surveyed(({ log }) => log === 'provisional'),
     isKept: surveyed(({ log }) => log === 'kept'),
+    isRestoredSoleVoter: surveyed(({ log, knowsClusters }) => log === 'kept' && knowsClusters !== undefined),
+    isOnlyCluster: surveyed(({ knowsClusters, rivals }) => knowsClusters === true && rivals.length === 0),
     isFenced: surveyed(({ log, isFenced }) => log !== 'none' && isFenced),
     fenceIsLifted: surveyed(({ isFenced }) => !isFenced),
     noClusterAnswered: surveyed(({ hasAskedSeeds, rivals }) => hasAskedSeeds && rivals.length === 0),
@@ -172,8 +174,30 @@ export const bootstrapMachine = setup({
           { guard: 'isFenced', target: 'fenced' },
           { guard: 'isUnconfirmed', target: 'discovering' },
           { guard: 'isProvisional', target: 'provisional' },
+          { guard: 'isRestoredSoleVoter', target: 'verifying' },
           { guard: 'isKept', target: 'member' },
         ],
+      },
+    },
+    verifying: {
+      description:
+        'A restored sole voter needs no other node to serve, so it first checks that no running cluster takes precedence. Calls wait, for a bounded time.',
+      initial: 'asking',
+      after: { discoveryTimeout: 'member' },
+      on: {
+        SURVEYED: [{ guard: 'isOnlyCluster', target: 'member' }, { actions: 'askRivals' }],
+        PEER_REPORTED: [
+          { guard: 'isOutrankedAndEmpty', target: 'discarding' },
+          { guard: 'isOutranked', target: 'fenced', actions: 'fence' },
+        ],
+      },
+      states: {
+        asking: {
+          description:
+            'Joins its seeds, and exchanges reports with the voters of a different cluster. It asks again, because those may be electing a leader.',
+          entry: 'askRivals',
+          after: { pollInterval: { target: 'asking', reenter: true } },
+        },
       },
     },
     discovering: {

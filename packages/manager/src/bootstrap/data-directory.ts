@@ -22,6 +22,7 @@ const stateSchema = z.object({
   term: z.number().int().min(0),
   voters: ids.optional(),
   hasServed: z.boolean().optional(),
+  isRestored: z.boolean().optional(),
   addresses: z.record(z.string(), z.string()).optional(),
   storages: z.record(z.string(), storageSchema).optional(),
 });

@@ -23,6 +23,7 @@ export function reviewMemory(
   const { log, peers, stored } = situation;
   const changes: StateChange[] = log?.usage === 'some' && log.content === 'none' ? [{ hasServed: true }] : [];
   if (isIn(state, 'member')) changes.push({ holders: [], voters: undefined });
+  if (isIn(state, 'member') || isIn(state, 'waiting')) changes.push({ isRestored: undefined });
   if (!isIn(state, 'waiting')) return { changes };
   const ids = votersOf(situation);
   const voters = peers.filter(({ id }) => ids.includes(id));

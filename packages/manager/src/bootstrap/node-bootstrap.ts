@@ -332,7 +332,11 @@ export class NodeBootstrap {
     const until = (isDone: () => boolean, timeoutMs: number): Promise<void> =>
       this.gate.until(isDone, new Deadline(context.clock, timeoutMs, request.signal));
     // The nodes that are still missing may be started only after this call has returned.
-    const isStuck = (): boolean => engine.state === 'waiting.searching' && this.health.obstacle !== null;
+    // A restored node learns from the end of its join that it is alone.
+    const isStuck = (): boolean =>
+      isIn(engine.state, 'verifying')
+        ? members.othersAlive().length === 0
+        : engine.state === 'waiting.searching' && this.health.obstacle !== null;
     await until(() => this.gate.isDecided || isStuck(), joinTimeoutMs);
     await until(() => knowsLogIds(engine.situation, voters), joinTimeoutMs / 2);
     await until(() => engine.survey.rivals.length === 0 || !engine.isAsking, requestTimeoutMs);

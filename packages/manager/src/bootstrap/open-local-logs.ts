@@ -22,6 +22,7 @@ import {
 import { LocalLogs } from './local-logs.ts';
 import type { LocalLogsComponent } from './ports.ts';
 import { restoreOnce } from './restore-once.ts';
+import { isSoleVoter } from './survey.ts';
 import type { NodeCatalogue } from '../replication/catalogue/node-catalogue.ts';
 
 export interface OpenedLogs {
@@ -84,7 +85,7 @@ export async function openLocalLogs(
   if (config.bootstrap === 'never' && config.voters?.includes(nodeId) === true && !hasLog)
     await markJoined(disk, true);
   let hasJoined = await hasJoinedOthers(disk, hasVoterList);
-  const stored = await loadState(disk);
+  let stored = await loadState(disk);
   const voters = initialVoters(nodeId, config, { hasLog, hasJoined });
   const canAsk = (config.join ?? []).length + Object.keys(config.peers).length > 0;
   const mustDiscover = hasVoterList && voters?.includes(nodeId) === true && canAsk;
@@ -115,7 +116,16 @@ export async function openLocalLogs(
     watched.set(stateMachine, machine);
     return machine;
   };
-  const logs: Logs = new Logs({ ...options, voters, channel: mutable(options.channel, local, catalogue) });
+  const beforeRestoredStart = async (): Promise<void> => {
+    if ((config.join ?? []).length > 0) {
+      stored = { ...stored, isRestored: true };
+      // The log shows this only until its first election. On a full disk, only this process knows it.
+      await storeState(disk, stored).catch(() => undefined);
+    }
+    await options.beforeRestoredStart?.();
+  };
+  const channel = mutable(options.channel, local, catalogue);
+  const logs: Logs = new Logs({ ...options, voters, channel, beforeRestoredStart });
   const shardHost: ShardHost = new ShardHost({
     ...options,
     shards: options.shards.filter(({ group }) => group !== mainGroup),
@@ -138,6 +148,8 @@ export async function openLocalLogs(
     voters === null ? [] : machines.map(({ group }) => [group, local.slotOf(group).component]),
   );
   const data = await open();
+  if (stored.isRestored === true && data !== null && isSoleVoter(data.status()) && !local.isIsolated)
+    local.admit('isolated');
   if (data !== null) local.slotOf(mainGroup).follow(data);
   // A placed replica may hold the only copy of a write, also if it has outlived the main log, or cannot be opened.
   const isUnaccounted = (group: number): boolean =>

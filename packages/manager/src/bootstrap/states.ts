@@ -25,6 +25,7 @@ export type Admission = 'open' | 'growing' | 'held' | 'isolated' | 'fenced';
 export const admissions: Readonly<Record<StateName, Admission | null>> = {
   opening: null,
   discovering: 'isolated',
+  'verifying.asking': 'isolated',
   'waiting.searching': 'held',
   'waiting.settling': 'held',
   'waiting.proposing': 'held',
@@ -55,7 +56,8 @@ const surveyIntervalsMs = { changing: 100, unsettled: 1000, settled: 10_000 };
 export function surveyIntervalMs(state: StateName, situation: Situation, isAwaited: boolean): number {
   const { log, claim, peers } = situation;
   const awaitsLogId = claim.type === 'kept' && claim.log === null && log?.hasLeader === true;
-  const isChanging = isAwaited || state === 'opening' || state === 'member.growing' || awaitsLogId;
+  const isChanging =
+    isAwaited || state === 'opening' || isIn(state, 'verifying') || state === 'member.growing' || awaitsLogId;
   const isSettled = log === null || (state === 'member.serving' && log.id !== null);
   const { changing, unsettled, settled } = surveyIntervalsMs;
   if (!isChanging) return isSettled ? settled : unsettled;

@@ -53,6 +53,8 @@ export interface BootstrapState {
   readonly voters?: readonly string[] | undefined;
   /** The cluster has granted a lock or served sessions. */
   readonly hasServed?: boolean | undefined;
+  /** The log was restored or recovered, and this node has yet to ask its `join` addresses whether another cluster is running. */
+  readonly isRestored?: boolean | undefined;
   /** For a voter: the gossip addresses of the other voters. */
   readonly addresses?: Readonly<Record<string, string>> | undefined;
 }
@@ -108,6 +110,8 @@ export interface Survey {
   readonly rivals: readonly string[];
   /** The peers that must promise before this node bootstraps; null if it must not propose. */
   readonly participants: readonly string[] | null;
+  /** Only for a restored sole voter that has not served yet: whether the `join` addresses have shown which clusters are running. */
+  readonly knowsClusters?: boolean;
 }
 
 /** Limits the requests in flight when many nodes with provisional logs meet at once. */
@@ -313,8 +317,20 @@ export function surveyOf(situation: Situation): Survey {
     holders,
     rivals: [...new Set(rivalsOf(log, situation))].slice(0, rivalsMax),
     participants: log === 'none' && holders.length === 0 ? participantsOf(situation) : null,
+    ...(stored.isRestored === true &&
+      local !== null &&
+      isSoleVoter(local) && { knowsClusters: knowsClusters(situation) }),
   };
 }
+
+export const isSoleVoter = ({ standing, voters }: Pick<LocalLog, 'standing' | 'voters'>): boolean =>
+  standing === 'voter' && voters.length === 1;
+
+/** A round in which no node has responded shows nothing. */
+const knowsClusters = (situation: Situation): boolean =>
+  situation.hasAskedSeeds &&
+  (situation.isAlone || situation.peers.some(({ state }) => state === 'alive')) &&
+  knowsLogIds(situation, []);
 
 export function kindOf({ log, claim, isDiscovering }: Situation): Survey['log'] {
   if (log === null || log.standing === 'none') return 'none';
