@@ -75,7 +75,7 @@ export class RosterChanges implements RosterComponent {
     for (let wasLearner = false; ;) {
       const status = log.status();
       const isVoter = status.voters.includes(nodeId);
-      if (isCommitted(status) && isVoter && this.#haveFollowed([nodeId])) return;
+      if (isCommitted(status) && isVoter && this.haveFollowed([nodeId])) return;
       const isLearner = status.learners.includes(nodeId);
       if (wasLearner && !isLearner && !isVoter && isCommitted(status))
         throw managerError(
@@ -150,7 +150,7 @@ export class RosterChanges implements RosterComponent {
 
   /** Resolves once these members, except for a silent minority, vote in all other groups, and the former one does not. */
   async followed(members: readonly string[], former: string | undefined, deadline: Deadline): Promise<void> {
-    while (!this.#haveFollowed(members, former)) {
+    while (!this.haveFollowed(members, former)) {
       this.#check(deadline);
       await deadline.sleep(pauseMs);
     }
@@ -167,7 +167,7 @@ export class RosterChanges implements RosterComponent {
   }
 
   /** Whether all other Raft groups have committed a configuration with these members, and without a former one. */
-  #haveFollowed(members: readonly string[], former?: string): boolean {
+  haveFollowed(members: readonly string[], former?: string): boolean {
     const silent = silentMembers(this.#options.log.status());
     return (this.#options.followers?.() ?? []).every(
       (log) =>

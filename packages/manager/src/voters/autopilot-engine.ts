@@ -35,6 +35,8 @@ export interface LeaderView {
   readonly term: number;
   /** The Raft configuration in effect is committed. */
   readonly isCommitted: boolean;
+  /** An `addNode` or a `removeNode` is in progress: a voter does not vote in every Raft group yet, or is being drained. */
+  readonly isChanging?: boolean;
   readonly servers: readonly ObservedServer[];
 }
 
@@ -69,7 +71,7 @@ const seconds = {
   skip: 5,
   /** How long a spare must be up before it takes the vote of a healthy voter. */
   stable: 10,
-  /** How long a surplus voter stays after an operator has added one, who may be about to remove another. */
+  /** How long a surplus voter stays after `addNode` has returned, because the operator may be about to remove another. */
   surplus: 10,
   /** A learner is stalled after `replaceAfterMs` without progress, within these bounds. */
   stallMin: 10,
@@ -97,6 +99,8 @@ export class AutopilotEngine {
   #ledMs = 0;
   #newest: string | null = null;
   #promoted: string | null = null;
+  /** The voters at the last observation as leader. */
+  #voters: readonly string[] = [];
   #keepsSurplusUntilMs = 0;
   /** The current run of failed changes. */
   #failing: { readonly sinceMs: number; readonly lastMs: number } | null = null;
@@ -139,8 +143,7 @@ export class AutopilotEngine {
     const view = this.#ports.view();
     this.#advanceTimers(view);
     const servers = this.#withHealth(view);
-    if (servers.some(({ id, role }) => role === 'staged' && id !== this.#promoted))
-      this.#keepsSurplusUntilMs = clock.nowMs() + this.#ms('surplus');
+    this.#watchSurplus(view);
     const change = view?.isCommitted === true ? (planted?.plan ?? nextChange)(servers, expect, nodeId) : null;
     const event: AutopilotEvent = {
       type: 'OBSERVED',
@@ -158,6 +161,19 @@ export class AutopilotEngine {
       this.#dispatched = key;
       this.#driver.dispatch(event);
     }
+  }
+
+  /** Only a surplus from this leader's own promotion is removed immediately. A new leader cannot tell who has added a voter. */
+  #watchSurplus(view: LeaderView | null): void {
+    const voters = (view?.servers ?? []).flatMap(({ id, role }) => (role === 'voter' ? id : []));
+    const added = voters.filter((id) => !this.#voters.includes(id));
+    const nowMs = this.#ports.clock.nowMs();
+    const isOfOperator = added.some((id) => id !== this.#promoted) || nowMs < this.#keepsSurplusUntilMs;
+    if (voters.length <= this.#ports.expect) this.#keepsSurplusUntilMs = 0;
+    else if (isOfOperator && (added.length > 0 || view?.isChanging === true))
+      this.#keepsSurplusUntilMs = nowMs + this.#ms('surplus');
+    if (added.some((id) => id === this.#promoted)) this.#promoted = null;
+    this.#voters = voters;
   }
 
   #advanceTimers(view: LeaderView | null): void {
@@ -224,7 +240,10 @@ export class AutopilotEngine {
     if (change.reason !== 'host') this.#promoted = change.nodeId;
     isEligible(change.nodeId, (outcome) => {
       const isWilling = outcome.ok && outcome.value;
-      if (!isWilling) this.#skippedUntilMs.set(change.nodeId, clock.nowMs() + this.#ms('skip'));
+      if (!isWilling) {
+        this.#skippedUntilMs.set(change.nodeId, clock.nowMs() + this.#ms('skip'));
+        this.#promoted = null;
+      }
       if (!outcome.ok) return fail('it does not respond', outcome.error);
       if (!isWilling) return fail('it is not eligible');
       // In a later term, another leader may have changed the voters meanwhile.

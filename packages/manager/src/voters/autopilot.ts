@@ -133,12 +133,14 @@ export async function successorOf(
 export class Autopilot {
   readonly #options: AutopilotOptions;
   readonly #engine: AutopilotEngine;
+  readonly #expect: number;
   readonly #stopping = new AbortController();
   #leading = { term: 0, sinceMs: 0 };
   #isWithdrawn = false;
 
   constructor(options: AutopilotOptions, settings: NonNullable<CompleteContext['config']['autopilot']>) {
     this.#options = options;
+    this.#expect = settings.expect;
     const { bootstrap, context, isOpen, messenger, onBug, replicas } = options;
     const { clock, nodeId, tracer } = context;
     this.#engine = new AutopilotEngine({
@@ -227,7 +229,11 @@ export class Autopilot {
         isManaged: isManaged(member),
       };
     });
-    return { term, isCommitted: membersIndex <= commitIndex, servers };
+    const isChanging =
+      voters.length > this.#expect &&
+      (voters.some((id) => catalogue.draining.includes(id)) ||
+        !this.#options.requireRoster('autopilot').haveFollowed(voters));
+    return { term, isCommitted: membersIndex <= commitIndex, isChanging, servers };
   }
 
   #followerView(): readonly Liveness[] | null {

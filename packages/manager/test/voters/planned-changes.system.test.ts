@@ -1,6 +1,9 @@
 // Planned changes keep the quorum, and refused ones change nothing: whole nodes in virtual time.
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { ManagerConfigInput } from '../../src/generated/options.ts';
+import { DrainChecks } from '../../src/reconfiguration/drain/drain-checks.ts';
+import { RosterChanges } from '../../src/replication/roster.ts';
+import { PlacedCluster } from '../placed-cluster.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
 const names = ['n1', 'n2', 'n3'];
@@ -57,6 +60,44 @@ it.each([
   await cluster.world.settle(cluster.at('s1').removeNode('n1'));
   await cluster.world.pass(12_000);
   expect(sets).toEqual(['n1,n2,n3', 'n1,n2,n3,s1', 'n2,n3,s1']);
+});
+
+it('a new leader keeps the surplus voter, so that removeNode after addNode removes only the named one', async () => {
+  const cluster = await formed(['s1']);
+  const sets = history(cluster, 'n2');
+  await cluster.world.settle(cluster.at('s1').addNode({ id: 's1' }));
+  expect(cluster.at('n1').leadership.isLeader).toBe(true);
+  await cluster.start('n1');
+  await cluster.world.pass(6000);
+  expect(sets).toEqual(['n1,n2,n3', 'n1,n2,n3,s1']);
+  await cluster.world.settle(cluster.at('s1').removeNode('n3'));
+  await cluster.world.pass(1000);
+  expect(sets.slice(2)).toEqual(['n1,n2,s1']);
+});
+
+it.each([
+  ['the shards have followed', RosterChanges.prototype, 'haveFollowed'],
+  ['a drain has ended', DrainChecks.prototype, 'checkReports'],
+])('a surplus voter stays until %s, however long that takes', async (_, target, method) => {
+  const cluster = await PlacedCluster.started(3, {
+    count: 1,
+    replicas: method === 'checkReports' ? 3 : 'all',
+  });
+  await cluster.start('n4', { voters, bootstrap: 'never', join: cluster.seeds('n1') });
+  const sets = history(cluster, 'n2');
+  const delay = vi
+    .spyOn(target as unknown as Record<string, () => unknown>, method)
+    .mockReturnValue(method === 'checkReports' && 'it is still a member');
+  onTestFinished(() => delay.mockRestore());
+  const replaced = cluster
+    .at('n2')
+    .addNode({ id: 'n4' })
+    .then(() => cluster.at('n2').removeNode('n3'));
+  await cluster.world.pass(12_000);
+  delay.mockRestore();
+  await cluster.world.settle(replaced);
+  await cluster.world.pass(1000);
+  expect(sets).toEqual(['n1,n2,n3', 'n1,n2,n3,n4', 'n1,n2,n4']);
 });
 
 it('changes that cannot work are refused immediately, and change nothing', async () => {
