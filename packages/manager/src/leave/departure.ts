@@ -6,7 +6,6 @@ import { tagNames, unreadyAmong } from '../membership/node-info.ts';
 import { handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
-import { numberedShard } from '../replication/catalogue/catalogue.ts';
 import { marginOf, shardGroupOf, upcomingSetsOf, weakestOf } from '../replication/fault-tolerance.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
 import { GracefulLeave, type LeaveSteps } from './graceful-leave.ts';
@@ -122,16 +121,19 @@ export class Departure {
       });
   }
 
-  /** Names the placed shards that may lack a quorum once this node has left without a permit. */
+  /** Names the shards that may lack a quorum once this node has left without a permit. */
   #warnOfShardsAtRisk(): void {
-    const { context, membership, reports } = this.#options;
-    if (this.#leave.isPermitted || reports.placement === null) return;
+    const { context, knownVoters, membership, replicas, reports } = this.#options;
+    // Unless the shards are placed, only a wait that has ended is news: no permit is requested otherwise.
+    const hasWaited =
+      Boolean(withStandardNames(context.config).leaveQuorumWaitMs) && knownVoters.all().length >= 3;
+    if (this.#leave.isPermitted || (reports.placement === null && !hasWaited)) return;
     // A node that waits for a permit is not ready, and its wait may end at the same moment.
     const leaving = [context.nodeId, ...unreadyAmong(membership.members())];
     const shards = reports.voterSets().flatMap((set) => {
       const group = shardGroupOf(set.group);
       const isAtRisk = group !== null && set.voters.includes(context.nodeId) && marginOf(set, leaving) < 0;
-      return isAtRisk ? numberedShard(group).name : [];
+      return isAtRisk ? (replicas.databases.find((one) => one.group === group)?.name ?? []) : [];
     });
     if (shards.every((name) => this.#atRisk.includes(name))) return;
     this.#atRisk = [...new Set(shards)];

@@ -1,6 +1,7 @@
-// Whole nodes with placed shards. An orchestrator stops hosts gracefully, and discards their disks.
+// Whole nodes with shards. An orchestrator stops hosts gracefully, and discards their disks.
 import { expect, it } from 'vitest';
 import { PlacedCluster } from '../placed-cluster.ts';
+import { SimulatedCluster } from '../simulated-cluster.ts';
 
 const config = { voters: { expect: 3 }, leaveQuorumWaitMs: 60_000 };
 
@@ -14,7 +15,7 @@ async function grownTo(hosts: number, leaveQuorumWaitMs = config.leaveQuorumWait
   return cluster;
 }
 
-async function discard(cluster: PlacedCluster, ...names: readonly string[]): Promise<void> {
+async function discard(cluster: SimulatedCluster, ...names: readonly string[]): Promise<void> {
   const stop = async (name: string): Promise<void> => {
     await cluster.at(name).leave();
     await cluster.at(name).stop();
@@ -80,4 +81,22 @@ it('a host whose wait ends first names the shards at risk', async () => {
   await discard(cluster, 'n3');
   await discard(cluster, 'n2');
   expect(warnings).toEqual([['n2', { shards: ['shard-3', 'shard-4', 'shard-5', 'shard-6'] }]]);
+});
+
+it('an array of shards survives an instance refresh, and is named when no spare is left', async () => {
+  const cluster = new SimulatedCluster('n1', 'n2', 'n3', 'n4', 'n5');
+  const warnings: unknown[] = [];
+  cluster.onLog = (name, message, fields) =>
+    message.includes('keep the disk') && warnings.push([name, fields]);
+  const settings = { ...config, leaveQuorumWaitMs: 20_000, join: cluster.seeds('n1', 'n2', 'n3') };
+  await cluster.startAll(['n1', 'n2', 'n3'], settings);
+  await cluster.untilReady('n1', 'n2', 'n3');
+  await cluster.world.settle(cluster.at('n1').query('SET x 7', { group: 3 }));
+  await cluster.startAll(['n4', 'n5'], settings);
+  await cluster.untilReady('n4', 'n5');
+  for (const old of ['n1', 'n2', 'n3']) await discard(cluster, old);
+  const read = cluster.at('n4').query('GET x', { group: 3, consistency: 'linearizable' });
+  expect([(await cluster.world.settle(read)).rows, warnings]).toEqual([[[7]], []]);
+  await discard(cluster, 'n4');
+  expect(warnings).toEqual([['n4', { shards: ['stock'] }]]);
 });

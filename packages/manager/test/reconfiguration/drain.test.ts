@@ -102,12 +102,13 @@ it('a learner gets no leave permit while one of its shards needs it', async () =
   cluster.world.crash(other);
   await cluster.world.pass(5000);
   const leaving = cluster.at(learner).leave();
-  await cluster.world.pass(3000);
+  await cluster.world.pass(100);
   expect((await cluster.failing(learner))['lifecycle']).toContain(
     'only 1 of 3 voters would remain, and the quorum is 2 (Raft group shard',
   );
-  await cluster.start(other);
+  // The planner replaces the crashed host.
   expect((await cluster.outcome(leaving)).tookMs).toBeLessThan(20_000);
+  for (const group of cluster.groups) expect(await cluster.queryShard(leader, group, 'GET a')).toBe(1);
 });
 
 it('a dead node is drained by nodes that have started after its death', async () => {
