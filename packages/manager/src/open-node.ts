@@ -27,7 +27,6 @@ import { componentDefaults } from './defaults.ts';
 import { hasOpenConnection, type MessengerComponent } from './messaging/ports.ts';
 import { managerError } from './errors.ts';
 import type { Environment } from './environment.ts';
-import type { CompleteLog } from './replication/ports.ts';
 import type { Shard } from './replication/shard.ts';
 import { isWildcard, type ManagerConfig } from './config.ts';
 import { FairScheduler, withFairScheduling } from './messaging/fair-scheduler.ts';
@@ -57,7 +56,7 @@ import { DiskProblems } from './replication/disk-problems.ts';
 import { GroupFoundings } from './replication/founding/group-foundings.ts';
 import { LeadershipTransfers } from './replication/leadership-transfers.ts';
 import { ShardTargets } from './replication/targets/shard-targets.ts';
-import { PausedLeader } from './leadership/paused-leader.ts';
+import { watchLeaderFitness } from './leadership/leader-fitness.ts';
 import { waitsOf } from './health/database-waits.ts';
 import { queuedMsOf } from './base/database-load.ts';
 import { EventLoopWatch } from './base/event-loop-watch.ts';
@@ -303,6 +302,7 @@ async function openNode(
       logger,
       membership,
       messenger,
+      catalogue,
       balancer: { endpoints: () => router?.endpoints() ?? [] },
     });
     const expectsPlacement = parts.placement !== undefined;
@@ -406,19 +406,22 @@ async function openNode(
     closers.push(() => balancer.stop());
     router = balancer;
     const paths = openPaths(parts, ports, { transport, messenger, membership, directory });
-    const ownLogs = (): (CompleteLog | null)[] => [...opened.values(), coordination?.log() ?? null];
-    const paused = new PausedLeader({
+    const fitness = watchLeaderFitness({
+      nodeId,
       clock,
+      logger,
+      catalogue,
+      disk,
+      membership,
       transfers,
       problems: parts.diskProblems,
-      logs: ownLogs,
+      logs: () => [...opened, [raftGroups.controlStore.groupId, coordination?.log() ?? null]],
       applyLag: {
         nodeId,
         clock,
         logger,
         messenger,
         maxStalenessMs: config.maxStalenessMs,
-        logs: () => [...opened, [raftGroups.controlStore.groupId, coordination?.log() ?? null]],
         onTick: (listener) => parts.eventLoop.onSample(listener),
       },
     });
@@ -445,7 +448,7 @@ async function openNode(
       markStarted: () => void (engineOf(transport).isStarting = false),
       release: async () => {
         foundings.stop();
-        paused.stop();
+        fitness.stop();
         parts.diskProblems.stop();
         await endBackups?.();
         await catalogueFile.written;

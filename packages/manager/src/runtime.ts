@@ -345,7 +345,7 @@ export class Runtime {
       }),
     );
     components.targets?.serve(messenger, reports);
-    const transfers = new LeadershipTransfers({ ...context, membership, messenger, balancer });
+    const transfers = new LeadershipTransfers({ ...context, membership, messenger, balancer, catalogue });
     const requireRoster = dataRoster({
       context,
       catalogue,

@@ -377,5 +377,6 @@ export const transfersOf = (
     membership: { members: () => [] },
     messenger: { isConnected: () => true },
     balancer: { endpoints: () => [] },
+    catalogue: { draining: [] },
     ...more,
   });

@@ -63,7 +63,7 @@ export class PreferredLeader {
     if (!this.#isStopped) this.#timer = clock.setTimer(this.#pauseMs, () => void this.#poll());
   }
 
-  /** The nodes in the preferred datacenter that are ready, and that no rolling restart is taking down. */
+  /** The nodes in the preferred datacenter that are fit to lead. */
   #findEligible(): readonly string[] {
     const { membership, nodeId, prefer, transfers } = this.#options;
     const conditionOf = transfers.conditions();
@@ -71,6 +71,8 @@ export class PreferredLeader {
       .members()
       .filter(({ state, tags }) => state === 'Alive' && tags[tagNames.datacenter] === prefer)
       .map(({ id }) => id)
-      .filter((id) => (id === nodeId ? !conditionOf(id).isDraining : isFit(conditionOf(id))));
+      .filter((id) =>
+        isFit({ ...conditionOf(id), ...(id === nodeId && { isConnected: true, isReady: true }) }),
+      );
   }
 }

@@ -15,6 +15,7 @@ export const tagNames = {
   expectedVoters: '~voters',
   unready: '~unready',
   storage: '~st',
+  shortage: '~disk',
 } as const;
 
 const own: ReadonlySet<string> = new Set([
@@ -26,6 +27,7 @@ const own: ReadonlySet<string> = new Set([
   tagNames.expectedVoters,
   tagNames.unready,
   tagNames.storage,
+  tagNames.shortage,
 ]);
 
 export function toNodeInfo(member: MemberView, state: NodeState, wallNowMs: number): NodeInfo {

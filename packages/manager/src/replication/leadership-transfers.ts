@@ -1,15 +1,17 @@
 /** Every leadership transfer of the manager goes through here. A caller has its own trigger, timeout and restriction. */
 import { type Clock, describeError, type Logger } from '@cluster/core';
-import { unreadyAmong } from '../membership/node-info.ts';
+import { tagNames, unreadyAmong } from '../membership/node-info.ts';
 import type { MembershipPort } from '../membership/ports.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { CompleteLog } from './ports.ts';
-import { type PeerCondition, rankSuccessors, type Successor } from './successors.ts';
+import { handicapOf, type PeerCondition, rankSuccessors, type Successor } from './successors.ts';
 
 export type TransferReason =
   | 'leave'
   | 'rolling restart'
   | 'paused leader'
+  | 'disk shortage'
+  | 'drain'
   | 'preferred datacenter'
   | 'leader balance'
   | 'replica move'
@@ -33,6 +35,8 @@ export interface LeadershipTransfersOptions {
   readonly messenger: Pick<MessengerComponent, 'isConnected'>;
   /** Nodes in state `draining` are about to restart. */
   readonly balancer: { endpoints(): readonly { readonly nodeId: string; readonly state: string }[] };
+  /** The hosts that `removeNode()` is draining. */
+  readonly catalogue: { readonly draining: readonly string[] };
 }
 
 /** The attempts for one reason in one term. A successful transfer ends the term. */
@@ -57,13 +61,18 @@ export class LeadershipTransfers {
 
   /** The current condition of each peer. */
   conditions(): (nodeId: string) => PeerCondition {
-    const { balancer, membership, messenger } = this.#options;
-    const unready = unreadyAmong(membership.members());
+    const { balancer, catalogue, membership, messenger } = this.#options;
+    const members = membership.members();
+    const unready = unreadyAmong(members);
     const draining = balancer.endpoints().filter(({ state }) => state === 'draining');
     return (nodeId) => ({
       isConnected: messenger.isConnected(nodeId),
       isDraining: draining.some((one) => one.nodeId === nodeId),
       isReady: !unready.includes(nodeId),
+      handicap: handicapOf(
+        members.find(({ id }) => id === nodeId)?.tags[tagNames.shortage],
+        catalogue.draining.includes(nodeId),
+      ),
     });
   }
 

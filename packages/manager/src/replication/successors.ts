@@ -3,12 +3,23 @@ import type { CompleteStatus } from './ports.ts';
 
 const responsiveMs = 2000;
 
+/** How bad a leader a node is that is being drained, or whose task of that name waits for the disk. Any other node has 0. */
+export const handicaps = { drain: 1, snapshot: 2, writes: 3, database: 4, log: 5 } as const;
+
+/** @param shortage the node's worst disk problem. Gossip may carry any text. */
+export function handicapOf(shortage: string | null | undefined, isDrained: boolean): number {
+  const ofDisk = Object.entries(handicaps).find(([task]) => task === shortage)?.[1];
+  return ofDisk ?? (isDrained ? handicaps.drain : 0);
+}
+
 /** What a node knows of a peer, apart from Raft. These are hints: a transfer to any voter is safe. */
 export interface PeerCondition {
   readonly isConnected: boolean;
   /** A rolling restart is taking it down. */
   readonly isDraining: boolean;
   readonly isReady: boolean;
+  /** See {@link handicaps}. */
+  readonly handicap: number;
 }
 
 export interface Successor extends PeerCondition {
@@ -20,15 +31,15 @@ export interface Successor extends PeerCondition {
 }
 
 /** Whether a peer is worth a transfer that could also be omitted. Lag does not count, because under load a distant voter always has some. */
-export const isFit = ({ isConnected, isDraining, isReady }: PeerCondition): boolean =>
-  isConnected && !isDraining && isReady;
+export const isFit = ({ handicap, isConnected, isDraining, isReady }: PeerCondition): boolean =>
+  isConnected && !isDraining && isReady && handicap === 0;
 
 /** The members that have not responded to this leader recently. */
 export const silentMembers = ({ followers }: CompleteStatus): readonly string[] =>
   followers.flatMap(({ nodeId, heardMsAgo }) => ((heardMsAgo ?? Infinity) > responsiveMs ? nodeId : []));
 
 /**
- * The other voters, best first: by connection, draining, readiness and lag. Equal ones are in ring order from the leader, so that
+ * The other voters, best first: by connection, draining, readiness, handicap and lag. Equal ones are in ring order from the leader, so that
  * leaders that each pass the leadership on reach every voter.
  */
 export function rankSuccessors(
@@ -52,6 +63,7 @@ export function rankSuccessors(
         Number(a.isSilent) - Number(b.isSilent) ||
         Number(a.isDraining) - Number(b.isDraining) ||
         Number(b.isReady) - Number(a.isReady) ||
+        a.handicap - b.handicap ||
         a.lag - b.lag,
     );
 }

@@ -1,17 +1,16 @@
 /** Runs every feature that transfers leadership against the same voters. n1 leads. */
-import { diskError, MetricsRegistry, silentLogger } from '@cluster/core';
 import { failure, ManualClock } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { openLeaderBalancer } from '../../src/leadership/leader-balance/open-leader-balancer.ts';
-import { PausedLeader } from '../../src/leadership/paused-leader.ts';
 import { PreferredLeader } from '../../src/leadership/preferred-leader.ts';
+import { UnfitLeader } from '../../src/leadership/unfit-leader.ts';
 import { leaveSteps } from '../../src/leave/leave-steps.ts';
 import { tagNames } from '../../src/membership/node-info.ts';
 import { handleControl } from '../../src/messaging/control.ts';
 import { controlMessages } from '../../src/messaging/control-messages.ts';
-import { DiskProblems } from '../../src/replication/disk-problems.ts';
 import { followMembers } from '../../src/replication/follow-members.ts';
 import type { TransferReason } from '../../src/replication/leadership-transfers.ts';
+import { handicaps } from '../../src/replication/successors.ts';
 import { openRestarts } from '../../src/restart/open-restarts.ts';
 import { FakeLog, FakeMessenger, member, transfersOf } from '../fakes.ts';
 
@@ -36,7 +35,13 @@ function setUp(peers: readonly string[], transferFails = false) {
   };
   for (const id of peers) if (id !== 'disconnected') messenger.connected.add(id);
   const members = peers.map((id) =>
-    member(id, { tags: { dc: 'east', ...(id === 'unready' && { [tagNames.unready]: '1' }) } }),
+    member(id, {
+      tags: {
+        dc: 'east',
+        ...(id === 'short' && { [tagNames.shortage]: 'writes' }),
+        ...(id === 'unready' && { [tagNames.unready]: '1' }),
+      },
+    }),
   );
   const membership = { members: () => members, self: () => member('n1') };
   const balancer = { endpoints: () => [{ nodeId: 'draining', state: 'draining' }] };
@@ -44,6 +49,7 @@ function setUp(peers: readonly string[], transferFails = false) {
     membership,
     messenger,
     balancer,
+    catalogue: { draining: ['drained'] },
     logger: { log: (_level, message, fields) => void lines.push({ message, ...fields }) },
   });
   const context = { nodeId: 'n1', clock, config: { leaveTimeoutMs: 10_000 }, diskProblems: { current: [] } };
@@ -52,6 +58,11 @@ function setUp(peers: readonly string[], transferFails = false) {
   };
   return { asked, clock, context, lines, log, membership, messenger, pass, transfers };
 }
+
+const handicapped =
+  (handicap: number) =>
+  ({ clock, log, transfers }: ReturnType<typeof setUp>): void =>
+    new UnfitLeader({ clock, transfers, logs: () => [[3, log]] }).setHandicap(handicap);
 
 /** By the reason that they log. The casts omit the parts of a node that a trigger does not use. */
 const triggers = {
@@ -69,11 +80,9 @@ const triggers = {
       reports: { own: 'unknown' },
     } as never);
   },
-  'paused leader': ({ clock, log, transfers }) => {
-    const problems = new DiskProblems(clock, silentLogger, new MetricsRegistry());
-    problems.ofDirectory('.')('log', diskError('DISK_FULL', 'No space.'));
-    return new PausedLeader({ clock, transfers, problems, logs: () => [log] });
-  },
+  'paused leader': handicapped(handicaps.log),
+  'disk shortage': handicapped(handicaps.snapshot),
+  drain: handicapped(handicaps.drain),
   'preferred datacenter': (node) =>
     new PreferredLeader({ ...node, nodeId: 'n1', prefer: 'east', logs: () => [node.log] }),
   'leader balance': (node) => {
@@ -129,12 +138,21 @@ describe.each(Object.keys(triggers) as TransferReason[])('a transfer for the rea
     expect(node.lines).toMatchObject([{ message: 'transferred Raft leadership', to: 'fit', reason }]);
   });
 
+  it('avoids a voter that is short of disk or is being drained', async () => {
+    const node = setUp(['short', 'drained', 'fit']);
+    triggers[reason](node);
+    await node.pass(20);
+    expect(node.asked).toEqual(['fit']);
+  });
+
   it('goes to an unready voter only if the leader must go', async () => {
     const node = setUp(['disconnected', 'draining', 'unready']);
     triggers[reason](node);
     await node.pass(20);
     expect(node.asked).toEqual(
-      ['preferred datacenter', 'leader balance'].includes(reason) ? [] : ['unready'],
+      ['preferred datacenter', 'leader balance', 'disk shortage', 'drain'].includes(reason)
+        ? []
+        : ['unready'],
     );
   });
 });

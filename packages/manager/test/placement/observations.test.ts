@@ -28,8 +28,9 @@ const healthy: Leader = {
   failedHost: null,
 };
 
-function setUp(unreachable = '') {
+function setUp(unreachable = '', short = '') {
   let nowMs = 0;
+  let problem: string | undefined;
   const observations = new Observations({
     context: { nodeId: 'a', clock: { nowMs: () => nowMs } },
     replaceAfterMs: 300_000,
@@ -40,7 +41,11 @@ function setUp(unreachable = '') {
     messenger: { isConnected: (id: string) => id !== unreachable },
     reports: { placement: null },
   } as never);
-  const hosts = new Map(members.filter((id) => id !== unreachable).map((id) => [id, report]));
+  const hosts = new Map(
+    members
+      .filter((id) => id !== unreachable)
+      .map((id) => [id, { ...report, shortage: id === short ? 'disk space' : null }]),
+  );
   const tick = (): void => {
     nowMs += 1000;
     observations.witness(members, true);
@@ -50,15 +55,16 @@ function setUp(unreachable = '') {
     for (let second = 0; second < 600; second++) {
       tick();
       const leaders = new Map([[3, { ...healthy, ...leaderAt(second) }]]);
-      if (plan(observations.view({ members, hosts, leaders }, 3, new Map())).moves.get(3)?.reason === reason)
-        return second;
+      const { moves, waits } = plan(observations.view({ members, hosts, leaders }, 3, new Map()));
+      problem = waits.get(3)?.problem;
+      if (moves.get(3)?.reason === reason) return second;
     }
     return null;
   };
-  return { observations, secondsUntil, tick };
+  return { observations, problem: () => problem, secondsUntil, tick };
 }
 
-const copying = (snapshotBytes: number): Partial<Leader> => ({
+const copying = (snapshotBytes: number | null): Partial<Leader> => ({
   learners: ['d'],
   target: ['a', 'b', 'd'],
   followers: [{ nodeId: 'd', isSilent: false, entries: 9, snapshotBytes }],
@@ -71,6 +77,17 @@ describe('the planner', () => {
     observations.noteFailure(3, 'd', 'it has stalled');
     expect(secondsUntil('cancel', (second) => (second === 0 ? {} : copying(1000)))).toBe(121);
     expect(setUp().secondsUntil('cancel', (second) => copying(1000 - second))).toBeNull();
+  });
+
+  it.each([
+    ['a', null, 'the leader a has run out of disk space, and cannot send a snapshot to d'],
+    ['a', 1000, 'd has stopped catching up'],
+    ['d', null, 'd has run out of disk space'],
+    ['b', null, 'd has stopped catching up'],
+  ])('blames the right node when %s is short of disk, and %s bytes are unsent', (short, bytes, expected) => {
+    const { problem, secondsUntil } = setUp('', short);
+    expect(secondsUntil('cancel', () => copying(bytes))).not.toBeNull();
+    expect(problem()).toBe(expected);
   });
 
   it('counts the downtime that it has witnessed before its election', () => {

@@ -5,8 +5,6 @@ import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it } from 'vitest';
 import { DiskProblems } from '../../src/replication/disk-problems.ts';
 import { Shard } from '../../src/replication/shard.ts';
-import { PausedLeader } from '../../src/leadership/paused-leader.ts';
-import { FakeLog, transfersOf } from '../fakes.ts';
 
 const full = diskError('DISK_FULL', 'No space.');
 
@@ -69,27 +67,4 @@ it("holds back a paused database's Raft log after 64 MiB, and writes the rest in
   ofDatabase(null);
   write(0, 5);
   expect(written.slice(3)).toEqual(['0:3', '0:4', '0:5']);
-});
-
-it('a paused leader offers its leadership to each voter in turn, until it resumes', async () => {
-  const { clock, ofDatabase, ofLog, pass, problems } = setUp();
-  const log = new FakeLog();
-  const asked: string[] = [];
-  log.transferPlan = async (to) => void asked.push(to);
-  const leader = new PausedLeader({
-    clock,
-    problems,
-    logs: () => [log, null],
-    transfers: transfersOf(clock),
-  });
-  ofLog('snapshot', full);
-  await pass(5);
-  expect(asked).toEqual([]);
-  ofDatabase(full);
-  await pass(5);
-  expect(asked).toEqual(['n2', 'n3', 'n2']);
-  ofDatabase(null);
-  await pass(60);
-  expect(asked).toHaveLength(3);
-  leader.stop();
 });

@@ -80,10 +80,12 @@ export function openLeaderBalancer(options: OpenLeaderBalancerOptions): LeaderBa
       return log === undefined || isMoving(log.status()) ? [] : transfers.successors(log, isFit);
     },
     condition: () => {
+      const { handicap, isDraining } = transfers.conditions()(nodeId);
       const canLead =
         (reports.placement?.hosts.includes(nodeId) ?? replicas.mainLog?.position().standing === 'voter') &&
         diskProblems.current.length === 0 &&
-        !transfers.conditions()(nodeId).isDraining &&
+        handicap === 0 &&
+        !isDraining &&
         isReady();
       return {
         boot: membership.self().tags[tagNames.boot] ?? '',

@@ -41,6 +41,17 @@ interface Backoff {
   readonly untilMs: number;
 }
 
+/** Why the leader cannot bring this member up to date, which is then not the member's fault; null if it can. */
+export function leaderShortage(hosts: Survey['hosts'], leader: Leader, id: string | null): string | null {
+  const shortage = hosts.get(leader.nodeId)?.shortage ?? null;
+  const awaitsSnapshot = leader.followers.some(
+    (one) => one.nodeId === id && one.entries > 0 && one.snapshotBytes === null && !one.isSilent,
+  );
+  return shortage !== null && awaitsSnapshot
+    ? `the leader ${leader.nodeId} has run out of ${shortage}, and cannot send a snapshot to ${id}`
+    : null;
+}
+
 export class Observations {
   readonly #options: PlannerOptions;
   readonly #unreachable = new Downtimes();
@@ -169,8 +180,10 @@ export class Observations {
       const fault = this.#fault(survey, leader, id, id === previous?.to);
       if (fault !== null) faults.set(id, fault);
     }
-    for (const id of this.#stalledLearners(leader))
-      faults.set(id, { severity: 'down', reason: faults.get(id)?.reason ?? `${id} has stopped catching up` });
+    for (const id of this.#stalledLearners(leader)) {
+      const reason = faults.get(id)?.reason ?? leaderShortage(survey.hosts, leader, id);
+      faults.set(id, { severity: 'down', reason: reason ?? `${id} has stopped catching up` });
+    }
     for (const [id, { groups }] of this.#failures) {
       const reason = this.#reasonOf(groups.get(group));
       if (reason !== null) refusals.set(id, reason);
@@ -212,11 +225,16 @@ export class Observations {
       this.#stallMs(bytes),
       Math.min(this.#failures.get(id)?.count ?? 0, doublingsMax),
     );
-    if (isNew && laggingMs >= installMs) return { severity: 'down', reason: `${id} has stopped catching up` };
+    const shortage = leaderShortage(hosts, leader, id);
+    if (isNew && laggingMs >= installMs)
+      return { severity: 'down', reason: shortage ?? `${id} has stopped catching up` };
     const isStuck = laggingMs >= Math.max(replaceAfterMs, limitsMs.stall, installMs);
     // A replacement would have to copy all that a snapshot in transit has brought so far.
     const isReceiving = followers.some((one) => one.nodeId === id && one.snapshotBytes !== null);
-    return { severity: isStuck && !isReceiving ? 'failed' : 'unfit', reason: `${id} has not caught up` };
+    return {
+      severity: isStuck && !isReceiving ? 'failed' : 'unfit',
+      reason: shortage ?? `${id} has not caught up`,
+    };
   }
 
   #stallMs(bytes: number): number {

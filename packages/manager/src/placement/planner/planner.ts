@@ -10,7 +10,7 @@ import { mainGroup, shardsIn } from '../../replication/durable-state.ts';
 import { sendTarget } from '../../replication/targets/shard-target.ts';
 import { serveHostReports } from './host-report.ts';
 import type { Move } from './layout.ts';
-import { type Leader, Observations, type Survey } from './observations.ts';
+import { type Leader, leaderShortage, Observations, type Survey } from './observations.ts';
 import { isSameSet, type Plan, plan } from './plan.ts';
 import { type PlannerEvent, plannerMachine } from './planner.machine.ts';
 import type { PlannerOptions } from './ports.ts';
@@ -22,11 +22,18 @@ const witnessEveryMs = 5000;
 
 /** The result of a survey. */
 interface Round extends Plan {
+  readonly hosts: Survey['hosts'];
   readonly leaders: Survey['leaders'];
   readonly draining: readonly string[];
 }
 
-const noRound = (): Round => ({ moves: new Map(), waits: new Map(), leaders: new Map(), draining: [] });
+const noRound = (): Round => ({
+  moves: new Map(),
+  waits: new Map(),
+  hosts: new Map(),
+  leaders: new Map(),
+  draining: [],
+});
 
 /** The moves whose leader has yet to get their target. */
 const unsent = ({ leaders, moves }: Round): (readonly [Move, Leader])[] =>
@@ -177,7 +184,7 @@ export class Planner {
     for (const leader of survey.leaders.values()) this.#noteOutcome(leader);
     const view = this.#observations.view(survey, replicas, this.#round.moves);
     const { moves, waits } = plan(view);
-    this.#round = { moves, waits, draining, leaders: survey.leaders };
+    this.#round = { moves, waits, draining, hosts: survey.hosts, leaders: survey.leaders };
     const isRelevant = (id: string): boolean =>
       this.#options.messenger.isConnected(id) || view.shards.some(({ voters }) => voters.includes(id));
     // No event reports when such a host responds again, or when its shards' leaders begin to miss it.
@@ -243,11 +250,13 @@ export class Planner {
   }
 
   #moves(): PlannedMove[] {
-    const { leaders, moves, waits } = this.#round;
+    const { hosts, leaders, moves, waits } = this.#round;
     return shardsIn(this.#options.logs).flatMap(([group]) => {
       const [move, wait, leader] = [moves.get(group), waits.get(group), leaders.get(group)];
       const reason = move?.reason ?? wait?.reason;
-      const waitsFor = wait?.problem ?? (leader?.target ? leader.problem : null);
+      const waitsFor =
+        wait?.problem ??
+        (leader?.target ? (leaderShortage(hosts, leader, move?.to ?? null) ?? leader.problem) : null);
       return reason === undefined
         ? []
         : { group, from: move?.from ?? null, to: move?.to ?? null, reason, waitsFor };
