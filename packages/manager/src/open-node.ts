@@ -55,6 +55,7 @@ import { warnOfShardCount } from './replication/databases.ts';
 import { DiskProblems } from './replication/disk-problems.ts';
 import { GroupFoundings } from './replication/founding/group-foundings.ts';
 import { LeadershipTransfers } from './replication/leadership-transfers.ts';
+import { ShardLineages } from './replication/lineage/shard-lineages.ts';
 import { ShardTargets } from './replication/targets/shard-targets.ts';
 import { watchLeaderFitness } from './leadership/leader-fitness.ts';
 import { waitsOf } from './health/database-waits.ts';
@@ -306,8 +307,13 @@ async function openNode(
       balancer: { endpoints: () => router?.endpoints() ?? [] },
     });
     const expectsPlacement = parts.placement !== undefined;
+    const lineages = expectsPlacement
+      ? new ShardLineages({ clock, wallClock, messenger, catalogue, onBug: onError })
+      : null;
     const targets =
-      declared.count === null ? null : new ShardTargets({ clock, messenger, catalogue, expectsPlacement });
+      declared.count === null
+        ? null
+        : new ShardTargets({ clock, messenger, catalogue, expectsPlacement }, lineages);
     const { disk } = folder;
     parts.diskProblems.watch(databases);
     closers.push(() => parts.diskProblems.stop());

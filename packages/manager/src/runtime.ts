@@ -118,6 +118,7 @@ export class Runtime {
   /** Stopped in reverse order, before the components close. */
   readonly #features: { stop(): void }[] = [];
   #joining: JoinRequest = { seeds: [], signal: undefined };
+  #deletions: Deletions | null = null;
   #isQuiescenceDisabled = false;
   #hasLostName = false;
   #closing: Promise<void> | null = null;
@@ -189,6 +190,7 @@ export class Runtime {
       lifecycle: this.lifecycle,
       guard: this.#guard,
       leadership: () => this.reportedLeadership,
+      forkProblems: () => this.#deletions?.forkProblems ?? [],
       searchProblem: () => this.#search?.problem ?? null,
     });
     const { join = [] } = config;
@@ -345,6 +347,7 @@ export class Runtime {
       }),
     );
     components.targets?.serve(messenger, reports);
+    components.targets?.lineages?.watch(reports, logs.get(mainGroup));
     const transfers = new LeadershipTransfers({ ...context, membership, messenger, balancer, catalogue });
     const requireRoster = dataRoster({
       context,
@@ -641,12 +644,14 @@ export class Runtime {
       }),
     );
 
-    if (context.placement !== undefined) {
+    const lineages = components.targets?.lineages;
+    if (lineages) {
       const isBackingUp = (): boolean => node.backups.isInProgress;
-      this.#own(
+      this.#deletions = this.#own(
         new Deletions({
           ...components,
           context,
+          lineages,
           reports: node.reports,
           transfers,
           isBackingUp,

@@ -38,6 +38,7 @@ export type {
   Transition,
 } from './core/types.ts';
 export { isRestoredFrom } from './core/origin.ts';
+export type { Epoch, Lineage } from './core/epochs.ts';
 export type { Annotations, LogLoss } from './core/storages.ts';
 export {
   GroupStorage,
@@ -73,5 +74,11 @@ export { SnapshotFiles, type SnapshotFilesOptions } from './snapshots/snapshot-f
 export { annotationsMax } from './storages-codec.ts';
 export { channelOver, type ChannelOverOptions, type ChannelTransport } from './transport-channel.ts';
 export { WriteAheadLog, type WriteAheadLogOptions } from './wal/write-ahead-log.ts';
-export { raftCodecHash, raftLabelCodecHash, raftRestCodecHash } from './wire.ts';
+export {
+  type MessageHeader,
+  messageHeaderOf,
+  raftCodecHash,
+  raftLabelCodecHash,
+  raftRestCodecHash,
+} from './wire.ts';
 export * from './deprecated.ts';

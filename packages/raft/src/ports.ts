@@ -202,6 +202,8 @@ export interface RaftPorts {
   readonly markShared?: MarkShared | undefined;
   /** Detects that the process was suspended. Lease reads and stale reads need it. */
   readonly wallClock?: WallClock | undefined;
+  /** With it, each leader records an epoch in the log's annotations, so that forked histories can be told apart. */
+  readonly epochClock?: WallClock | undefined;
   /** Sets the election timeout and the leader's quorum check. A `StallMeter` extends them by the stalls of this process. Default: `clock`. */
   readonly stalls?: Pick<Clock, 'setTimer'> | undefined;
   readonly logger?: AnyLogger | undefined;

@@ -605,7 +605,9 @@ export class RaftReplica {
     const restart = { hardState, base, entries, appliedIndex, sessions, snapshot, flushedIndex, corruption };
     const coveredEntry = covered && { index: covered.index, term: covered.term };
     const wallMs = this.#ports.wallClock?.nowMs();
-    return { type: 'START', ...restart, covered: coveredEntry, configuration, storages, own, wallMs };
+    const epochWallMs = this.#ports.epochClock?.nowMs();
+    const clocks = { wallMs, ...(epochWallMs !== undefined && { epochWallMs }) };
+    return { type: 'START', ...restart, covered: coveredEntry, configuration, storages, own, ...clocks };
   }
 
   /** Tells the core when the state machine begins or ceases to offer `flush`. */

@@ -130,6 +130,24 @@ export function groupOf(bytes: Uint8Array): number | undefined {
   return u32At(bytes, 1);
 }
 
+/** The fields that every message with a label begins with. */
+export interface MessageHeader {
+  readonly type: RaftMessage['type'];
+  readonly term: number;
+  /** The sender's start ID, which differs after each start of its replica. */
+  readonly start: number;
+}
+
+/** Reads the header of a message without decoding the rest; null if it has no label, or is invalid. */
+export function messageHeaderOf(bytes: Uint8Array): MessageHeader | null {
+  const reader = new ByteReader(bytes);
+  if (reader.u8() !== labelledVersion) return null;
+  reader.u32();
+  const { start } = readLabel(reader);
+  const [type, term] = [types[reader.u8() - 1], reader.u64()];
+  return type === undefined || reader.failed ? null : { type, term, start };
+}
+
 const batchMark = 0x80;
 // The fields prevIndex, prevTerm, commit and an entry count of 0.
 const heartbeatBytes = headerBytes + 28;

@@ -9,6 +9,7 @@ import { Deadline } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import type { Stopwatch } from '../base/latency-watch.ts';
 import { timedApply } from '../replication/latency-adapter.ts';
+import { superseded } from '../replication/lineage/shard-lineages.ts';
 import type { CompleteLog, CompleteStatus } from '../replication/ports.ts';
 import { splitBrain } from './diagnostics.ts';
 import type { NewLog } from './inputs-and-effects.ts';
@@ -218,6 +219,7 @@ export class LocalLogs {
       call !== 'changeMembers' && !catalogue.isConfirmed(group, logId());
     // Reads wait too: the replica may have been restored from the wrong backup.
     const isUnfounded = (): boolean => !catalogue.isFounded(group, logId()) && this.slotOf(group).isOpen;
+    const isSuperseded = (): boolean => this.slotOf(group).component.isSuperseded?.() === true;
     const enterLater = async (
       call: GatedCall,
       { timeoutMs = gateTimeoutMs, signal }: GateOptions,
@@ -229,13 +231,14 @@ export class LocalLogs {
       if (isUnfounded()) await catalogue.whenFounded(group, logId, deadline);
       // The replica may have had no log ID before that wait.
       if (mayBeReplaced(call)) await catalogue.whenConfirmed(group, logId, deadline);
+      if (isSuperseded()) throw superseded(group);
       await this.#gate.enter(call, { timeoutMs: deadline.leftMs, signal });
     };
     const mustWait = (call: GatedCall): boolean =>
-      mayBeReplaced(call) || (call === 'write' && catalogue.awaitsCount) || isUnfounded();
+      mayBeReplaced(call) || (call === 'write' && catalogue.awaitsCount) || isUnfounded() || isSuperseded();
     return {
       ...this.#gate,
-      mayBeReplaced: () => mayBeReplaced('read'),
+      mayBeReplaced: () => mayBeReplaced('read') || isSuperseded(),
       enter: (call, options) =>
         mustWait(call) ? enterLater(call, options) : this.#gate.enter(call, options),
     };

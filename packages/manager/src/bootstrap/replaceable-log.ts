@@ -93,6 +93,7 @@ export class ReplaceableLog {
       onProgress: (listener) => this.#current?.onProgress(listener) ?? null,
       failCalls: (error) => (this.#leaving ?? this.#current)?.failCalls(error),
       mayBeReplaced: () => gate.mayBeReplaced?.() === true,
+      isSuperseded: () => this.#current?.isSuperseded?.() === true,
       commitBarrier: async (options) => current().commitBarrier?.(options),
       lastTerm: () => this.#current?.lastTerm?.() ?? 0,
       hasFailed: () => this.#current?.hasFailed() ?? false,

@@ -56,6 +56,7 @@ const table: readonly ((input: HealthInput) => HealthCheck[])[] = Object.values(
   isolationChecks: quorum.isolationChecks,
   failedGroupChecks: raft.failedGroupChecks,
   integrityChecks: storage.integrityChecks,
+  forkChecks: storage.forkChecks,
   sessionChecks: host.sessionChecks,
   eventLoopChecks: host.eventLoopChecks,
   participantChecks: host.participantChecks,

@@ -81,6 +81,7 @@ export interface HealthReporterOptions {
   readonly leadership: () => LeadershipStatus;
   /** Why no other node was found at the addresses in `join`; null otherwise. */
   readonly searchProblem: () => string | null;
+  readonly forkProblems: () => readonly string[];
 }
 
 /** A node that stops may send datagrams for this long after its connections have closed. */
@@ -275,6 +276,7 @@ export class HealthReporter {
       voters: node.knownVoters.all(),
       reports,
       hasHeardVoter: node.reports.hasHeardVoter,
+      forkProblems: this.#options.forkProblems(),
       unconfirmed: node.divergence.unconfirmed,
       recovery,
       isInMemory,

@@ -28,6 +28,7 @@ import { extended } from './extended-types.ts';
 import { deletionRequestSchema, deletionResponseSchema } from './deletion-schemas.ts';
 import * as drain from './drain-schemas.ts';
 import * as health from './health-schemas.ts';
+import { floorRequestSchema, historyRequestSchema, replicaHistorySchema } from './lineage-schemas.ts';
 import { sessionSchema } from './messages.ts';
 import { rowsPage, rowsRequest, workRequest, workResponse } from './query-wire.ts';
 import { knownNodesSchema, nodeIdsSchema, tombstonesSchema } from './removal-schemas.ts';
@@ -560,6 +561,20 @@ export const controlMessages = {
     from: nodes,
     request: json('request to delete a replica', deletionRequestSchema),
     response: json('response to a request to delete a replica', deletionResponseSchema),
+  }),
+  /** Two hosts exchange the histories of their replicas of a shard: `replication/lineage/`. Null: the replica is not open. */
+  replicaHistory: since('0.9', {
+    id: extended(95),
+    from: nodes,
+    request: json('replica history', historyRequestSchema, 64 * kibi),
+    response: json('replica history', replicaHistorySchema.nullable(), 64 * kibi),
+  }),
+  /** Asks the main leader to record a shard's last finished move. */
+  recordFloor: since('0.9', {
+    id: extended(96),
+    from: nodes,
+    request: json('floor of a shard', floorRequestSchema),
+    response: empty,
   }),
   /** The cluster's shards; null if the node cannot confirm them now. */
   catalogue: since('0.8', {

@@ -1,9 +1,20 @@
 import { toPromise } from '@cluster/core';
 import type { Raft, RaftEvent, RaftStatus } from '@cluster/raft';
+import type { ReplicaHistory } from '../messaging/lineage-schemas.ts';
 import type { CompleteLog, CompleteStatus, LogChange } from './ports.ts';
 import { pump } from '../base/forward-events.ts';
 
-export type { OpenGroup, StoredPosition } from '@cluster/raft';
+export type { Epoch, Lineage, MessageHeader, OpenGroup, StoredPosition } from '@cluster/raft';
+export { messageHeaderOf } from '@cluster/raft';
+
+/** Every call to a placed shard reads the history, so the log ID is formatted only once. */
+export function historyOf({ replica }: Raft): () => ReplicaHistory {
+  let log: string | null = null;
+  return () => {
+    log ??= replica.status().log ?? null;
+    return { log, term: replica.core.currentTerm, lineage: replica.core.lineage };
+  };
+}
 
 export function logComponent(raft: Raft, onError: (error: unknown) => void): CompleteLog {
   const listeners: ((change: LogChange) => void)[] = [];

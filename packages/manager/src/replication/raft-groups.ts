@@ -27,7 +27,7 @@ import type { GroupFoundings } from './founding/group-foundings.ts';
 import type { ShardDirectories } from './hosting/ports.ts';
 import type { LeadershipTransfers } from './leadership-transfers.ts';
 import { deleteLogsIn, holdsLogIn } from './log-directories.ts';
-import { logComponent } from './raft-adapter.ts';
+import { historyOf, logComponent } from './raft-adapter.ts';
 import type { ShardTarget } from './targets/shard-target.ts';
 import type { ShardTargets } from './targets/shard-targets.ts';
 
@@ -114,7 +114,7 @@ export interface LogsOptions {
   readonly onError: (error: unknown) => void;
 }
 
-type GroupPorts = Pick<RaftPorts, 'channel' | 'stateMachine'>;
+type GroupPorts = Pick<RaftPorts, 'channel' | 'epochClock' | 'stateMachine'>;
 type GroupSettings = Pick<
   RaftConfigInput,
   'applyEveryMs' | 'commandBytesMax' | 'groupId' | 'logTailEntries' | 'quiesce' | 'snapshotEntries'
@@ -289,6 +289,14 @@ export class Logs {
     { group, stateMachine, isCounted, mayCofound }: ShardStart,
   ): Promise<CompleteLog> {
     const channel = this.channelOf(group);
+    const lineages = isCounted ? this.#options.targets?.lineages : null;
+    const gated = lineages && {
+      channel: {
+        ...channel,
+        onMessage: (receive) => channel.onMessage(lineages.gate(group, receive)),
+      } satisfies RaftChannel,
+      epochClock: lineages.wallClock,
+    };
     // The listeners would keep the stopped replica and its entries in memory.
     const detach = async (): Promise<void> => {
       channel.onMessage(ignore);
@@ -297,7 +305,7 @@ export class Logs {
     const raft = await this.#startIn(
       { ports },
       this.#dataSettings(group),
-      { channel, stateMachine },
+      { channel, stateMachine, ...gated },
       detach,
       {
         ofEmptyLog: mayCofound ? this.#cofounders : [],
@@ -306,7 +314,8 @@ export class Logs {
         ...(isCounted && { ofStoredLog: [] }),
       },
     );
-    const log = logComponent(raft, this.#options.onError);
+    const plain = logComponent(raft, this.#options.onError);
+    const log = lineages?.attach(group, plain, historyOf(raft)) ?? plain;
     const target = isCounted ? this.#options.targets?.add(group, log) : undefined;
     const following = this.follow(data, log, group, target);
     const stop = (): Promise<void> => {

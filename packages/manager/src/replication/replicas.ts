@@ -309,10 +309,11 @@ export class Replicas {
   }
 
   /**
-   * Whether another host reports a later configuration in which this node has no vote. Former hosts that start on old copies of their disks
-   * can elect a leader under the shard's log ID, and no current voter ever contacts them.
+   * A replica also yields to a reported configuration with a higher index in which it has no vote. That is only a hint, but the only one
+   * that a host of 0.8 gives. A fork stops reporting its configuration once it has compared histories with this replica.
    */
   #isSuperseded({ group, log }: Replica): boolean {
+    if (log.isSuperseded?.() === true) return true;
     const { context, reportedConfiguration } = this.#options;
     const reported = reportedConfiguration(group);
     return (

@@ -112,7 +112,7 @@ export class VoterReports {
   /** The sequence of the last report that each peer has acknowledged. */
   readonly #sent = new Map<string, number>();
   readonly #inFlight = new Map<string, Promise<void>>();
-  readonly #listeners: ((report: VoterReport) => void)[] = [];
+  readonly #listeners: ((report: VoterReport, from: string) => void)[] = [];
   #own: VoterReport;
   /** Any peer may lack the current report. */
   #isDue = true;
@@ -312,7 +312,7 @@ export class VoterReports {
   }
 
   /** Calls the listener when a peer's report has arrived. */
-  onReport(listener: (report: VoterReport) => void): void {
+  onReport(listener: (report: VoterReport, from: string) => void): void {
     this.#listeners.push(listener);
   }
 
@@ -397,6 +397,8 @@ export class VoterReports {
       const local = replicas.of(group);
       const replica = of(groupName(group), status, local?.freshness.isCaughtUp === true);
       if (replica.state === 'none' || replica.state === 'wiped') return replica;
+      // Its index must not outrank that of the shard's true configuration.
+      if (one.isSuperseded?.() === true) return { ...of(groupName(group), status, false), ...noMembers };
       const checksums = local?.shard?.database.checksums;
       return askUser(context.logger, 'checksums.isUnverified()', () => checksums?.isUnverified?.()) === true
         ? { ...replica, state: 'unverified' }
@@ -441,7 +443,7 @@ export class VoterReports {
     // The peer has opened the control store, which makes this node open it too.
     if (this.#hasBeenMember && replicaIn(report, 'records') && !replicaIn(this.#own, 'records'))
       this.#pollAfter(pollMs.unsettled);
-    for (const listener of this.#listeners) listener(report);
+    for (const listener of this.#listeners) listener(report, from);
   }
 
   #soon(): void {

@@ -63,6 +63,8 @@ export type RaftInput =
       readonly own?: StorageRecord | null;
       /** The wall-clock time, from which a restored log takes its next index. */
       readonly wallMs?: number | undefined;
+      /** The same, if this node is to record an epoch whenever it leads. */
+      readonly epochWallMs?: number;
     }
   | {
       readonly type: 'MESSAGE';

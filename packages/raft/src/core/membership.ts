@@ -71,6 +71,11 @@ export class Membership {
     return this.#inForce.index;
   }
 
+  /** Index of the configuration before the latest one. A leader appends a configuration only once that one is committed (thesis 4.1). */
+  get previousIndex(): number {
+    return this.#placed.at(-2)?.index ?? 0;
+  }
+
   /** Whether this node knows that the configuration in effect is committed. */
   get isCommitted(): boolean {
     return this.#isCommitted;

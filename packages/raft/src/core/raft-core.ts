@@ -15,6 +15,7 @@ import {
   unpackPlain,
   unreachable,
 } from '@cluster/core';
+import { epochsIn, epochsMax, type Lineage } from './epochs.ts';
 import type { Configuration } from './configuration.ts';
 import type { LogView } from './log.ts';
 import { type RoleEvent, roleMachine } from './role.machine.ts';
@@ -123,6 +124,12 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   /** The start ID by which this node's log identifies a voter's storage; undefined while the log accepts any storage under that name. */
   knownStart(id: string): number | undefined {
     return this.#parts.shared.identity.knownStart(id);
+  }
+  /** The history in this node's log. It has epochs only if its leaders had the port `epochClock`. */
+  get lineage(): Lineage {
+    const epochs = epochsIn(this.storages?.annotations);
+    const { knownCommitIndex: commitIndex, log } = this.#parts.shared;
+    return { epochs, isPruned: epochs.length >= epochsMax, commitIndex, lastIndex: log.lastIndex };
   }
   /** Index of the entry that holds `storages`. */
   get storagesIndex(): number {
@@ -360,6 +367,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       storages = null,
       own = null,
       wallMs = 0,
+      epochWallMs,
     }: Input<'START'>,
     nowMs: number,
     out: Out,
@@ -393,7 +401,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     // Two starts may be given the same seed, so the time is added to make them differ.
     const incarnation = this.#seed + Math.floor(nowMs);
     identity.begin(own, incarnation, nowMs, out);
-    this.#parts.registration.start(incarnation);
+    this.#parts.registration.start(incarnation, epochWallMs === undefined ? undefined : epochWallMs - nowMs);
     this.#parts.indexJump.start(incarnation, wallMs, nowMs);
     this.#parts.proposals.start(incarnation, hardState.term, log.termAt(appliedIndex) ?? 0);
     this.#parts.reads.start(incarnation);

@@ -4,6 +4,7 @@
  */
 import { assert } from '@cluster/core';
 import { Durability, type DurabilityCheckpoint } from './durability.ts';
+import { epochsIn } from './epochs.ts';
 import { jumpMin, targetOf, termBeforeForgoneJump } from './jump-entries.ts';
 import { Links, type LinksCheckpoint, timeoutMsMax } from './links.ts';
 import { type LogCheckpoint, RaftLog } from './log.ts';
@@ -191,6 +192,12 @@ export class Shared {
 
   get commitIndex(): number {
     return this.#commitIndex;
+  }
+
+  /** As `commitIndex`, and what the entries in the log prove. After a restart, that may be far more. */
+  get knownCommitIndex(): number {
+    const epoch = epochsIn(this.identity.storages?.annotations).at(-1);
+    return Math.max(this.#commitIndex, this.membership.previousIndex, epoch?.commitIndex ?? 0);
   }
 
   /** Raises the commit index, which never decreases. A lower index is old news. */

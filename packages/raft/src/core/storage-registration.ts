@@ -9,6 +9,7 @@
 import { MachineTable, Prng, type Sink } from '@cluster/core';
 import { encodeStorages } from '../storages-codec.ts';
 import { isJoint, membersOf } from './configuration.ts';
+import { epochsIn, withEpoch } from './epochs.ts';
 import { hasVote } from './membership.ts';
 import type { RaftEffect } from './inputs-and-effects.ts';
 import { drawLogFrom } from './origin.ts';
@@ -25,12 +26,15 @@ export interface StorageRegistrationCheckpoint {
   readonly version: number;
   readonly wasCommitted: boolean;
   readonly returning: readonly string[];
+  readonly wallOffsetMs?: number;
 }
 
 export class StorageRegistration {
   readonly #shared: Shared;
   readonly #replication: Replication;
   #seed = 0;
+  // The wall clock minus the monotonic one; undefined if this node records no epochs.
+  #wallOffsetMs: number | undefined;
   // Whether there may be something to write.
   #mayHaveUpdates = false;
   // The configuration at the last check, and whether it was committed.
@@ -61,7 +65,8 @@ export class StorageRegistration {
     return this.#returning;
   }
 
-  start(seed: number): void {
+  start(seed: number, wallOffsetMs: number | undefined): void {
+    this.#wallOffsetMs = wallOffsetMs;
     this.#seed = seed;
   }
 
@@ -156,10 +161,20 @@ export class StorageRegistration {
       if (start !== undefined) starts.set(id, start);
       isNews ||= start !== before;
     }
-    if (!isNews) return nothing;
+    const kept = newAnnotations ?? known?.annotations ?? new Map<string, number>();
+    const annotations = this.#withOwnEpoch(kept, nowMs);
+    if (!isNews && annotations === kept) return nothing;
     const log = known?.log ?? this.#drawLogId(nowMs);
-    const annotations = newAnnotations ?? known?.annotations ?? new Map<string, number>();
     return encodeStorages({ log, voters: known?.voters ?? configuration.voters, starts, annotations });
+  }
+
+  /** Begins this leader's epoch at the next entry, unless it has one. */
+  #withOwnEpoch(annotations: Annotations, nowMs: number): Annotations {
+    const { config, knownCommitIndex: commitIndex, log, term } = this.#shared;
+    if (this.#wallOffsetMs === undefined || epochsIn(annotations).at(-1)?.term === term) return annotations;
+    const wallMs = Math.max(0, Math.floor(this.#wallOffsetMs + nowMs));
+    const id = drawLog(Prng.fromSeed(this.#seed, `epoch ${config.nodeId} ${term} ${wallMs}`));
+    return withEpoch(annotations, { index: log.lastIndex + 1, term, id, commitIndex, wallMs });
   }
 
   #drawLogId(nowMs: number): number {
@@ -224,10 +239,13 @@ export class StorageRegistration {
       version: this.#version,
       wasCommitted: this.#wasCommitted,
       returning: this.#returning,
+      ...(this.#wallOffsetMs !== undefined && { wallOffsetMs: this.#wallOffsetMs }),
     };
   }
 
-  restore({ seed, isOpen, version, wasCommitted, returning }: StorageRegistrationCheckpoint): void {
+  restore(from: StorageRegistrationCheckpoint): void {
+    const { seed, isOpen, version, wasCommitted, returning } = from;
+    this.#wallOffsetMs = from.wallOffsetMs;
     this.#seed = seed;
     this.#mayHaveUpdates = isOpen;
     this.#version = version;

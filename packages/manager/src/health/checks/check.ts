@@ -26,6 +26,7 @@ export const healthCheckNames = [
   'eventLoop',
   'snapshots',
   'participants',
+  'forks',
 ] as const;
 
 /**
@@ -41,6 +42,7 @@ export const healthCheckNames = [
  * - `storage`: this node's data directory was not wiped or replaced.
  * - `disk`: nothing on this node waits for disk space or file descriptors.
  * - `integrity`: no replica on this node is corrupt or has diverged from the majority.
+ * - `forks`: no replica of a placed shard on this node has forked from its shard, or is set aside with writes that the shard may lack.
  * - `strangers`: no member belongs to a different cluster (split brain).
  * - `followers`: on the leader, no follower has high replication lag or a wiped data directory.
  * - `sessions`: on a node that has just started serving sessions, every session has a backup replica.

@@ -14,6 +14,8 @@ export interface StorageInput {
   readonly corruption: readonly { readonly error: ClusterError; readonly isRequired?: boolean }[];
   /** The databases whose replica has diverged, while no majority agrees on their contents. */
   readonly unconfirmed: readonly string[];
+  /** The replicas of placed shards that have forked from their shard, or were set aside for lack of a proof that they have not. */
+  readonly forkProblems?: readonly string[];
 }
 
 /** A paused database still serves reads, and `replica` fails once it lags. */
@@ -41,6 +43,10 @@ export function snapshotChecks({ groups }: StorageInput): HealthCheck[] {
     return failure('snapshots', detail, awaitsJump);
   });
 }
+
+/** The node stays ready: it passes the calls for such a shard to its other hosts. */
+export const forkChecks = ({ forkProblems = [] }: StorageInput): HealthCheck[] =>
+  failure('forks', forkProblems.join('; ') || null, false);
 
 export const integrityChecks = ({ corruption, unconfirmed }: StorageInput): HealthCheck[] => [
   ...corruption.flatMap(({ error, isRequired = true }) =>

@@ -43,6 +43,7 @@ async function decide(
   host: string,
   { group, isDryRun, replica }: DeletionRequest,
 ): Promise<Refusal | 'confirmed'> {
+  if (log.isSuperseded?.() === true) return 'noLeader';
   const before = log.status();
   const refusal = configurationRefusal(host, before);
   if (refusal !== null) return refusal;
@@ -60,6 +61,8 @@ async function decide(
     return reply.type === 'response' && reply.value === null ? [id] : [];
   });
   const applied = (await Promise.all(checks)).flat();
+  // The barrier of the main group may have brought a floor.
+  if (log.isSuperseded?.() === true) return 'noLeader';
   return verdictOn({
     host,
     replica,

@@ -3,6 +3,8 @@
  *
  * That the configuration omits the host is not enough. The leader may be deposed, of another generation, or started from an older copy of
  * its disk, and its voters may have been wiped. The host's replica could then be the best one that is left.
+ *
+ * Indexes and terms cannot tell a fork from the shard, so the host also needs a proof of descent: `replication/lineage/descent.ts`.
  */
 import type { DeletionRequest } from '../../messaging/deletion-schemas.ts';
 import type { CompleteStatus } from '../../replication/ports.ts';
@@ -16,6 +18,7 @@ export const refusals = {
   otherGeneration: 'the log ID of the leader is not the one in the catalogue',
   otherLog: 'the replica does not have the log ID of the leader',
   ahead: 'the replica has newer entries than the leader',
+  unproved: 'the leader has not proved that it has the committed entries of the replica',
   fewVoters: 'too few healthy voters have caught up',
   higherTerm: 'the replica has a higher term than the leader',
 } as const;
@@ -69,3 +72,15 @@ export function verdictOn(evidence: DeletionEvidence): Refusal | 'confirmed' {
   if (healthy.length < catalogue.replicas) return 'fewVoters';
   return replica.term > before.term ? 'higherTerm' : 'confirmed';
 }
+
+/**
+ * Stands in for the proof of descent at a leader of 0.8, which records no epochs. Either the replica's own history has taken its vote, so
+ * that other hosts have that history, or a majority of its voters follow the leader, which is all that Raft itself relies on.
+ */
+export const continuesConfiguration = (
+  host: string,
+  ownVoters: readonly string[],
+  leaderVoters: readonly string[],
+): boolean =>
+  !ownVoters.includes(host) ||
+  2 * ownVoters.filter((id) => leaderVoters.includes(id)).length > ownVoters.length;

@@ -4,6 +4,8 @@
  * The host first stops the replica, and only then asks the shard's leader. A running replica could be added again, and acknowledge entries,
  * while the confirmation is on its way. Reports, settings, timeouts and `LeftOut` only start an attempt, and never justify a deletion.
  *
+ * The leader must also prove that it descends from the replica. A replica for which no proof can exist is set aside instead.
+ *
  * Nothing of an attempt is stored. After a crash the replica has a tombstone, or it opens as any other.
  */
 import { effect } from '@cluster/core';
@@ -18,6 +20,8 @@ export type DeletionEvent =
   | { readonly type: 'DRY_RUN_PASSED' }
   | { readonly type: 'CLOSED' }
   | { readonly type: 'CONFIRMED' }
+  /** The replica is a fork, or too old to be compared with the leader. */
+  | { readonly type: 'UNPROVABLE' }
   | { readonly type: 'REFUSED'; readonly reason: string }
   | { readonly type: 'REOPENED' }
   | { readonly type: 'DELETED' }
@@ -41,6 +45,7 @@ export const deletionMachine = setup({
     closeReplica: effect(),
     requestPermit: effect(),
     deleteReplica: effect(),
+    setReplicaAside: effect(),
     reopenReplica: effect(),
     unlockReplica: effect(),
     removeFiles: effect(),
@@ -82,9 +87,9 @@ export const deletionMachine = setup({
     },
     confirming: {
       description:
-        'The replica is stopped. The leader commits a barrier, and checks that enough healthy voters have applied it.',
+        'The replica is stopped. The leader commits a barrier, and checks that enough healthy voters have applied it. Its history must contain all that the replica knows to be committed.',
       entry: 'requestPermit',
-      on: { CONFIRMED: 'deleting', REFUSED: 'reopening' },
+      on: { CONFIRMED: 'deleting', UNPROVABLE: 'settingAside', REFUSED: 'reopening' },
     },
     reopening: {
       description: 'The replica starts again, which voids the request.',
@@ -95,6 +100,18 @@ export const deletionMachine = setup({
     deleting: {
       description: 'Writing the tombstone, and then removing the files.',
       entry: 'deleteReplica',
+      on: {
+        DELETED: { target: 'idle', actions: 'unlockReplica' },
+        FAILED: [
+          { guard: 'hasTombstone', target: 'unfinished', actions: 'unlockReplica' },
+          { target: 'reopening' },
+        ],
+      },
+    },
+    settingAside: {
+      description:
+        'Copying the replica to where only an operator deletes it, and then ending it as in a deletion.',
+      entry: 'setReplicaAside',
       on: {
         DELETED: { target: 'idle', actions: 'unlockReplica' },
         FAILED: [

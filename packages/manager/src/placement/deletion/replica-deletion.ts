@@ -1,22 +1,28 @@
 /** Runs `deletion.machine.ts` for this node's replica of one shard. */
 import { assert, describeError, Driver, MachineCore, type MachineEffect } from '@cluster/core';
 import type { CompleteContext } from '../../context.ts';
-import type { DeletionRequest } from '../../messaging/deletion-schemas.ts';
+import type { DeletionRequest, DeletionResponse } from '../../messaging/deletion-schemas.ts';
 import { numberedShard } from '../../replication/catalogue/catalogue.ts';
 import type { HeldReplica, ReplicaPosition, ShardHostComponent } from '../../replication/hosting/ports.ts';
+import type { ReplicaLineage } from '../../replication/lineage/replica-lineage.ts';
 import type { CompleteLog } from '../../replication/ports.ts';
-import { type Refusal, refusals } from './deletion-rule.ts';
+import { continuesConfiguration, type Refusal, refusals } from './deletion-rule.ts';
 import { type DeletionEvent, deletionMachine } from './deletion.machine.ts';
+import type { KeptReplicas } from './kept-replicas.ts';
 
 export interface ReplicaDeletionOptions {
   readonly context: Pick<CompleteContext, 'clock' | 'logger' | 'nodeId' | 'tracer'>;
   readonly group: number;
-  readonly log: Pick<CompleteLog, 'lastTerm' | 'status'>;
+  readonly log: Pick<CompleteLog, 'barrier' | 'lastTerm' | 'status'>;
+  readonly lineage: Pick<ReplicaLineage, 'ended' | 'proofAt' | 'setAsideReason'>;
+  readonly kept: Pick<KeptReplicas, 'add'>;
   readonly shardHost: Pick<ShardHostComponent, 'exclusively' | 'stateOf'>;
   /** What suggests that this node was removed from the shard, as a value to compare; null if nothing does. */
   readonly suspicion: () => string | null;
   /** Resolves to the verdict of the shard's leader. */
-  readonly ask: (request: DeletionRequest) => Promise<string>;
+  readonly ask: (request: DeletionRequest) => Promise<DeletionResponse>;
+  /** The voters of the shard, as a node has reported them. */
+  readonly votersAt: (nodeId: string) => readonly string[];
   readonly isBackingUp: () => boolean;
   /** The shard has removed a replica that has committed nothing, and whose stored log ID is not the leader's. */
   readonly onUncommittedLog: (group: number, log: string) => void;
@@ -26,7 +32,13 @@ export interface ReplicaDeletionOptions {
 type Effect = MachineEffect<typeof deletionMachine>;
 
 /** These do not pass by themselves. */
-const lasting: readonly string[] = ['otherLog', 'ahead'] satisfies Refusal[];
+const lasting: readonly string[] = ['otherLog', 'ahead', 'unproved'] satisfies Refusal[];
+const barrierMs = 1000;
+const setAsideReasons = {
+  forked: 'its history has forked from that of the shard, as after a start on an old copy of the disk',
+  unprovable:
+    "it cannot be opened, or has missed too many elections to be compared with the leader's history",
+} as const;
 
 export class ReplicaDeletion {
   readonly #options: ReplicaDeletionOptions;
@@ -37,6 +49,8 @@ export class ReplicaDeletion {
   #operation: Promise<unknown> = Promise.resolve();
   /** When the replica was last closed. One that cannot be opened has no other. */
   #position: ReplicaPosition | null = null;
+  /** Of the replica's own configuration, before it was closed. */
+  #voters: readonly string[] = [];
   #suspicion: string | null = null;
   #warned: string | null = null;
   #isStopped = false;
@@ -52,7 +66,8 @@ export class ReplicaDeletion {
         CLOSED: ['closeReplica'],
         CONFIRMED: ['requestPermit'],
         REOPENED: ['reopenReplica'],
-        DELETED: ['deleteReplica'],
+        UNPROVABLE: ['requestPermit'],
+        DELETED: ['deleteReplica', 'setReplicaAside'],
       },
       core: this.#core,
       clock: context.clock,
@@ -89,6 +104,7 @@ export class ReplicaDeletion {
     else if (type === 'closeReplica') this.#complete(this.#close());
     else if (type === 'requestPermit') this.#complete(this.#confirm());
     else if (type === 'deleteReplica') this.#complete(this.#delete());
+    else if (type === 'setReplicaAside') this.#complete(this.#setAside());
     else if (type === 'removeFiles') this.#complete(this.#removeFiles());
     else if (type === 'reopenReplica')
       this.#complete(this.#withReplica((replica) => replica.open().then(() => ({ type: 'REOPENED' }))));
@@ -111,18 +127,48 @@ export class ReplicaDeletion {
   }
 
   async #dryRun(): Promise<DeletionEvent> {
-    const { ask, group, isBackingUp, log, suspicion } = this.#options;
+    const { group, isBackingUp, log, suspicion } = this.#options;
     if (suspicion() === null) return { type: 'DISMISSED' };
     if (isBackingUp()) return { type: 'REFUSED', reason: 'a backup may be reading the replica' };
-    const { commitIndex, lastIndex, log: id, term } = log.status();
+    const { commitIndex, lastIndex, log: id, term, voters } = log.status();
+    this.#voters = voters;
     const running = { term, commitIndex, lastTerm: log.lastTerm?.() ?? 0 };
     // Until the log ID is committed, only the stored log shows it.
     const replica =
       id == null
         ? (this.#position ?? { ...running, log: null, isEmpty: true })
         : { ...running, log: id, isEmpty: lastIndex === 0 };
-    const verdict = await ask({ group, isDryRun: true, replica });
-    return verdict === 'confirmed' ? { type: 'DRY_RUN_PASSED' } : this.#refused(verdict);
+    const event = await this.#decide({ group, isDryRun: true, replica });
+    return event.type === 'REFUSED' ? event : { type: 'DRY_RUN_PASSED' };
+  }
+
+  /** The leader's verdict counts only together with its history. */
+  async #decide(request: DeletionRequest): Promise<DeletionEvent> {
+    const { ask, context, lineage, votersAt } = this.#options;
+    if (lineage.setAsideReason !== null) return { type: 'UNPROVABLE' };
+    const { leaderId, verdict } = await ask(request);
+    if (verdict === 'confirmed' && request.replica.isEmpty) return { type: 'CONFIRMED' };
+    if (leaderId === null || (verdict !== 'confirmed' && verdict !== 'ahead')) return this.#refused(verdict);
+    const proof = await lineage.proofAt(leaderId);
+    if (proof !== 'proved' && request.isDryRun && (await this.#hasOwnLeader()))
+      return this.#refused('listed');
+    if (proof === 'unprovable') return { type: 'UNPROVABLE' };
+    if (verdict === 'ahead') return this.#refused(verdict);
+    const isProved =
+      proof === 'unsupported'
+        ? continuesConfiguration(context.nodeId, this.#voters, votersAt(leaderId))
+        : proof === 'proved';
+    return isProved ? { type: 'CONFIRMED' } : this.#refused('unproved');
+  }
+
+  /** Whether a quorum still counts on this replica, so that the node which says otherwise leads a fork. */
+  async #hasOwnLeader(): Promise<boolean> {
+    const { log } = this.#options;
+    if (log.status().leaderId === null || log.status().standing === 'none') return false;
+    return log.barrier({ timeoutMs: barrierMs }).then(
+      () => log.status().standing !== 'none',
+      () => false,
+    );
   }
 
   async #close(): Promise<DeletionEvent> {
@@ -136,17 +182,32 @@ export class ReplicaDeletion {
     });
   }
 
-  async #confirm(): Promise<DeletionEvent> {
-    const { ask, group } = this.#options;
+  #confirm(): Promise<DeletionEvent> {
+    const { group } = this.#options;
     assert(this.#position !== null, 'a replica is closed before its deletion is requested');
-    const verdict = await ask({ group, isDryRun: false, replica: this.#position });
-    return verdict === 'confirmed' ? { type: 'CONFIRMED' } : this.#refused(verdict);
+    return this.#decide({ group, isDryRun: false, replica: this.#position });
+  }
+
+  #setAside(): Promise<DeletionEvent> {
+    const { context, group, kept, lineage } = this.#options;
+    const reason = lineage.setAsideReason ?? 'unprovable';
+    return this.#withReplica(async (replica) => {
+      const directory = await kept.add(group, replica, { isFork: reason === 'forked' });
+      lineage.ended();
+      context.logger.log('error', 'set a replica aside that may have writes which its shard lacks', {
+        group,
+        directory,
+        reason: setAsideReasons[reason],
+      });
+      return { type: 'DELETED' };
+    });
   }
 
   #delete(): Promise<DeletionEvent> {
-    const { context, group } = this.#options;
+    const { context, group, lineage } = this.#options;
     return this.#withReplica(async (replica) => {
       await replica.delete({ isConfirmed: true });
+      lineage.ended();
       context.logger.log('info', 'deleted a replica that its shard no longer needs', { group });
       return { type: 'DELETED' };
     });

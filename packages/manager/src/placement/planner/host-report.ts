@@ -38,6 +38,8 @@ export function serveHostReports(options: PlannerOptions): void {
     const [target, bytes] = [targets?.of(group), sizes.get(group)];
     if (status.role !== 'leader' || status.isCutOff || log.hasFailed() || !status.log || bytes === undefined)
       return [];
+    // The term of a fork may be higher than that of the shard's leader.
+    if (log.isSuperseded?.() === true) return [];
     const followers = status.followers.map(({ heardMsAgo, matchIndex, nodeId, snapshot }) => ({
       nodeId,
       // Raft counts an election as a contact.

@@ -5,6 +5,7 @@
  * of a closed founding, of a group that cannot exist. A list of shards may get lost: the next leader derives it again from the foundings
  * and the voters. Only a placed cluster has draining nodes, and it has no such leader.
  */
+import type { Floor } from '../../messaging/lineage-schemas.ts';
 import { decodeFoundings, withFoundings } from '../founding/founding-record.ts';
 import {
   type CatalogueRecord,
@@ -21,6 +22,7 @@ const replicasKey = `${countKey}/log`;
 /** The value of `replicasKey` for `'all'`. */
 const allReplicas = 1;
 const drainingPrefix = 'draining ';
+const floorPrefix = 'floor ';
 const lists = ['shards', 'retired'] as const;
 const keyLengthMax = 254;
 
@@ -86,6 +88,22 @@ export function withDraining(
   if (isDraining) next.set(drainingPrefix + nodeId, 0);
   else next.delete(drainingPrefix + nodeId);
   return next;
+}
+
+/** By shard. Each takes one annotation, `floor <group> <log ID> <epoch ID> <term>`, whose value is the index. */
+export const floorsIn = (annotations: Annotations | undefined): ReadonlyMap<number, Floor> =>
+  new Map(
+    [...(annotations ?? [])].flatMap(([key, index]) => {
+      if (!key.startsWith(floorPrefix)) return [];
+      const [, group, log = '', id, term] = key.split(' ');
+      return [[Number(group), { log, id: Number(id), term: Number(term), index }] as const];
+    }),
+  );
+
+export function withFloor(annotations: Annotations | undefined, group: number, floor: Floor): Annotations {
+  const prefix = `${floorPrefix}${group} `;
+  const others = [...(annotations ?? [])].filter(([key]) => !key.startsWith(prefix));
+  return new Map(others).set(`${prefix}${floor.log} ${floor.id} ${floor.term}`, floor.index);
 }
 
 /** The shards that have a log ID. */

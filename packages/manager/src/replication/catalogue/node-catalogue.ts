@@ -4,12 +4,13 @@ import { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
 import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
+import type { Floor, FloorRequest } from '../../messaging/lineage-schemas.ts';
 import { tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import type { GroupFoundings } from '../founding/group-foundings.ts';
 import { whyUnfounded } from '../founding/placed-plan.ts';
 import type { MainLogView } from '../founding/ports.ts';
-import { type Annotations, foundedShards } from './catalogue-annotations.ts';
+import { type Annotations, floorsIn, foundedShards } from './catalogue-annotations.ts';
 import { CatalogueEngine } from './catalogue-engine.ts';
 import { type CatalogueFile, shardsMismatch } from './catalogue-file.ts';
 import {
@@ -55,6 +56,8 @@ export interface NodeCatalogueOptions {
   readonly onError: (error: unknown) => void;
 }
 
+type CommittedFacts = PlacementFacts & { readonly floors: ReadonlyMap<number, Floor> };
+
 const responseMs = 1000;
 const pollMs = 100;
 const call = { timeoutMs: 2 * responseMs, failFast: true, priority: 'High' } as const;
@@ -66,7 +69,7 @@ export class NodeCatalogue implements CatalogueComponent {
   readonly #listeners = new Set<() => void>();
   readonly #placement = new PlacementRecord(() => this.#options.foundings.mainLog);
   /** Caches the decoded annotations, which every write to a placed shard reads. */
-  #committed: { readonly annotations: Annotations | undefined; readonly facts: PlacementFacts } | null = null;
+  #committed: { readonly annotations: Annotations | undefined; readonly facts: CommittedFacts } | null = null;
   #announced = '';
   /** Of the first read barrier since the start, or since `reconfirm`. `outdated`: the one in flight began before that. */
   #firstBarrier: 'due' | 'inFlight' | 'outdated' | 'passed' = 'due';
@@ -235,6 +238,16 @@ export class NodeCatalogue implements CatalogueComponent {
     deadline: Deadline,
   ): Promise<void> {
     return this.#placement.recordGeneration(group, expectedGeneration, log, deadline);
+  }
+
+  /** The last finished move of a shard, in any generation. It is current once `isConfirmed` holds. */
+  floorOf(group: number): Floor | null {
+    return this.#facts.floors.get(group) ?? null;
+  }
+
+  /** Call it on the main leader. */
+  recordFloor(request: FloorRequest, deadline: Deadline): Promise<void> {
+    return this.#placement.recordFloor(request, deadline);
   }
 
   isFounded(group: number, log: string | null | undefined): boolean {
@@ -458,10 +471,10 @@ export class NodeCatalogue implements CatalogueComponent {
     };
   }
 
-  get #facts(): PlacementFacts {
+  get #facts(): CommittedFacts {
     const annotations = this.#options.foundings.mainLog?.committedAnnotations();
     if (this.#committed === null || this.#committed.annotations !== annotations)
-      this.#committed = { annotations, facts: factsIn(annotations) };
+      this.#committed = { annotations, facts: { ...factsIn(annotations), floors: floorsIn(annotations) } };
     return this.#committed.facts;
   }
 

@@ -1,10 +1,18 @@
-/** Reads and changes what the main log records about placement: the shards' generations and the draining nodes. */
-import { type ClusterError, toPromise } from '@cluster/core';
+/** Reads and changes what the main log records about placement: the shards' generations and floors, and the draining nodes. */
+import { type ClusterError, plainEqual, toPromise } from '@cluster/core';
 import type { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
+import type { FloorRequest } from '../../messaging/lineage-schemas.ts';
 import { decodeFoundings, withFoundings } from '../founding/founding-record.ts';
 import type { FoundingLog, MainLogView } from '../founding/ports.ts';
-import { type Annotations, drainingIn, replicasIn, withDraining } from './catalogue-annotations.ts';
+import {
+  type Annotations,
+  drainingIn,
+  floorsIn,
+  replicasIn,
+  withDraining,
+  withFloor,
+} from './catalogue-annotations.ts';
 import { numberedShard } from './catalogue.ts';
 import type { PlacementFacts } from './ports.ts';
 
@@ -69,6 +77,17 @@ export class PlacementRecord {
           `${numberedShard(group).name} is at generation ${generation}, not at the expected ${expected}.`,
         );
       return withFoundings(annotations, new Map(foundings).set(group, { generation: expected + 1, log }));
+    });
+  }
+
+  /** A compare-and-set, so that a fork cannot replace a floor that it has not seen. It has no effect if the comparison fails. */
+  recordFloor({ group, floor, previous }: FloorRequest, deadline: Deadline): Promise<void> {
+    return this.#change(deadline, (annotations) => {
+      const isDue =
+        decodeFoundings(annotations).get(group)?.log === floor.log &&
+        plainEqual(floorsIn(annotations).get(group) ?? null, previous) &&
+        !plainEqual(floor, previous);
+      return isDue ? withFloor(annotations, group, floor) : null;
     });
   }
 

@@ -192,7 +192,9 @@ export class ShardTarget {
     return { group: this.#group, log: log ?? '', index: membersIndex };
   }
 
+  /** Whether this replica has the shard's log ID and history. */
   #isRecorded(log: CompleteStatus['log']): boolean {
+    if (this.#log.isSuperseded?.() === true) return false;
     return typeof log === 'string' && log === this.#options.catalogue.foundingOf(this.#group)?.log;
   }
 }

@@ -3,15 +3,19 @@ import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { groupName, replicaIn } from '../fault-tolerance.ts';
+import type { ShardLineages } from '../lineage/shard-lineages.ts';
 import type { CompleteLog } from '../ports.ts';
 import type { VoterReports } from '../voter-reports.ts';
 import { ShardTarget, type ShardTargetOptions } from './shard-target.ts';
 
 export class ShardTargets {
+  /** Null unless `shards.replicas` is a number. */
+  readonly lineages: ShardLineages | null;
   readonly #options: ShardTargetOptions;
   readonly #open = new Map<number, ShardTarget>();
 
-  constructor(options: ShardTargetOptions) {
+  constructor(options: ShardTargetOptions, lineages: ShardLineages | null = null) {
+    this.lineages = lineages;
     this.#options = options;
   }
 

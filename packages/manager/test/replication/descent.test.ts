@@ -1,0 +1,77 @@
+// Which of two histories of a shard contains the other, and which one is the fork.
+import { expect, it } from 'vitest';
+import { descendsFrom, isOutdated, reachesFloor, relationOf } from '../../src/replication/lineage/descent.ts';
+import type { Epoch, Lineage } from '../../src/replication/raft-adapter.ts';
+
+const epoch = (id: number, index: number, term: number, more: Partial<Epoch> = {}): Epoch => ({
+  id,
+  index,
+  term,
+  commitIndex: 0,
+  wallMs: 1000 * id,
+  ...more,
+});
+const log = (epochs: readonly Epoch[], commitIndex: number, lastIndex = commitIndex): Lineage => ({
+  epochs,
+  isPruned: false,
+  commitIndex,
+  lastIndex,
+});
+const first = epoch(1, 1, 1);
+const both = (a: Lineage, b: Lineage): string => `${relationOf(a, b)} ${relationOf(b, a)}`;
+
+it('a later leader descends from a replica that lags, or has an uncommitted tail', () => {
+  const leader = log([first, epoch(2, 11, 2)], 30);
+  const deposed = log([first], 10, 14);
+  for (const replica of [log([first], 5), deposed, log([], 0)])
+    expect(descendsFrom(leader, replica)).toBe(true);
+  expect(both(deposed, leader)).toBe('overruled compatible');
+  expect(descendsFrom(log([first], 5), log([first], 6))).toBe(false);
+});
+
+it('a leader descends from the entries of a release without epochs, up to its own first one', () => {
+  const leader = log([epoch(2, 11, 2)], 30);
+  expect([10, 11].map((index) => descendsFrom(leader, log([], index)))).toEqual([true, false]);
+});
+
+it('a fork does not descend from its shard, however far ahead it is', () => {
+  const [intact, fork] = [log([first], 20), log([first, epoch(2, 11, 9)], 5000)];
+  expect([descendsFrom(fork, intact), descendsFrom(intact, fork)]).toEqual([false, false]);
+  expect(both(intact, fork)).toBe('original fork');
+});
+
+it('two leaders with the same term and index are told apart, committed or not', () => {
+  const [earlier, later] = [
+    [first, epoch(2, 11, 2)],
+    [first, epoch(3, 11, 2)],
+  ];
+  expect(both(log(earlier, 20), log(later, 20))).toBe('original fork');
+  expect(descendsFrom(log(later, 20), log(earlier, 10, 20))).toBe(false);
+  expect(both(log(earlier, 10, 20), log(later, 20))).toBe('fork original');
+});
+
+it('a history whose next leader had the committed entries is the original, whatever the clocks say', () => {
+  const intact = log([first, epoch(9, 21, 2, { commitIndex: 20 })], 25);
+  expect(both(intact, log([first, epoch(2, 11, 3)], 90))).toBe('original fork');
+});
+
+it('a fork that continues an uncommitted tail is still the fork', () => {
+  expect(both(log([first, epoch(2, 11, 2)], 25), log([first, epoch(3, 15, 3)], 90))).toBe('original fork');
+});
+
+it('pruned epochs prove nothing, and only the older replica is outdated', () => {
+  const [old, current] = [log([first], 20), { ...log([epoch(7, 500, 70)], 600), isPruned: true }];
+  expect([descendsFrom(current, old), descendsFrom(old, current)]).toEqual([false, false]);
+  expect([isOutdated(old, current), isOutdated(current, old)]).toEqual([true, false]);
+});
+
+it('a log reaches a floor only with the entry of that epoch', () => {
+  const floor = { log: 'a', id: 1, term: 1, index: 15 };
+  const logs = [
+    log([first], 15),
+    log([first, epoch(2, 16, 2)], 30),
+    log([first], 14),
+    log([first, epoch(2, 11, 2)], 30),
+  ];
+  expect(logs.map((one) => reachesFloor(one, floor))).toEqual([true, true, false, false]);
+});
