@@ -750,11 +750,14 @@ export class RaftReplica {
           });
         return this.#publish(eventBodyOf(effect));
       }
-      case 'snapshotFailed':
+      case 'snapshotFailed': {
         this.#metrics.snapshotFailures.add();
-        this.#snapshotFailures.add(effect.reason, this.#ports.clock.nowMs());
-        this.#log('warn', 'Raft snapshot failed', { reason: effect.reason });
+        const count = this.#snapshotFailures.add(effect.reason, this.#ports.clock.nowMs());
+        // On a full disk, hundreds of groups may retry every few seconds for hours.
+        const level = Number.isInteger(Math.log2(count)) ? 'warn' : 'debug';
+        this.#log(level, 'Raft snapshot failed', { reason: effect.reason, count });
         return this.#publish(eventBodyOf(effect));
+      }
       case 'stateCorrupt':
         this.#log('error', 'state machine is corrupt: requesting a snapshot from the Raft leader', {
           reason: effect.reason,

@@ -25,11 +25,17 @@ type Fails = (isFirstLeader: boolean, attempt: number) => boolean;
 describe.each(['take', 'next', 'flush'] as const)('a restored log whose %s() throws', (call) => {
   function start(fails: Fails) {
     const warnings: string[] = [];
+    const failureCounts = new Set<unknown>();
     let firstLeader: StoredLedger | undefined;
     const group = new TestGroup(voters, {
       config: { snapshotEntries: 1, logTailEntries: 0 },
       storage: restoredLog,
-      logger: { log: (_level, line) => void (line.includes('restart all clients') && warnings.push(line)) },
+      logger: {
+        log: (level, line, fields) => {
+          if (line.includes('restart all clients')) warnings.push(line);
+          if (level === 'warn' && line === 'Raft snapshot failed') failureCounts.add(fields?.['count']);
+        },
+      },
       ledger: () => {
         const ledger = new StoredLedger(call === 'flush');
         const inner: StateImages = { ...ledger.images };
@@ -48,7 +54,7 @@ describe.each(['take', 'next', 'flush'] as const)('a restored log whose %s() thr
       },
     });
     group.clock.advance(4000);
-    return { group, warnings };
+    return { failureCounts, group, warnings };
   }
 
   it.each<[string, boolean, Fails]>([
@@ -62,6 +68,16 @@ describe.each(['take', 'next', 'flush'] as const)('a restored log whose %s() thr
     group.clock.advance(1000);
     expect([index > jumpMin, warnings.length]).toEqual([jumps, jumps ? 0 : 1]);
     for (const name of voters) expect(group.node(name).ledger.lines).toEqual(['old', 'new']);
+  });
+
+  it('warns of consecutive failures less and less often', () => {
+    const { failureCounts, group } = start(() => true);
+    const { name, replica } = group.electLeader();
+    for (let round = 0; round < 20 && (replica.status().snapshotFailures?.count ?? 0) < 10; round++) {
+      proposeAndWait(group, name, 'new');
+      group.clock.advance(5000);
+    }
+    expect([...failureCounts]).toEqual([1, 2, 4, 8]);
   });
 
   it('reports the failures until one attempt succeeds', () => {

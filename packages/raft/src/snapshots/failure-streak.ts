@@ -12,9 +12,11 @@ export class FailureStreak {
     return nowMs - this.#lastMs < expiryMs ? this.#failures : undefined;
   }
 
-  add(reason: string, nowMs: number): void {
+  /** @returns the number of consecutive failures. */
+  add(reason: string, nowMs: number): number {
     this.#failures = { count: (this.current(nowMs)?.count ?? 0) + 1, reason };
     this.#lastMs = nowMs;
+    return this.#failures.count;
   }
 
   end(): void {
