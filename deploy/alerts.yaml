@@ -128,3 +128,8 @@ groups:
         for: 15m
         annotations:
           summary: 'A corrupt replica at {{ $labels.instance }} is not repaired yet: cluster status shows the progress'
+      - alert: ShardForked
+        expr: cluster_check_failed{check="forks"} == 1
+        for: 1m
+        annotations:
+          summary: 'A replica at {{ $labels.instance }} may have writes that its shard lacks, as after a start on an old disk. Keep that disk: cluster status says more'

@@ -175,6 +175,7 @@ const alerts: Readonly<
     ['process_start_time_seconds', '0x20', '-7200x20'],
   ],
   RepairStalled: [['cluster_check_failed{check="integrity"}', '1x20', '1x10 0x9']],
+  ShardForked: [['cluster_check_failed{check="forks"}', '1x20', '1x10 0x9']],
 };
 
 it('each alert fires for its fault, and not otherwise', async ({ skip }) => {

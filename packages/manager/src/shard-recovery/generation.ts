@@ -111,8 +111,10 @@ export class Generation {
       const extent = isInMemory ? this.#runningExtent : await this.#close(replica);
       // Its state must remain `failed`, unless it opens now.
       if (!isInMemory && state === 'failed') await replica.open().catch(() => undefined);
-      const { admission, isLogIncomplete } = log.status();
-      const canVote = state === 'open' && admission === 'member' && !isLogIncomplete;
+      const { admission, isLogIncomplete, leaderId } = log.status();
+      // The majority of a fork has a leader, and will never serve.
+      const isOfFork = leaderId !== null && log.isSuperseded?.() === true;
+      const canVote = state === 'open' && admission === 'member' && !isLogIncomplete && !isOfFork;
       return {
         replicas: extent.lastIndex > 0 ? [{ ...extent, directory: null }, ...kept] : kept,
         has: hasQuorum ? 'quorum' : canVote ? 'vote' : 'nothing',
@@ -339,10 +341,9 @@ export class Generation {
   }
 
   #reportKept(directory: string): void {
-    this.#options.context.logger.log(
-      'warn',
-      'a replica of another generation is set aside, and is not served',
-      { group: this.#group, directory },
-    );
+    this.#options.context.logger.log('warn', 'a replica is set aside, and is not served', {
+      group: this.#group,
+      directory,
+    });
   }
 }

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import {
+  continuesConfiguration,
   type DeletionEvidence,
   type LeaderStatus,
   verdictOn,
@@ -75,4 +76,12 @@ it.each<[string, ReturnType<typeof verdictOn>, Change]>([
       after: { ...before, commitIndex: 21, ...change.after },
     }),
   ).toBe(verdict);
+});
+
+it.each([
+  ['its own log has removed it', ['e', 'f', 'g'], true],
+  ['it has missed one move', ['a', 'b', 'd'], true],
+  ['it votes with hosts that the leader does not know', ['a', 'd', 'e'], false],
+])('whether host d trusts a leader without epochs, if %s', (_name, own, isTrusted) => {
+  expect(continuesConfiguration('d', own, voters)).toBe(isTrusted);
 });

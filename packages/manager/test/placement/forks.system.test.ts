@@ -1,5 +1,6 @@
 // Former hosts of a shard start on old copies of their disks. What was written before that is never deleted or overwritten.
 import { afterEach, expect, it, vi } from 'vitest';
+import type { ShardRecoveryOptions } from '../../src/index.ts';
 import type { CompleteStatus } from '../../src/replication/ports.ts';
 import { ShardTargets } from '../../src/replication/targets/shard-targets.ts';
 import { PlacedCluster } from '../placed-cluster.ts';
@@ -41,7 +42,20 @@ async function setUp(nodes: number, mainVoters: number) {
   };
   const forksAt = async (node: string): Promise<string | undefined> =>
     (await world.settle(cluster.at(node).healthCheck())).checks.find(({ name }) => name === 'forks')?.detail;
-  return { cluster, world, forksAt, moveTo, revert, start };
+  const elect = async (times: number, ...among: string[]): Promise<void> => {
+    const termOf = (): number => Math.max(0, ...leaders().map(([{ term }]) => term));
+    for (const last = termOf() + times; termOf() < last; await world.pass(20))
+      for (const [, replica] of opened.mock.calls) {
+        const { leaderId, role } = replica.status();
+        const to = among.find((id) => id !== leaderId) as string;
+        if (role === 'leader') replica.transferLeadership?.(to, { timeoutMs: 1000 }).catch(() => undefined);
+      }
+  };
+  const recover = async (node: string, options: ShardRecoveryOptions = {}): Promise<void> => {
+    const plan = await world.settle(cluster.at(node).planShardRecovery(3, options));
+    await world.settle(cluster.at(node).recoverShard(plan, options));
+  };
+  return { cluster, world, elect, forksAt, moveTo, recover, revert, start };
 }
 
 it('former hosts learn from the main log that their shard has moved, and do not serve it', async () => {
@@ -54,9 +68,55 @@ it('former hosts learn from the main log that their shard has moved, and do not 
   await world.pass(3000);
   expect(await cluster.queryShard('n1', 3, 'ADD a 100', 2000)).toMatch(/^MANAGER_/);
   expect(`${await forksAt('n1')} ${await forksAt('n2')}`).toContain('is not served');
-  await start('n4', 'n5');
+  await start('n4', 'n5', 'n6');
   await cluster.until('the fork is gone', () => cluster.hostsOf(3).join() === 'n4,n5,n6');
   expect(await cluster.queryShard('n1', 3, 'GET a')).toBe(15);
+  expect((await cluster.outcome(cluster.at('n3').removeNode('n2', { timeoutMs: 60_000 }))).code).toBe('ok');
+});
+
+it('a fork does not count as a quorum that forbids the recovery of its lost shard', async () => {
+  const { cluster, world, moveTo, recover, revert, start } = await setUp(6, 5);
+  await moveTo('n4', 'n5', 'n6');
+  await world.pass(1000);
+  revert();
+  for (const node of ['n4', 'n5', 'n6']) world.crash(node);
+  await start('n1', 'n2');
+  await world.pass(20_000);
+  await recover('n3');
+  expect(await cluster.queryShard('n3', 3, 'GET a')).toBe(5);
+});
+
+it.each([
+  ['the intact replica', {}, 15],
+  ['the fork, if the operator chooses it', { from: 'n2' }, 105],
+])('after a revert of most current hosts, a recovery continues with %s', async (_name, options, total) => {
+  const { cluster, world, forksAt, recover, revert, start } = await setUp(3, 3);
+  expect(await cluster.queryShard('n3', 3, 'ADD a 10')).toBe(15);
+  await world.pass(1000);
+  revert();
+  world.partition([['n1', 'n2'], ['n3']]);
+  await start('n1', 'n2');
+  expect(await cluster.queryShard('n1', 3, 'ADD a 100')).toBe(105);
+  world.heal();
+  await world.pass(10_000);
+  for (const node of ['n1', 'n2']) expect(await forksAt(node)).toContain('is set aside');
+  await recover('n1', options);
+  expect(await cluster.queryShard('n1', 3, 'GET a')).toBe(total);
+  expect(await forksAt('n1')).toBeUndefined();
+});
+
+it('a replica that has missed too many elections is set aside and refilled, until the operator deletes it', async () => {
+  const { cluster, world, elect, forksAt, start } = await setUp(3, 3);
+  await cluster.leave('n3');
+  await cluster.queryShard('n1', 3, 'ADD a 10');
+  await elect(70, 'n1', 'n2');
+  await start('n3');
+  await cluster.until('n3 is refilled', () => cluster.databaseOf('n3', 3).values.get('a') === 15);
+  expect(await forksAt('n3')).toContain('set aside in set-aside/shard-3.1');
+  await cluster.untilReady('n3');
+  cluster.removeDirectory('n3', 'set-aside/shard-3.1');
+  await world.pass(31_000);
+  expect(await forksAt('n3')).toBeUndefined();
 });
 
 it.each([
