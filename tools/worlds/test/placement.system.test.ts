@@ -1,37 +1,36 @@
 import { expect, test } from 'vitest';
 import { buildPlacement } from '../src/placement/build.ts';
 import { type PlacementMutant, placementMutants } from '../src/placement/mutants.ts';
-import type { Plan, Round } from '../src/placement/scenario.ts';
+import { planOf } from '../src/placement/plan.ts';
 
 const { drawPlan, runPlacement } = await buildPlacement();
 
-const planOf = (hosts: number, round: Round): Plan => ({
-  ...drawPlan(1),
-  replicas: 3,
-  hosts,
-  voters: 3,
-  shards: 2,
-  racks: 1,
-  foundingFaults: 'none',
-  rounds: [round],
-});
+const small = { ...drawPlan(1), shards: 2, racks: 1, database: 'lists', workloads: [] } as const;
 
 test.each([
-  ['drain', 'steps', 'replica.filesRemoved'],
   ['returnLate', 'nemesis', 'replica.removed'],
   ['recoverShard', 'none', 'loseShard'],
   ['restore', 'none', 'cluster restore'],
 ] as const)(
   'placed shards keep every invariant in %s, with the faults: %s',
   async (action, faults, counter) => {
-    const { world } = await runPlacement(1, false, planOf(4, { actions: [action], faults }));
+    const { world } = await runPlacement(1, false, { ...small, ...planOf(action, {}, faults) });
     expect(world.broke).toBeNull();
     expect(world.counters.get(counter)).toBeGreaterThan(0);
   },
 );
 
+test('a drain moves SQLite replicas beside locks and sessions, with faults at its steps', async () => {
+  const more = { nodes: 3, database: 'sqlite', workloads: ['locks', 'sessions'] } as const;
+  const { world } = await runPlacement(1, false, { ...small, ...planOf('drain', more, 'steps') });
+  expect(world.broke).toBeNull();
+  expect(['sqlite.filesRemoved', ...more.workloads].filter((name) => world.counters.get(name) === 0)).toEqual(
+    [],
+  );
+});
+
 test('a seed runs the same way each time', async () => {
-  const plan = planOf(3, { actions: ['grow'], faults: 'steps' });
+  const plan = { ...small, ...planOf('grow', { nodes: 3 }, 'steps') };
   const [first, second] = [await runPlacement(2, false, plan), await runPlacement(2, false, plan)];
   expect(first.world.broke).toBeNull();
   expect(second.timeline).toEqual(first.timeline);

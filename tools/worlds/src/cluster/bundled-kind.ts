@@ -4,18 +4,27 @@ import { join } from 'node:path';
 import { seedsWithin, type Violation, writeTrace } from '../run-seeds.ts';
 import type { BundledKind } from '../sim-kind.ts';
 import { addCounts } from '../world-kind.ts';
+import type { Mutant } from './mutants.ts';
 import type { ClusterRun } from './run.ts';
 
+/** What the bundle of a world of whole nodes exports. */
+export interface WholeNodes<Plan> {
+  drawPlan(seed: number): Plan;
+  run(seed: number, trace: boolean, plan: Plan): Promise<ClusterRun>;
+}
+
 /** @param build bundles the world, with a planted bug or without. */
-export const bundledKind = (
-  { name, mustHappen, bugs }: Pick<BundledKind, 'bugs' | 'mustHappen' | 'name'>,
-  build: (bug: string | undefined) => Promise<(seed: number, trace: boolean) => Promise<ClusterRun>>,
+export const bundledKind = <Plan>(
+  { name, mustHappen }: Pick<BundledKind, 'mustHappen' | 'name'>,
+  mutants: Readonly<Record<string, Mutant<Plan>>>,
+  build: (mutant?: Mutant<Plan>) => Promise<WholeNodes<Plan>>,
 ): BundledKind => ({
   name,
   mustHappen,
-  bugs,
+  bugs: Object.keys(mutants),
   runSeeds: async ({ first, last }, { bug, failures, onFailure, onSeed, traces, seconds }) => {
-    const run = await build(bug);
+    const mutant = mutants[bug ?? ''];
+    const program = await build(mutant);
     const total = last - first + 1;
     const coverage: Record<string, number> = {};
     const violations: Violation[] = [];
@@ -23,7 +32,8 @@ export const bundledKind = (
     let seeds = 0;
     for (const seed of seedsWithin({ first, last }, seconds)) {
       seeds++;
-      const { timeline, world } = await run(seed, traces !== undefined);
+      const plan = { ...program.drawPlan(seed), ...mutant?.plan };
+      const { timeline, world } = await program.run(seed, traces !== undefined, plan);
       const { broke } = world;
       const path = join(failures, `${name}-${seed}.log`);
       steps += world.steps;

@@ -115,7 +115,7 @@ export class Clients {
     const processes = [...this.#serving].filter(({ isAlive }) => isAlive);
     const work = async (process: Caller): Promise<void> => {
       const sql = this.workloadsOf(process).filter((name) => spikeWorkloads.includes(name));
-      while (this.isActive && world.nowMs < this.#busyUntilMs) {
+      while (this.isActive && sql.length > 0 && world.nowMs < this.#busyUntilMs) {
         await this.perform(process, pick(this.#prng, sql)).catch(() => undefined);
         await process.sleep(this.#prng.exponential(10));
       }
@@ -165,8 +165,8 @@ export class Clients {
     this.#serving.add(process);
     while (!process.isStopping) {
       // A slow operation does not hold back the next one.
-      if (this.isActive)
-        this.perform(process, pick(this.#prng, this.workloadsOf(process))).catch(() => undefined);
+      const workload = this.isActive ? this.#prng.pick(this.workloadsOf(process)) : undefined;
+      if (workload !== undefined) this.perform(process, workload).catch(() => undefined);
       await process.sleep(this.#prng.exponential(this.#deployment.mix.thinkMs));
     }
   }

@@ -24,10 +24,6 @@ const mustHappen = [
   ['redeploySeed', 'redeployStateless', 'loseUnusedMajority', 'loseUsedMajority'],
 ].flat();
 
-export const clusterWorld: BundledKind = bundledKind(
-  { name, mustHappen, bugs: Object.keys(clusterMutants) },
-  async (bug) => {
-    const { buildCluster } = await import('./build.ts');
-    return (await buildCluster(clusterMutants[bug ?? ''] ?? {})).runCluster;
-  },
+export const clusterWorld: BundledKind = bundledKind({ name, mustHappen }, clusterMutants, async (mutant) =>
+  (await import('./build.ts')).buildCluster(mutant),
 );

@@ -11,7 +11,7 @@ import type { Host } from './host/ambient.ts';
 import { invariants } from './invariants.ts';
 import { Machine } from './machine.ts';
 import { coordinatedWorkloads, type Form, type Mix, type Workload } from './mix.ts';
-import type { DatabaseName, NodeProcess, ProcessOptions } from './node-process.ts';
+import { type DatabaseName, type NodeProcess, type ProcessOptions, shardName } from './node-process.ts';
 import { Shell } from './shell.ts';
 
 const datacenterNames = ['north', 'south', 'west'];
@@ -48,6 +48,8 @@ export class Deployment {
   readonly backupFiles = new Map<string, readonly Uint8Array[]>();
   /** A recovery from quorum loss changes it. */
   form: Form;
+  /** The setting of each process that starts from now on. */
+  replicas: Mix['replicas'];
   isFormed = false;
   /** Since when nothing has happened that the guides do not call safe; null during such a disturbance. */
   calmSinceMs: number | null = null;
@@ -61,6 +63,7 @@ export class Deployment {
     this.world = world;
     this.mix = mix;
     this.form = mix.form;
+    this.replicas = mix.replicas;
     this.loop = new EventLoop(world);
     this.shell = new Shell(this);
     for (let shard = 0; shard < mix.shards; shard++) this.configureShard();
@@ -96,7 +99,7 @@ export class Deployment {
 
   configureShard(): DatabaseName {
     const group = 2 + this.configuredDatabases.length;
-    const shard = { group, name: `shard${group}` };
+    const shard = { group, name: this.replicas === null ? `shard${group}` : shardName(group) };
     this.configuredDatabases.push(shard);
     return shard;
   }
@@ -143,7 +146,7 @@ export class Deployment {
       name,
       isStranger,
       settings: { datacenter, ...settings },
-      processOptions: (one) => this.#processOptions(one),
+      processOptions: (one) => this.processOptions(one),
     });
     this.machines.set(name, machine);
     return machine;
@@ -165,7 +168,7 @@ export class Deployment {
     rmSync(this.#root, { recursive: true, force: true });
   }
 
-  #processOptions(machine: Machine): Omit<ProcessOptions, 'onExit'> {
+  protected processOptions(machine: Machine): Omit<ProcessOptions, 'onExit'> {
     const { hasQuorum, hasRelays, heartbeatMs, isAged, sealsBootstrap, leaveQuorumWaitMs } = this.mix;
     const { join: seeds = [], ...settings } = machine.settings;
     const isSealed = this.isFormed && sealsBootstrap && !machine.isStranger;

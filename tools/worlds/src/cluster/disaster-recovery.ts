@@ -1,44 +1,13 @@
-/**
- * Backups, restores and recovery from quorum loss, as in `backups.md`. The commands write real directories, which are copied to simulated
- * disks.
- */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import type { Deployment } from './deployment.ts';
-import { loadDisk, saveDisk } from './disk-files.ts';
+/** Backups, restores and recovery from quorum loss, as in `backups.md`. */
 import { type History, type Lists, readSteps } from './history.ts';
 import { invariants } from './invariants.ts';
 import { type Machine, namesOf } from './machine.ts';
 import { pick, sample } from './mix.ts';
-import { copyDatabases } from './node-process.ts';
+import { recover, restoreTo } from './offline-commands.ts';
 import type { Backup, DurableRecords, Operator } from './operator.ts';
 import { isRedundant, type Procedure, whenTolerant } from './procedures.ts';
 import { dataDirOf } from './shell.ts';
 import { scan, scanReplica } from './workloads/sql.ts';
-
-/** Replaces the disk of a machine by the data directory that a command writes. */
-async function writeDisk(
-  deployment: Deployment,
-  machine: Machine,
-  command: (dataDir: string) => Promise<unknown>,
-): Promise<void> {
-  const dataDir = deployment.newDirectory();
-  await command(dataDir);
-  machine.wipe();
-  loadDisk(deployment.world.diskOf(machine.name), dataDir);
-}
-
-export function restoreTo(
-  deployment: Deployment,
-  machine: Machine,
-  { file }: Backup,
-  voters: readonly Machine[],
-): Promise<void> {
-  const flags = ['--id', machine.name, '--voters', namesOf(voters).join()];
-  return writeDisk(deployment, machine, (dataDir) =>
-    deployment.shell.runOffline(invariants.backupWorks, 'restore', file, dataDir, ...flags),
-  );
-}
 
 export const recordsOf = ({ clients, revoked }: Operator): DurableRecords => ({
   usedKeys: [...clients.locks.usedKeys],
@@ -173,30 +142,6 @@ async function restoreFrom(operator: Operator, chosen: Backup, other?: Backup): 
   chosen.read.steps.length = 0;
 }
 
-function recoverFrom(deployment: Deployment, survivor: Machine): Promise<void> {
-  const { databases, world } = deployment;
-  const source = deployment.newDirectory();
-  saveDisk(world.diskOf(survivor.name), source);
-  for (const { name } of databases)
-    copyDatabases(join(survivor.databaseDirectory ?? '', name), join(source, name));
-  // On a real disk, the node writes this file at its start.
-  writeFileSync(
-    join(source, 'databases.json'),
-    JSON.stringify(Object.fromEntries(databases.map(({ group, name }) => [group, name]))),
-  );
-  return writeDisk(deployment, survivor, (dataDir) =>
-    deployment.shell.runOffline(
-      invariants.recoveryComplete,
-      'recover',
-      source,
-      '--to',
-      dataDir,
-      '--id',
-      survivor.name,
-    ),
-  );
-}
-
 /** What a node's replicas have applied. */
 async function readSurvivor(operator: Operator, survivor: Machine): Promise<Lists> {
   const lists = new Map<number, readonly string[]>();
@@ -278,7 +223,7 @@ export async function loseQuorum(
     ...(await endCluster(operator, records, stopped)),
     ...(returnWiped ? [] : lost.map(() => deployment.add({}))),
   ];
-  await recoverFrom(deployment, survivor);
+  await recover(deployment, survivor);
   operator.hasLostDecisions = true;
   deployment.form = 'expect';
   const { voters: expect, replaceAfterMs } = deployment.mix;

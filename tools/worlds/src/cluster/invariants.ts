@@ -5,6 +5,7 @@ export const invariants = {
   backupConsistent: 'a restored backup is one consistent cut',
   backupWorks: 'without faults, a backup succeeds and can be restored',
   recoveryComplete: 'a recovery keeps all that the survivor had',
+  ownDirectory: 'a database directory belongs to one replica of one shard',
   ownResult: 'a write returns its own result',
   ownWritesRead: 'a read sees the write that it names',
   positionsUnique: 'a session ID is never issued twice',

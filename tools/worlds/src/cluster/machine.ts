@@ -24,6 +24,8 @@ export class Machine {
   settings: ManagerConfigInput;
   /** Whether the supervisor keeps a process running. */
   isEnabled = false;
+  /** Since when the operator keeps it stopped. */
+  stoppedAtMs = Infinity;
   /** Its log output has shown it as a member, so its disk has a Raft log even if it is a spare now. */
   hasRaftLog = false;
   /** The latest process, which may have ended. */
@@ -53,14 +55,19 @@ export class Machine {
     return `${this.#world.addressOf(this.name)}:7946`;
   }
 
+  get disk(): ReturnType<World['diskOf']> {
+    return this.#world.diskOf(this.name);
+  }
+
   /** The real directory of its databases. It is lost together with the simulated disk. */
   get databaseDirectory(): string | undefined {
-    return this.#world.diskOf(this.name).database as string | undefined;
+    return this.disk.database as string | undefined;
   }
 
   start(): void {
     if (this.isEnabled) return;
     this.isEnabled = true;
+    this.stoppedAtMs = Infinity;
     this.#world.stop(this.name);
     this.#world.restart(this.name);
   }
@@ -68,6 +75,7 @@ export class Machine {
   /** SIGKILL, or with `isPowerCut` the loss of what was not synced. The process is not restarted. */
   kill(isPowerCut = false): void {
     this.isEnabled = false;
+    this.stoppedAtMs = Math.min(this.stoppedAtMs, this.#world.nowMs);
     this.#world.crash(this.name, { keepsMemory: !isPowerCut });
   }
 
@@ -80,6 +88,7 @@ export class Machine {
       if (leaves) await manager.leave().catch(() => undefined);
       await manager.stop();
     }, 90_000);
+    this.stoppedAtMs = Math.min(this.stoppedAtMs, this.#world.nowMs);
     this.#world.stop(this.name);
   }
 
@@ -87,20 +96,20 @@ export class Machine {
   wipe(): void {
     this.kill();
     this.hasRaftLog = false;
-    this.#world.diskOf(this.name).wipe();
+    this.disk.wipe();
     this.settings = { ...this.settings, bootstrap: 'never' };
   }
 
-  /** Copies the data directory of a stopped node. @param directory takes its databases. */
+  /** Copies the data directory, as a snapshot of its volume does. @param directory takes its databases. */
   copyDisk(directory: string): { putBack(at?: Machine): void } {
-    const names = this.#world.diskOf(this.name).names.copy();
+    const names = this.disk.names.copy();
     copyDatabases(this.databaseDirectory ?? '', directory);
     return { putBack: (at = this) => this.#world.diskOf(at.name).restore({ names, database: directory }) };
   }
 
   /** `rm -r` in the data directory of a stopped node. */
   removeDirectory(path: string): void {
-    const { names } = this.#world.diskOf(this.name);
+    const { names } = this.disk;
     if (names.get(path) === 'directory')
       for (const name of names.list(path)) this.removeDirectory(`${path}/${name}`);
     names.force(path, null);
@@ -120,7 +129,7 @@ export class Machine {
     if (this.databaseDirectory !== undefined) copyDatabases(this.databaseDirectory, options.directory);
     previous?.dispose();
     if (previous !== null) rmSync(previous.options.directory, { recursive: true, force: true });
-    this.#world.diskOf(this.name).database = options.directory;
+    this.disk.database = options.directory;
     this.beforeStart?.(options.directory);
     this.beforeStart = null;
     const onServing = (serving: NodeProcess): void => {

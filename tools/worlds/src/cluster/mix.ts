@@ -39,7 +39,7 @@ export const coordinatedWorkloads: readonly Workload[] = [
   ...sessionWorkloads,
 ];
 
-const faults: readonly NemesisFault[] = [
+export const faults: readonly NemesisFault[] = [
   'crash',
   'crashAtDisk',
   'crashTwice',
@@ -77,7 +77,7 @@ export interface StatelessPlan {
 
 export interface Mix {
   /** The README's form, without SQL and disks. It replaces most other settings, and the rounds. */
-  readonly stateless?: StatelessPlan;
+  readonly stateless?: StatelessPlan | undefined;
   readonly form: Form;
   readonly nodes: number;
   readonly voters: number;
@@ -90,6 +90,10 @@ export interface Mix {
   readonly sealsBootstrap: boolean;
   readonly leaveQuorumWaitMs: number;
   readonly shards: number;
+  /** That of counted shards. With null, the shards are an array. */
+  readonly replicas: 3 | 5 | 'all' | null;
+  /** Only the `placement` world can use `lists`, which knows two statements. */
+  readonly database: 'sqlite' | 'lists';
   readonly datacenters: number;
   readonly hasRelays: boolean;
   readonly hasQuorum: boolean;
@@ -150,6 +154,8 @@ export function drawMix(prng: Prng): Mix {
     sealsBootstrap: prng.chance(0.4),
     leaveQuorumWaitMs: pick(prng, [0, 20_000]),
     shards,
+    replicas: null,
+    database: 'sqlite',
     datacenters: pick(prng, [0, 0, 2, 3]),
     hasRelays: prng.chance(0.2),
     hasQuorum: form === 'listed' && voters >= 3 && prng.chance(0.3),

@@ -1,16 +1,21 @@
 /** Bugs that the product has had. Each is reintroduced by reverting its fix in the bundle. */
 import type { Patch } from './build.ts';
 import { invariants } from './invariants.ts';
-import type { Action, Plan } from './plan.ts';
+import type { StatelessPlan } from './mix.ts';
+import type { Plan, Round } from './plan.ts';
+import type { Procedure } from './procedures.ts';
 
-export interface ClusterMutant {
+/** A planted bug of a world of whole nodes. */
+export interface Mutant<Drawn> {
   readonly name: string;
   readonly patches: readonly Patch[];
   /** It shows as a violation of one of these. */
   readonly breaks: readonly string[];
-  /** Whether a seed draws what the bug needs. A search skips the others. */
-  readonly needs: (plan: Plan) => boolean;
+  /** Overrides what a seed draws, so that a few seeds find the bug. */
+  readonly plan: Partial<Drawn>;
 }
+
+export type ClusterMutant = Mutant<Plan>;
 
 /** Makes the function or method whose declaration starts with `head` begin with this statement. */
 export const prepend = (file: string, head: string, statement: string): Patch => ({
@@ -19,12 +24,48 @@ export const prepend = (file: string, head: string, statement: string): Patch =>
   replace: `$& ${statement};`,
 });
 
-const startsWith = ({ rounds }: Plan, action: Action, times = 1): boolean =>
-  (rounds[0]?.actions.filter((one) => one === action).length ?? 0) >= times;
+/** A small cluster without other faults, which goes through these actions. */
+const during = (actions: Round['actions'], more: Partial<Plan> = {}): Partial<Plan> => ({
+  stateless: undefined,
+  form: 'expect',
+  nodes: 3,
+  voters: 3,
+  shards: 0,
+  datacenters: 0,
+  replaceAfterMs: 10_000,
+  hasQuorum: false,
+  hasRelays: false,
+  hasService: false,
+  isAged: false,
+  killsEarly: false,
+  startsCoordinated: true,
+  heartbeatMs: 100,
+  thinkMs: 1000,
+  workloads: ['statements'],
+  faultWeights: {},
+  rounds: [{ actions, test: null }],
+  ...more,
+});
 
-const endsWith = ({ rounds }: Plan, action: Action): boolean => rounds.at(-1)?.actions[0] === action;
+const stateless = (plan: Partial<StatelessPlan>): Partial<Plan> =>
+  during([], {
+    stateless: { form: 'expect', nodes: 3, use: 'locks', redeploys: [], losesMajority: false, ...plan },
+  });
 
-const isQuiet = ({ rounds }: Plan): boolean => rounds[0]?.test !== 'nemesis';
+const withLocks: Partial<Plan> = { workloads: ['statements', 'locks'] };
+const listed: Partial<Plan> = { form: 'listed', heartbeatMs: 200 };
+const oneVoter: Partial<Plan> = { form: 'unset', nodes: 2, voters: 1, sealsBootstrap: false };
+
+/** Gossip redials the `join` addresses. Without them, only the stored addresses reunite the voters. */
+const restartWithoutSeeds: Procedure = async ({ deployment }) => {
+  const machines = deployment.members;
+  deployment.disturb();
+  await Promise.all(machines.map((machine) => machine.shutDown(true)));
+  for (const machine of machines) {
+    machine.settings = { ...machine.settings, join: [] };
+    machine.start();
+  }
+};
 
 export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   failedLogForgotten: {
@@ -38,7 +79,7 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
       prepend('bootstrap/survey.ts', 'function lostVoters', 'return []'),
     ],
     breaks: [invariants.dataKept],
-    needs: (plan) => startsWith(plan, 'failDisks') && plan.form === 'unset' && !plan.sealsBootstrap,
+    plan: during(['failDisks'], { ...oneVoter, nodes: 3 }),
   },
   emptyClusterWins: {
     name: 'three empty nodes fence a smaller cluster with data',
@@ -46,19 +87,19 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
       prepend('bootstrap/cluster-usage.ts', '#usage', "if (arguments[0].voters.length > 1) return 'some'"),
     ],
     breaks: [invariants.strangerHarmless, invariants.dataKept],
-    needs: (plan) => startsWith(plan, 'startEmptyCluster') && plan.voters === 1,
+    plan: during(['startEmptyCluster'], oneVoter),
   },
   stagingWins: {
     name: 'a restored cluster can fence its source',
     patches: [prepend('bootstrap/precedence.ts', 'function isRestoreOf', 'return false')],
     breaks: [invariants.strangerHarmless, invariants.recovers],
-    needs: (plan) => startsWith(plan, 'restoreStaging') && plan.voters === 1,
+    plan: during(['restoreStaging'], oneVoter),
   },
   backupsMixed: {
     name: 'voters that were restored from different backups accept each other',
     patches: [prepend('core/storage-identity.ts', 'get origin', 'return 0')],
     breaks: [invariants.serializable, invariants.backupConsistent],
-    needs: (plan) => startsWith(plan, 'restoreWrongBackup') && plan.voters === 3,
+    plan: during(['restoreWrongBackup']),
   },
   readyWithoutVote: {
     name: 'a voter on a new disk is ready and counts for survives() before it has its data and its vote',
@@ -71,7 +112,7 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
       },
     ],
     breaks: [invariants.available, invariants.recovers, invariants.tolerant],
-    needs: (plan) => startsWith(plan, 'replaceDisk', 2) && plan.voters === 3 && plan.isAged,
+    plan: during(['replaceDisk', 'replaceDisk', 'replaceDisk'], { isAged: true, leaveQuorumWaitMs: 0 }),
   },
   controlStoreIgnored: {
     name: 'survives() counts only the voters of the main group',
@@ -83,31 +124,25 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
       },
     ],
     breaks: [invariants.tolerant],
-    needs: (plan) => plan.killsEarly && plan.form === 'alone' && plan.workloads.includes('locks'),
+    plan: during([], { ...withLocks, form: 'alone', killsEarly: true }),
   },
   recoveryNotAdvised: {
     name: 'the status advises waiting where only `cluster recover` helps',
     patches: [prepend('health/survival.ts', 'function recoveryAdvice', 'return null')],
     breaks: [invariants.recovers],
-    needs: (plan) => startsWith(plan, 'wipeQuorum') && plan.voters === 3,
+    plan: during(['wipeQuorum']),
   },
   corruptPageAdopted: {
     name: 'a database whose checksums are outdated is trusted although healthy replicas exist',
     patches: [prepend('divergence/unverified-replica.ts', 'function verdictOn', "return 'accept'")],
     breaks: [invariants.serializable],
-    needs: (plan) => startsWith(plan, 'corruptDatabase') && plan.voters === 3 && plan.shards === 0,
+    plan: during(['restartNode', 'corruptDatabase', 'corruptDatabase'], { thinkMs: 200 }),
   },
   leaversNotReplaced: {
     name: 'a voter that has left is not replaced while the next one waits to leave',
-    patches: [prepend('leave/leave-permits.ts', 'get isBlocking', 'return false')],
+    patches: [prepend('leave/leave-permits.ts', 'get blocked', 'return []')],
     breaks: [invariants.available],
-    needs: (plan) =>
-      startsWith(plan, 'scaleIn', 2) &&
-      isQuiet(plan) &&
-      plan.form === 'expect' &&
-      plan.voters === 3 &&
-      plan.leaveQuorumWaitMs > 0 &&
-      plan.replaceAfterMs > plan.leaveQuorumWaitMs,
+    plan: during(['scaleIn', 'scaleIn'], { nodes: 5, leaveQuorumWaitMs: 20_000, replaceAfterMs: 60_000 }),
   },
   removedBeforePromotion: {
     name: 'adding one node and removing another passes through two voters',
@@ -116,49 +151,46 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
       { file: 'voters/autopilot-engine.ts', find: /surplus: \d+/, replace: 'surplus: 0' },
     ],
     breaks: [invariants.votersKept],
-    needs: (plan) =>
-      startsWith(plan, 'moveNode') && isQuiet(plan) && plan.form === 'expect' && plan.voters === 3,
+    plan: during(['moveNode', 'moveNode', 'moveNode'], { prefersCommands: true }),
   },
   searchEnded: {
     name: 'after all voters have left and restarted, nodes do not find each other again',
     patches: [prepend('bootstrap/rejoin.ts', 'refresh', 'return')],
     breaks: [invariants.recovers],
-    needs: (plan) =>
-      startsWith(plan, 'restartAll') &&
-      isQuiet(plan) &&
-      plan.nodes > plan.voters &&
-      plan.leaveQuorumWaitMs === 0,
+    plan: during([restartWithoutSeeds], { form: 'listed', leaveQuorumWaitMs: 0, hasStaleJoin: true }),
   },
   seedNotRedialed: {
     name: 'a redeployed seed without seeds of its own stays alone',
     patches: [prepend('core/redial.ts', '#learn', 'return')],
     breaks: [invariants.seedRejoins],
-    needs: ({ stateless }) =>
-      stateless?.redeploys.some(({ isGraceful, node }) => isGraceful && node === 0) === true,
+    plan: stateless({ redeploys: [{ node: 0, isGraceful: true, downMs: 4000 }] }),
   },
   neverStartsOver: {
     name: 'an unused cluster stays unready after a majority has restarted without disks',
     patches: [prepend('bootstrap/census-poll.ts', 'refresh', 'return')],
     breaks: [invariants.recovers],
-    needs: ({ stateless }) => stateless?.losesMajority === true && stateless.use === 'nothing',
+    plan: stateless({ use: 'nothing', losesMajority: true }),
   },
   usedClusterStartsOver: {
     name: 'a cluster starts over although it has granted locks',
     patches: [prepend('bootstrap/cluster-usage.ts', 'isUsed', 'return false')],
     breaks: [invariants.dataKept],
-    needs: ({ stateless }) => stateless?.losesMajority === true && stateless.use === 'locks',
+    plan: stateless({ losesMajority: true }),
   },
   indexesReused: {
     name: 'a restored log uses the indexes of its source again',
     patches: [prepend('core/index-jump.ts', 'get firstEntry', 'return null')],
     breaks: [invariants.positionsUnique, invariants.feedComplete, invariants.serializable, invariants.serves],
-    needs: (plan) => startsWith(plan, 'restoreTwice'),
+    plan: during(['restoreTwice'], { hasService: true, workloads: ['statements', 'numbered', 'changes'] }),
   },
   startingSeemsOld: {
     name: 'a starting node rejects requests as a node of an older release does',
     patches: [{ file: 'src/open-node.ts', find: 'isStarting = true', replace: 'isStarting = false' }],
     breaks: [invariants.sameRelease],
-    needs: (plan) => startsWith(plan, 'restoreTwice'),
+    plan: during(['restoreTwice'], {
+      hasService: true,
+      workloads: ['statements', 'numbered', 'changes', 'sessions'],
+    }),
   },
   foundersGuessed: {
     name: 'each node derives the founders of the control store from its own view',
@@ -171,36 +203,35 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
       ),
     ],
     breaks: [invariants.oneHolder, invariants.runsOnce],
-    needs: (plan) =>
-      startsWith(plan, 'resetControlStore') && plan.form === 'grown' && plan.workloads.includes('locks'),
+    plan: during(['resetControlStore'], {
+      form: 'grown',
+      nodes: 4,
+      workloads: ['statements', 'locks', 'once'],
+    }),
   },
   shardsNotRecovered: {
     name: '`cluster recover` drops the shards',
     patches: [{ file: 'node/recovery-plan.ts', find: 'shards ?? stored', replace: 'shards ?? []' }],
     breaks: [invariants.recoveryComplete, invariants.recovers],
-    needs: (plan) => startsWith(plan, 'loseQuorum') && plan.voters === 3 && plan.shards > 0,
+    plan: during(['loseQuorum'], { shards: 1, workloads: ['statements', 'commands'] }),
   },
   sessionsUnbound: {
     name: 'processes with one certificate share a write session after its ID was issued again',
     patches: [{ file: 'messaging/session-owner.ts', find: /#\$\{uniqueId\}/, replace: '#0' }],
     breaks: [invariants.ownResult, invariants.serializable],
-    needs: (plan) => endsWith(plan, 'putBackColdCopies') || endsWith(plan, 'bootstrapAgain'),
+    plan: during(['putBackColdCopies']),
   },
   rollbackRejected: {
     name: 'a spare rejects the control store forever after cold copies were put back',
     patches: [{ file: 'coordination/open-coordination.ts', find: /followsRollback: .*/, replace: '' }],
     breaks: [invariants.available, invariants.serves],
-    needs: (plan) => endsWith(plan, 'putBackColdCopies') && plan.workloads.includes('locks'),
+    plan: during(['putBackColdCopies'], withLocks),
   },
   lockOutlivesVoters: {
     name: 'a spare keeps its lock when all stateless voters restart',
     patches: [prepend('coordination/stateless-voters.ts', 'function watchStatelessVoters', 'return')],
     breaks: [invariants.oneHolder],
-    needs: ({ stateless }) =>
-      stateless?.use === 'locks' &&
-      stateless.form === 'expect' &&
-      stateless.nodes > 3 &&
-      !stateless.losesMajority,
+    plan: stateless({ nodes: 4 }),
   },
   formerVoterBlocks: {
     name: 'after a recovery, the leader keeps promoting a spare that has the old Raft log',
@@ -209,19 +240,19 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
       prepend('voters/catch-up.ts', 'failuresOf', 'return 0'),
     ],
     breaks: [invariants.votersRestored],
-    needs: (plan) => endsWith(plan, 'recoverBesideFormerVoter'),
+    plan: during(['recoverBesideFormerVoter']),
   },
   electionsResetDowntime: {
     name: 'every election restarts the replacement timer',
     patches: [prepend('voters/downtimes.ts', 'update', 'if (!hasLed) this.#down.clear()')],
     breaks: [invariants.votersRestored],
-    needs: (plan) => endsWith(plan, 'loseVoterDuringElections'),
+    plan: during(['loseVoterDuringElections'], { nodes: 4 }),
   },
   revokedNodeListed: {
     name: 'a removed and revoked node stays listed while it gossips',
     patches: [prepend('removals/removals.ts', '#isRevoked', 'return false')],
     breaks: [invariants.membersAgree],
-    needs: (plan) => endsWith(plan, 'removeRevoked') && plan.voters === 3,
+    plan: during(['removeRevoked'], listed),
   },
   reapedWithoutLeaving: {
     name: 'a revoked node is reaped without `Left`',
@@ -229,25 +260,25 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
       { file: 'membership/swim-adapter.ts', find: 'reported.get(member.id) !== final', replace: 'false' },
     ],
     breaks: [invariants.goneBeforeReaped],
-    needs: (plan) => endsWith(plan, 'removeRevoked') && plan.voters === 3,
+    plan: during(['removeRevoked'], listed),
   },
   revocationNotNamed: {
     name: '`addNode` reports a revoked node as unknown',
     patches: [prepend('reconfiguration/new-node.ts', 'function refuseIfRevoked', 'return')],
     breaks: [invariants.revocationNamed],
-    needs: (plan) => endsWith(plan, 'removeRevoked') && plan.voters === 3,
+    plan: during(['removeRevoked'], listed),
   },
   addressIgnored: {
     name: '`addNode` ignores the address of a node that has not joined',
     patches: [prepend('reconfiguration/new-node.ts', 'function joinIfUnlisted', 'return')],
     breaks: [invariants.addedByAddress],
-    needs: (plan) => endsWith(plan, 'bootRemovedMachine') && plan.voters === 3,
+    plan: during(['bootRemovedMachine'], listed),
   },
   successorDisplaced: {
     name: 'the later of two processes wins, although its storage was removed',
     patches: [prepend('removals/namesakes.ts', 'admissionOf', "return 'admit'")],
     breaks: [invariants.successorKept],
-    needs: (plan) => endsWith(plan, 'bootRemovedMachine') && plan.voters === 3,
+    plan: during(['bootRemovedMachine'], listed),
   },
   deliveriesForgotten: {
     name: 'tombstones are sent again to every peer whose connection has been idle',
@@ -260,12 +291,12 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
       ),
     ],
     breaks: [invariants.idleStaysIdle],
-    needs: (plan) => endsWith(plan, 'messageAfterRemoval'),
+    plan: during(['messageAfterRemoval'], listed),
   },
   cutOffSpareReady: {
     name: 'a spare on the minority side stays ready',
     patches: [{ file: 'health/checks/quorum.ts', find: 'check(hasLeader,', replace: 'check(true,' }],
     breaks: [invariants.unreadyWhenCutOff],
-    needs: (plan) => startsWith(plan, 'cutOffMinority') && plan.voters === 3 && plan.nodes > 3,
+    plan: during(['cutOffMinority'], { nodes: 5 }),
   },
 };

@@ -1,12 +1,14 @@
-/** One process of a node: the program that the guides show, with its SQLite databases. */
-import { cpSync, existsSync } from 'node:fs';
+/** One process of a node: the program that the guides show, with its databases. */
+import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ManagerConfigInput } from '@cluster/manager';
+import type { Disk } from '@cluster/core';
+import type { CountedShards, ManagerConfigInput, ShardInput } from '@cluster/manager';
 import { simulatedManager } from '@cluster/manager/simulated';
 import type { NodePorts, World } from '@cluster/sim';
-import type { SqliteDatabase } from '@cluster/sql';
 import { SimulatedPorts, sqliteOn } from '@cluster/sql/internal';
+import type { Database } from '@cluster/transactions';
 import { countingCalls } from './api-coverage.ts';
+import { ListDatabase } from './list-database.ts';
 import { Process } from './process.ts';
 import { errorText } from './result.ts';
 
@@ -17,12 +19,24 @@ export interface DatabaseName {
   readonly name: string;
 }
 
+export const shardName = (group: number): string => (group === 0 ? 'main' : `shard-${group}`);
+
+/** The one file of a counted shard's database on the simulated disk, where the manager deletes it or sets it aside. */
+export const shardFile = (group: number): string => `${shardName(group)}/lists`;
+
 export interface ProcessOptions {
   readonly config: ManagerConfigInput;
   /** For `joinCluster()`, which the program retries until it succeeds. */
   readonly seeds: readonly string[];
   /** The main database first. A node without one has no data directory either. */
   readonly databases: readonly DatabaseName[];
+  /** They take the place of all databases but the main one. */
+  readonly counted?: Omit<CountedShards, 'open'> & {
+    readonly freeBytes: () => number;
+    readonly onFileRemoved: (path: string) => void;
+  };
+  /** Lists take the place of SQLite. */
+  readonly lists?: { readonly flushes: boolean };
   /** A new directory for its databases. */
   readonly directory: string;
   readonly log: (level: string, message: string) => void;
@@ -41,7 +55,7 @@ export function copyDatabases(from: string, to: string): void {
 const processes = new WeakMap<Manager, NodeProcess>();
 
 /** The database that a node's program has given to its manager for a Raft group. */
-export function databaseOf(manager: Manager, group: number): SqliteDatabase {
+export function databaseOf(manager: Manager, group: number): Database {
   const database = processes.get(manager)?.databases.get(group);
   if (database === undefined) throw new Error(`this node has no database for Raft group ${group}`);
   return database;
@@ -51,8 +65,9 @@ export class NodeProcess extends Process<Manager> {
   readonly options: ProcessOptions;
   /** It has started without data, and may have to fetch a snapshot first. */
   readonly isNew: boolean;
-  /** Its replicas, by Raft group. */
-  readonly databases = new Map<number, SqliteDatabase>();
+  /** The latest database of each Raft group. */
+  readonly databases = new Map<number, Database>();
+  isServing = false;
   /** How long the main database needs to take a snapshot. */
   snapshotDelayMs = 0;
   readonly #sqlPorts = new SimulatedPorts(this);
@@ -65,7 +80,7 @@ export class NodeProcess extends Process<Manager> {
   }
 
   isDiskFull(): boolean {
-    return this.world.diskOf(this.name).full;
+    return this.world.diskOf(this.name).full || this.options.counted?.freeBytes() === 0;
   }
 
   warn(message: string): void {
@@ -77,9 +92,17 @@ export class NodeProcess extends Process<Manager> {
     this.#sqlPorts.dispose();
   }
 
-  #open({ group, name }: DatabaseName): SqliteDatabase {
-    const database = sqliteOn(this.#sqlPorts, { dir: join(this.options.directory, name) });
+  #open({ group, name }: DatabaseName): Database {
+    const { counted, directory, lists } = this.options;
+    const { entropy: prng, name: node, world } = this;
+    // `cluster recover` can read only SQLite files as the base of a log.
+    const flushes = lists?.flushes === true && group !== 0;
+    const database: Database =
+      lists === undefined
+        ? sqliteOn(this.#sqlPorts, { dir: join(directory, name) })
+        : new ListDatabase({ world, node, group, dir: name, prng, flushes });
     this.databases.set(group, database);
+    if (lists === undefined && counted !== undefined && group !== 0) this.#bindToDisk(database, group);
     const { images } = database.stateMachine;
     if (group !== 0 || images === undefined) return database;
     const take = images.take.bind(images);
@@ -90,18 +113,50 @@ export class NodeProcess extends Process<Manager> {
     return database;
   }
 
+  /** SQLite's files are real. They are dropped if their stand-in on the simulated disk is gone. */
+  #bindToDisk({ stateMachine }: Database, group: number): void {
+    const restore = stateMachine.restore.bind(stateMachine);
+    stateMachine.restore = (done) => {
+      const disk = this.world.diskOf(this.name);
+      if (disk.names.get(shardFile(group)) === undefined) {
+        rmSync(join(this.options.directory, shardName(group)), { recursive: true, force: true });
+        disk.writeFile(shardFile(group), new Uint8Array(1));
+      }
+      restore(done);
+    };
+  }
+
+  #withShards(disk: Disk): { readonly disk: Disk; readonly shards: CountedShards | ShardInput[] } {
+    const { counted, databases } = this.options;
+    if (counted === undefined)
+      return { disk, shards: databases.slice(1).map((one) => ({ ...one, database: this.#open(one) })) };
+    const { freeBytes, onFileRemoved, ...setting } = counted;
+    return {
+      shards: { ...setting, open: ({ dir, group }) => this.#open({ group, name: dir }) },
+      disk: {
+        ...disk,
+        remove: (path, done) => {
+          onFileRemoved(path);
+          disk.remove(path, done);
+        },
+        freeBytes: (done) => done({ ok: true, value: freeBytes() }),
+      },
+    };
+  }
+
   async #run(ports: NodePorts): Promise<void> {
     const { config, databases, log, onExit, onServing, seeds, writeBackup } = this.options;
-    const [main, ...shards] = databases.map((one) => ({ ...one, database: this.#open(one) }));
+    const database = databases[0] && this.#open(databases[0]);
+    const { disk, shards } = this.#withShards(ports.disk);
     const logger: NodePorts['logger'] = {
       log: (level, message, fields) => {
         if (level !== 'debug')
           log(level, fields === undefined ? message : `${message} ${JSON.stringify(fields)}`);
       },
     };
-    const options = { database: main?.database, shards, config, writeBackup, inMemory: main === undefined };
+    const options = { database, shards, config, writeBackup, inMemory: database === undefined };
     const manager = countingCalls(
-      simulatedManager({ ...ports, name: config.nodeId ?? ports.name, logger }, options),
+      simulatedManager({ ...ports, name: config.nodeId ?? ports.name, disk, logger }, options),
       'manager',
       this.world.counters,
     );
@@ -113,6 +168,7 @@ export class NodeProcess extends Process<Manager> {
       !this.isNew && manager.getAliveMembers().some(({ id }) => id !== this.name);
     while (seeds.length > 0 && !(await manager.joinCluster(seeds).then(Boolean, hasRejoined)))
       await this.sleep(1000);
+    this.isServing = true;
     onServing(this);
     while (manager.state !== 'failed') await this.sleep(1000);
     onExit((await manager.healthCheck()).reasons.join('; '));

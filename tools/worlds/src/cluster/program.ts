@@ -8,7 +8,7 @@ import { type ClusterRun, runToEnd } from './run.ts';
 import { runScenario } from './scenario.ts';
 import { runStateless } from './stateless.ts';
 
-export { type ClusterRun, drawBasicPlan, drawPlan };
+export { type ClusterRun, drawBasicPlan, drawPlan, runCluster as run };
 
 /** Runs one seed. Runs must not overlap. */
 export async function runCluster(

@@ -15,10 +15,7 @@ export interface ClusterRun {
 }
 
 /** Runs must not overlap. */
-export async function runToEnd(
-  deployment: Pick<Deployment, 'dispose' | 'host' | 'loop' | 'timeline' | 'world'>,
-  scenario: () => Promise<void>,
-): Promise<ClusterRun> {
+export async function runToEnd(deployment: Deployment, scenario: () => Promise<void>): Promise<ClusterRun> {
   const { loop, timeline, world } = deployment;
   const onRejection = (error: unknown): void =>
     world.fail(invariants.noUnhandledRejection, describeError(error));

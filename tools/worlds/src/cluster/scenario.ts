@@ -2,13 +2,13 @@
  * One seed: a cluster forms, and goes through a few rounds. A round is some planned changes, with or without faults of the nemesis, or one
  * incident. After each round the faults end, and the cluster has to recover.
  */
-import { nemesis } from '@cluster/sim';
 import type { ManagerConfigInput } from '@cluster/manager';
 import { takeBackup } from './disaster-recovery.ts';
 import { readSteps } from './history.ts';
 import { invariants } from './invariants.ts';
 import type { Machine } from './machine.ts';
-import { type Mix, sample } from './mix.ts';
+import type { Mix } from './mix.ts';
+import { runNemesis } from './nemesis.ts';
 import type { Operator } from './operator.ts';
 import { actions, type Round } from './plan.ts';
 import { isRedundant, reconfigure } from './procedures.ts';
@@ -118,27 +118,6 @@ async function createTables(operator: Operator, machine: Machine): Promise<void>
   clients.isActive = true;
   await operator.expectService(invariants.serves, [machine], ['locks']);
   clients.spike(deployment.mix.isAged ? 150 : 30);
-}
-
-/** Faults of the kinds that the seed has drawn. They end by themselves, whatever the operator is doing. */
-async function runNemesis(operator: Operator, machines = operator.deployment.members): Promise<void> {
-  const { clients, deployment, prng } = operator;
-  const { mix, world } = deployment;
-  if (!Object.values(mix.faultWeights).includes(1)) return;
-  const durationMs = prng.between(3000, 10_000);
-  const nodes = machines.map(({ name }) => name);
-  const weights = mix.faultWeights;
-  const script = nemesis(prng, { nodes, durationMs, everyMs: 1200, lastsMaxMs: 6000, weights });
-  deployment.disturb();
-  deployment.expectsErrors ||= script.some(({ type }) => type === 'diskFull' || type === 'diskFailing');
-  for (const { atMs } of sample(prng, script, 1)) world.after(atMs - 50, () => clients.spike(80));
-  world.schedule(script, (fault) => {
-    deployment.note(`fault ${JSON.stringify(fault)}`);
-    deployment.disturb();
-    return true;
-  });
-  operator.did('nemesis');
-  await operator.wait(durationMs + 1);
 }
 
 /** As soon as the nodes report that one failure is tolerated, kills any one. */

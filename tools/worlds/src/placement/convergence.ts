@@ -1,7 +1,8 @@
 /** What must hold once the faults have ended. */
+import { listsAt } from '../cluster/contents.ts';
+import type { Machine } from '../cluster/machine.ts';
 import { pick } from '../cluster/mix.ts';
 import type { Fleet } from './fleet.ts';
-import type { Host } from './host.ts';
 import { invariants } from './invariants.ts';
 import type { Action } from './workload.ts';
 
@@ -32,7 +33,7 @@ function replicationProblem(fleet: Fleet, group: number): string | null {
   if (!isPlaced) return null;
   const surplus = observer.membersOf(group).find((id) => !voters.includes(id));
   if (surplus !== undefined) return `${has}, and also the member ${surplus}`;
-  const orphan = fleet.nodes.find((host) => !voters.includes(host.name) && host.hasFilesOf(group));
+  const orphan = fleet.members.find((host) => !voters.includes(host.name) && fleet.hasFilesOf(host, group));
   return orphan === undefined ? null : `${has}, but ${orphan.name} has files of it`;
 }
 
@@ -57,7 +58,7 @@ function placementProblem(fleet: Fleet): string | null {
   return balanceProblem(fleet);
 }
 
-export async function readinessProblem(nodes: readonly Host[]): Promise<string | null> {
+export async function readinessProblem(nodes: readonly Machine[]): Promise<string | null> {
   for (const { call, name } of nodes) {
     const result = await call((manager) => manager.healthCheck());
     if (!result.ok) return result.error;
@@ -70,7 +71,7 @@ export async function readinessProblem(nodes: readonly Host[]): Promise<string |
 export const settle: Action = async (fleet, workload) => {
   const { groups, prng, world } = fleet;
   await fleet.expect(invariants.converges, () => placementProblem(fleet), 180_000);
-  await fleet.expect(invariants.serves, () => readinessProblem(fleet.nodes));
+  await fleet.expect(invariants.serves, () => readinessProblem(fleet.members));
   for (const group of groups) {
     await fleet.expect(invariants.serves, async () => {
       const caller = pick(prng, workload.callers);
@@ -82,14 +83,15 @@ export const settle: Action = async (fleet, workload) => {
     });
   }
   await workload.check();
-  fleet.calmSinceMs = Math.min(fleet.calmSinceMs, world.nowMs + 1000);
+  fleet.calmSinceMs ??= world.nowMs + 1000;
   fleet.note('the cluster has settled');
 };
 
 /** The end of a run: every caller reads every shard, the moves have stopped, and the replicas are equal. */
 export const finish: Action = async (fleet, workload) => {
   const { groups, observer, world } = fleet;
-  workload.isActive = false;
+  await fleet.operator.expectClientsServed();
+  workload.isActive = fleet.operator.clients.isActive = false;
   const coordinator = fleet.anyHost();
   await fleet.expect(invariants.serves, async () => {
     const result = await coordinator.call((manager) => workload.transfer(manager, groups), 60_000);
@@ -112,7 +114,7 @@ export const finish: Action = async (fleet, workload) => {
   for (const group of groups)
     await fleet.expect(invariants.replicasEqual, () => {
       const contents = new Set(
-        fleet.votersOf(group).map(({ process }) => JSON.stringify(process?.databases.get(group)?.lists)),
+        fleet.votersOf(group).map((host) => JSON.stringify(listsAt(fleet, host, group))),
       );
       return contents.size === 1 ? null : `group ${group} has ${[...contents].join(' and ')}`;
     });

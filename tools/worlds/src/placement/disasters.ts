@@ -2,14 +2,15 @@
 import { readFileSync } from 'node:fs';
 import type { ShardRecoveryOptions } from '@cluster/manager';
 import { snapshotInBackup } from '@cluster/raft/node';
-import { loadDisk, saveDisk } from '../cluster/disk-files.ts';
+import { listsAt, snapshotContents } from '../cluster/contents.ts';
 import type { Pending } from '../cluster/history.ts';
+import { elementIn } from '../cluster/list-database.ts';
 import { pick } from '../cluster/mix.ts';
+import { shardName } from '../cluster/node-process.ts';
+import { recover, restoreTo } from '../cluster/offline-commands.ts';
 import { controlStoreGroup } from './convergence.ts';
 import type { Fleet } from './fleet.ts';
-import { shardName } from './host.ts';
 import { invariants } from './invariants.ts';
-import { type Contents, decodeContents } from './list-database.ts';
 import { detectionMs } from './observer.ts';
 import { mostlyOnLearners, namesOf, withoutTransfers } from './operations.ts';
 import { type Action, readList, type Workload } from './workload.ts';
@@ -33,10 +34,10 @@ async function* bytesOf(file: string): AsyncGenerator<Uint8Array> {
   yield readFileSync(file);
 }
 
-async function contentsIn(file: string, group: number): Promise<Contents | null> {
+async function snapshotIn(file: string, group: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of snapshotInBackup(bytesOf(file), group)) chunks.push(chunk);
-  return chunks.length === 0 ? null : decodeContents(Buffer.concat(chunks));
+  return Buffer.concat(chunks);
 }
 
 /** Takes a backup under load, and checks its contents. Only a fault excuses its failure. */
@@ -45,20 +46,21 @@ async function takeBackup(fleet: Fleet, workload: Workload): Promise<Backup | nu
   await world.wait(prng.between(1000, 2000));
   for (let left = 10; left > 0; left--) world.after(prng.exponential(25), () => workload.begin());
   await world.wait(prng.exponential(10));
-  const [file, beganMs] = [fleet.newPath(), world.nowMs];
+  const [file, beganMs] = [fleet.newDirectory(), world.nowMs];
   const expected = groups.map((group) => workload.acknowledgedIn(group));
   const read = workload.history.begin(`backup-${world.steps}`);
   const result = await shell.run('backup', fleet.anyHost().name, file);
   if (!result.ok)
-    return fleet.calmSinceMs <= beganMs ? fleet.fail(invariants.backupWorks, result.error) : null;
+    return fleet.wasCalmSince(beganMs) ? fleet.fail(invariants.backupWorks, result.error) : null;
   const shards: SavedShard[] = [];
   await workload.check();
   for (const [at, group] of groups.entries()) {
-    const contents = await contentsIn(file, group);
+    const snapshot = await snapshotIn(file, group);
+    const contents = snapshot.length === 0 ? null : { group, ...snapshotContents(fleet, snapshot) };
     if (contents?.group !== group) return fleet.fail(invariants.backupComplete, `it lacks group ${group}`);
     const key = workload.keyOf(group);
     const list = contents.lists[key] ?? [];
-    const prepared = (contents.holder?.statements ?? []).flatMap(({ sql }) => sql.split(' ').slice(2));
+    const prepared = (contents.holder?.statements ?? []).flatMap(({ sql }) => elementIn(sql) ?? []);
     const lost = expected[at]?.find((one) => !list.includes(one) && !prepared.includes(one));
     if (lost !== undefined)
       return fleet.fail(invariants.backupComplete, `it lacks ${lost} in group ${group}`);
@@ -71,7 +73,7 @@ async function takeBackup(fleet: Fleet, workload: Workload): Promise<Backup | nu
 }
 
 /** Reads a list from before a restore or recovery, which must begin with what was saved. */
-async function readSaved(
+export async function readSaved(
   fleet: Fleet,
   invariant: string,
   { group, key, list }: Omit<SavedShard, 'prepared'>,
@@ -91,37 +93,22 @@ const backup: Action = async (fleet, workload) => void (await takeBackup(fleet, 
 
 /** Restores a backup, often onto another number of hosts. */
 const restore: Action = async (fleet, workload) => {
-  const { groups, mix, observer, prng, shell, world } = fleet;
+  const { groups, mix, observer, prng, world } = fleet;
   const saved = await takeBackup(fleet, workload);
   if (saved === null) return;
   await world.wait(prng.exponential(1000));
-  const { hosts: former, nodes } = fleet;
+  const { hosts: former, members: nodes } = fleet;
   const count = mix.voters + (fleet.replicas === 'all' ? 0 : pick(prng, [0, 1, 2]));
-  const hosts = Array.from({ length: count }, (_, at) => former[at] ?? fleet.add());
-  fleet.disturb('restore', namesOf(hosts));
+  const hosts = Array.from({ length: count }, (_, at) => former[at] ?? fleet.add({}));
+  fleet.strike('restore', namesOf(hosts));
   workload.abandon(...groups);
   observer.expectNewLog(0, controlStoreGroup, ...groups);
   for (const host of nodes) host.wipe();
-  const flags = [
-    '--voters',
-    namesOf(hosts.slice(0, mix.voters)),
-    ...(fleet.replicas === 'all' ? [] : ['--hosts', namesOf(hosts)]),
-  ];
-  for (const host of hosts) {
-    const dataDir = fleet.newPath();
-    await shell.runOffline(
-      invariants.backupWorks,
-      'restore',
-      saved.file,
-      dataDir,
-      '--id',
-      host.name,
-      ...flags,
-    );
-    loadDisk(host.disk, dataDir);
-  }
+  const voters = hosts.slice(0, mix.voters);
+  for (const host of hosts)
+    await restoreTo(fleet, host, saved, voters, fleet.replicas === 'all' ? undefined : hosts);
   workload.resume(...groups);
-  for (const host of prng.shuffle([...hosts, ...nodes.filter(({ isGateway }) => isGateway)])) {
+  for (const host of prng.shuffle([...hosts, ...nodes.filter((one) => one === fleet.gateway)])) {
     await world.wait(prng.exponential(500));
     host.start();
   }
@@ -135,7 +122,11 @@ const restore: Action = async (fleet, workload) => {
 };
 
 /** Runs until one attempt has recovered the shard. An attempt that seems to fail may have done so. */
-async function recoverOnline(fleet: Fleet, group: number, options: ShardRecoveryOptions): Promise<void> {
+export async function recoverOnline(
+  fleet: Fleet,
+  group: number,
+  options: ShardRecoveryOptions,
+): Promise<void> {
   await fleet.expect(invariants.serves, async () => {
     fleet.observer.expectNewLog(group);
     const { call, name } = fleet.anyHost();
@@ -160,13 +151,14 @@ const recoverShard: Action = async (fleet, workload) => {
   if (2 * victims.length < voters.length) return;
   const saved = spared.length === 0 || prng.chance(0.4) ? await takeBackup(fleet, workload) : null;
   await withoutTransfers(fleet, workload);
-  fleet.disturb('loseShard', namesOf(victims));
-  for (const host of victims) host.kill();
+  fleet.strike('loseShard', namesOf(victims));
+  for (const host of victims) host.kill(true);
   await world.wait(3000);
   const lost = groups.filter((group) => observer.marginOf(group) < 0);
   const sources = lost.map((group) => {
     const key = workload.keyOf(group);
-    const list = fleet.votersOf(group)[0]?.process?.databases.get(group)?.lists[key] ?? [];
+    const [survivor] = fleet.votersOf(group);
+    const list = (survivor && listsAt(fleet, survivor, group)[key]) ?? [];
     return saved?.shards.find((one) => one.group === group) ?? { group, key, list };
   });
   const isRecoverable = saved !== null || lost.every((group) => fleet.votersOf(group).length > 0);
@@ -212,8 +204,8 @@ const destroyShards: Action = async (fleet, workload) => {
   const saved = await takeBackup(fleet, workload);
   if (saved === null) return;
   await withoutTransfers(fleet, workload);
-  fleet.disturb('destroyShards');
-  for (const host of hosts) host.kill();
+  fleet.strike('destroyShards');
+  for (const host of hosts) host.kill(true);
   for (const host of hosts)
     for (const path of ['shards', ...groups.map(shardName)]) host.removeDirectory(path);
   for (const host of hosts) host.start();
@@ -230,35 +222,20 @@ const destroyShards: Action = async (fleet, workload) => {
 
 /** The main group is recovered from one voter, possibly during moves. Every host keeps its shards, so these lose no write. */
 const recoverMain: Action = async (fleet, workload) => {
-  const { observer, prng, shell, world } = fleet;
+  const { observer, prng, world } = fleet;
   await world.wait(prng.exponential(1000));
   await withoutTransfers(fleet, workload);
-  const { hosts, nodes } = fleet;
+  const { hosts, members: nodes } = fleet;
   const survivor = pick(prng, fleet.votersOf(0));
-  fleet.disturb('recoverMain', survivor.name);
+  fleet.strike('recoverMain', survivor.name);
   const members = hosts.filter(
-    (host) => host === survivor || fleet.groups.some((group) => host.hasFilesOf(group)),
+    (host) => host === survivor || fleet.groups.some((group) => fleet.hasFilesOf(host, group)),
   );
-  for (const host of nodes) host.kill();
+  for (const host of nodes) host.kill(true);
   observer.expectNewLog(0, controlStoreGroup);
-  for (const host of nodes) {
-    const [source, dataDir] = [fleet.newPath(), fleet.newPath()];
-    saveDisk(host.disk, source);
-    host.wipe();
-    if (!members.includes(host)) continue;
-    await shell.runOffline(
-      invariants.recoveryComplete,
-      'recover',
-      source,
-      '--to',
-      dataDir,
-      '--id',
-      host.name,
-      '--voters',
-      survivor.name,
-    );
-    loadDisk(host.disk, dataDir);
-  }
+  for (const host of nodes)
+    if (members.includes(host)) await recover(fleet, host, '--voters', survivor.name);
+    else host.wipe();
   for (const host of nodes) host.start();
   workload.hasTransfers = true;
 };

@@ -1,30 +1,9 @@
-/** The temporary faults that accompany an action. */
-import { type Fault, nemesis } from '@cluster/sim';
+/** Faults at the steps of foundings, moves and deletions, which are too short for a random time to hit. */
+import type { Fault } from '@cluster/sim';
 import { pick, sample } from '../cluster/mix.ts';
 import type { Fleet } from './fleet.ts';
 import type { Step } from './observer.ts';
 
-/** Faults at random times, of the kinds that the seed has drawn. */
-export async function runNemesis(fleet: Fleet): Promise<void> {
-  const { mix, prng, world } = fleet;
-  const durationMs = prng.between(3000, 9000);
-  const nodes = fleet.nodes.map(({ name }) => name);
-  const script = nemesis(prng, {
-    nodes,
-    durationMs,
-    everyMs: 1500,
-    lastsMaxMs: 6000,
-    weights: mix.faultWeights,
-  });
-  fleet.disturb('nemesis');
-  world.schedule(script, (fault) => {
-    fleet.disturb('fault', JSON.stringify(fault));
-    return true;
-  });
-  await world.wait(durationMs + 1);
-}
-
-/** Faults at the steps of foundings, moves and deletions, which are too short for a random time to hit. */
 export class StepFaults {
   readonly #fleet: Fleet;
   #armed: Step[] = [];
@@ -57,7 +36,7 @@ export class StepFaults {
           prng.pick(observer.votersOf(group)),
         ]) ?? host;
       const [begin, end] = pick(prng, this.#faultsOf(node));
-      this.#fleet.disturb(`faultAt.${step}`, `${JSON.stringify(begin)} for ${lastsMs} ms`);
+      this.#fleet.strike(`faultAt.${step}`, `${JSON.stringify(begin)} for ${lastsMs} ms`);
       world.perform(begin);
       world.after(lastsMs, () => world.perform(end));
     });

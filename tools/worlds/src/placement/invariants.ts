@@ -1,11 +1,17 @@
-/** What the placement simulation checks. */
+/** What the placement simulation checks, besides the invariants of locks and sessions. */
+import { invariants as common } from '../cluster/invariants.ts';
+
 export const invariants = {
   appliedOnce: 'every acknowledged write is applied exactly once',
-  serializable: 'transactions are strictly serializable',
+  serializable: common.serializable,
   replicasEqual: 'the replicas of a shard are equal',
-  ownDirectory: 'a database directory belongs to one replica of one shard',
+  ownDirectory: common.ownDirectory,
   voterKept: 'no deleted replica is a voter',
   entriesKept: 'enough other hosts have the entries of a deleted replica',
+  descentProven: 'a replica is deleted only if another one has all its writes',
+  intactMajorityKept: 'a shard whose majority was not reverted serves its writes, or fails and keeps them',
+  lastCopyKept: 'a rollout that waits for readiness stops before it wipes the last replica',
+  leavePermitted: 'a leave is permitted in time if a host is free to take over',
   allKept: "with 'all', no replica is deleted",
   generationKept: 'a replica of another generation is kept',
   oneLog: "only an operator's command gives a shard a second log ID",
@@ -17,13 +23,13 @@ export const invariants = {
   failsAlone: 'a shard without a quorum fails alone, and its errors name it',
   frozenWithoutMain: 'without the main quorum, no replica is deleted',
   oldNodesFirst: 'a number takes effect only once every member supports it',
-  backupWorks: 'without faults, a backup succeeds and can be restored',
+  backupWorks: common.backupWorks,
   backupComplete: 'a backup has every shard at one cut',
-  recoveryComplete: 'a recovery keeps all that its source had',
+  recoveryComplete: common.recoveryComplete,
   movesHarmless: 'a move fails no write',
   converges: 'after the faults, every shard has its voters and no orphan remains',
   movesStop: 'after the faults, the moves stop',
   serves: 'after the faults, every node is ready and serves every shard',
   noFailure: 'no node fails by itself',
-  noStorm: 'the nodes cause no retry storm',
+  noStorm: common.noStorm,
 } as const;

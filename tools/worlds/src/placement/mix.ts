@@ -2,69 +2,59 @@
 import type { Prng } from '@cluster/core';
 import type { ManagerConfigInput } from '@cluster/manager';
 import type { NemesisFault } from '@cluster/sim';
-import { pick, sample } from '../cluster/mix.ts';
+import { drawMix as drawClusterMix, faults, type Mix as ClusterMix, pick, sample } from '../cluster/mix.ts';
 
-export interface Mix {
-  readonly hosts: number;
-  readonly voters: number;
-  readonly shards: number;
+export interface Mix extends ClusterMix {
   readonly replicas: 3 | 5 | 'all';
-  readonly replaceAfterMs: number;
   readonly racks: number;
-  readonly caller: 'hosts' | 'gateway' | 'client';
+  readonly hasGateway: boolean;
+  /** Whether the file of a list database is the base of the Raft log. */
   readonly flushes: boolean;
-  /** The logs are compacted early, so that new replicas need snapshots. */
-  readonly compacts: boolean;
-  /** Only groups with fast heartbeats quiesce, which makes a seed more expensive. */
-  readonly heartbeatMs: number;
-  readonly faultWeights: Partial<Record<NemesisFault, number>>;
 }
-
-const faults: readonly NemesisFault[] = [
-  'crash',
-  'crashAtDisk',
-  'crashTwice',
-  'blackout',
-  'pause',
-  'slow',
-  'starve',
-  'drift',
-  'partition',
-  'isolate',
-  'bridge',
-  'deafen',
-  'cut',
-  'network',
-  'link',
-  'diskFull',
-];
 
 export function drawMix(prng: Prng): Mix {
   const replicas = prng.chance(0.04) ? 5 : prng.chance(0.2) ? 'all' : 3;
   const voters = replicas === 5 || prng.chance(0.08) ? 5 : 3;
-  const enabled = sample(prng, faults, prng.between(2, 5));
+  const enabled = sample<NemesisFault>(
+    prng,
+    faults.filter((fault) => fault !== 'diskFailing'),
+    prng.between(2, 5),
+  );
+  const caller = pick(prng, ['hosts', 'hosts', 'gateway', 'client', 'client'] as const);
   return {
-    hosts: Math.max(voters, pick(prng, [3, 3, 4, 4, 4, 5])),
+    ...drawClusterMix(prng),
+    form: 'expect',
+    nodes: Math.max(voters, pick(prng, [3, 3, 4, 4, 4, 5])),
     voters,
     shards: pick(prng, replicas === 3 ? [2, 2, 2, 3] : [2]),
     replicas,
+    database: prng.chance(0.2) ? 'sqlite' : 'lists',
     replaceAfterMs: pick(prng, [2000, 5000]),
+    sealsBootstrap: true,
+    leaveQuorumWaitMs: 60_000,
+    datacenters: 0,
     racks: pick(prng, [1, 1, 2, 3]),
-    caller: pick(prng, ['hosts', 'hosts', 'gateway', 'client', 'client'] as const),
+    hasRelays: false,
+    hasQuorum: false,
+    hasGateway: caller === 'gateway',
+    hasService: caller === 'client',
     flushes: prng.chance(0.5),
-    compacts: prng.chance(0.6),
+    isAged: prng.chance(0.6),
+    // Only groups with fast heartbeats quiesce, which makes a seed more expensive.
     heartbeatMs: prng.chance(0.05) ? 100 : 400,
+    workloads: (['locks', 'sessions'] as const).filter(() => prng.chance(0.2)),
+    thinkMs: 4000,
     faultWeights: Object.fromEntries(faults.map((fault) => [fault, Number(enabled.includes(fault))])),
   };
 }
 
 /** Slow heartbeats and probes, which would otherwise take most of a seed's CPU time. */
-export const timingsOf = ({ compacts, heartbeatMs }: Mix): ManagerConfigInput => ({
+export const timingsOf = ({ isAged, heartbeatMs }: Mix): ManagerConfigInput => ({
   raft: {
     heartbeatMs,
     electionTimeoutMinMs: 3 * heartbeatMs,
     electionTimeoutMaxMs: 4 * heartbeatMs,
-    ...(compacts && { snapshotEntries: 16, logTailEntries: 4 }),
+    ...(isAged && { snapshotEntries: 16, logTailEntries: 4 }),
   },
   swim: { gossipPeriodMs: 500 },
   health: { intervalMs: 30_000 },

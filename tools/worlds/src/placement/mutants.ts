@@ -1,33 +1,15 @@
 /** At least one planted bug for each safety rule of placement. Each patches the sources while they are bundled. */
 import type { Patch } from '../cluster/build.ts';
-import { prepend } from '../cluster/mutants.ts';
+import { type Mutant, prepend } from '../cluster/mutants.ts';
 import { invariants } from './invariants.ts';
-import type { ActionName, Plan, Round } from './scenario.ts';
+import { type ActionName, type Plan, planOf } from './plan.ts';
 
-export interface PlacementMutant {
-  readonly name: string;
-  readonly patches: readonly Patch[];
-  /** It shows as a violation of one of these. */
-  readonly breaks: readonly string[];
-  /** Overrides what a seed draws, so that a few seeds find the bug. */
-  readonly plan: Partial<Plan>;
-}
+export type PlacementMutant = Mutant<Plan>;
 
 const patch = (file: string, find: Patch['find'], replace: string): Patch[] => [{ file, find, replace }];
 
-const during = (
-  action: ActionName,
-  more: Partial<Plan> = {},
-  faults: Round['faults'] = 'none',
-): Partial<Plan> => ({
-  replicas: 3,
-  hosts: 4,
-  voters: 3,
-  racks: 1,
-  foundingFaults: 'none',
-  rounds: [{ actions: [action], faults }],
-  ...more,
-});
+const during = (action: ActionName, more: Partial<Plan> = {}): Partial<Plan> =>
+  planOf(action, { racks: 1, database: 'lists', workloads: [], ...more });
 
 export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
   directoryShared: {
@@ -46,11 +28,15 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
       ),
     ],
     breaks: [invariants.replacedFirst],
-    plan: during('grow', { hosts: 3 }),
+    plan: during('grow', { nodes: 3 }),
   },
   timeoutDeletes: {
     name: 'deletion: a host that finds no leader deletes its replica',
-    patches: patch('deletion/deletions.ts', "    return 'noLeader';", "    return 'confirmed';"),
+    patches: patch(
+      'deletion/replica-deletion.ts',
+      "verdict === 'confirmed' && request.replica.isEmpty",
+      "verdict === 'noLeader' || ($&)",
+    ),
     breaks: [invariants.voterKept],
     plan: during('shardOutage'),
   },
@@ -84,7 +70,7 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     name: "loss of a shard's quorum: the nodes become unready",
     patches: patch('health/shard-readiness.ts', 'lost.push(group)', "needed.set(group, 'none')"),
     breaks: [invariants.failsAlone],
-    plan: during('shardOutage', { hosts: 5, voters: 5 }),
+    plan: during('shardOutage', { nodes: 5, voters: 5 }),
   },
   resetForgetsNumber: {
     name: 'control store reset: the number of replicas is lost with the control store',
@@ -102,7 +88,7 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     name: 'loss of the main quorum: a leader permits a deletion by its own copy of the catalogue',
     patches: patch('deletion/deletion-permits.ts', /await catalogue.confirmed\(.*;/, 'catalogue;'),
     breaks: [invariants.frozenWithoutMain],
-    plan: during('mainOutage', { hosts: 7, shards: 3 }),
+    plan: during('mainOutage', { nodes: 7, shards: 3 }),
   },
   recoveryDropsShards: {
     name: "loss of the main quorum: the recovery omits a host's shards",
@@ -124,13 +110,13 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     name: 'drain: it is accepted although too few hosts would remain',
     patches: patch('catalogue/placement-record.ts', 'isDraining && remaining < replicas', 'false'),
     breaks: [invariants.tooFewRefused],
-    plan: during('drainTooMany', { hosts: 3 }),
+    plan: during('drainTooMany', { nodes: 3 }),
   },
   learnerLeavesFreely: {
     name: 'drain: a host without a vote in the main group needs no leave permit',
     patches: patch('leave/graceful-leave.ts', 'this.#options.isHost?.() !== true', 'true'),
     breaks: [invariants.quorumKept],
-    plan: during('leaveTogether', { hosts: 6 }),
+    plan: during('leaveTogether', { nodes: 6 }),
   },
   marginOfMainOnly: {
     name: 'drain: fault tolerance ignores the shards',
@@ -142,7 +128,7 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
       ),
     ],
     breaks: [invariants.survivesHonest],
-    plan: during('shardOutage', { hosts: 6 }),
+    plan: during('shardOutage', { nodes: 6 }),
   },
   backupWithoutCut: {
     name: 'backup: it takes no locks, so it has no single cut',
@@ -165,6 +151,28 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     name: 'balance: the planner makes moves that do not reduce the imbalance',
     patches: patch('planner/rebalance.ts', 'imbalanceOf(swap) < -epsilon', 'imbalanceOf(swap) < epsilon'),
     breaks: [invariants.movesStop, invariants.converges, invariants.noStorm],
-    plan: during('grow', { hosts: 3, shards: 2 }),
+    plan: during('grow', { nodes: 3, shards: 2 }),
+  },
+  leaveStartsNoRepair: {
+    name: 'blocked leave: a shard waits for `replaceAfterMs` although a host is waiting to leave',
+    patches: patch('planner/observations.ts', 'isOverdue = blocksLeave', 'isOverdue = false'),
+    breaks: [invariants.quorumKept, invariants.leavePermitted],
+    plan: during('refreshInstances'),
+  },
+  readyWithoutData: {
+    name: 'wiped nodes: a host is ready although it lacks its replica of a shard without a quorum',
+    patches: patch('health/shard-readiness.ts', 'missing.push(group)', 'void 0'),
+    breaks: [invariants.lastCopyKept],
+    plan: during('rollOutEmptyVolumes'),
+  },
+  descentAssumed: {
+    name: 'descent: a replica trusts any history with its log ID and a higher index',
+    patches: [
+      prepend('lineage/descent.ts', 'function descendsFrom', 'return true'),
+      prepend('lineage/descent.ts', 'function relationOf', "return 'compatible'"),
+      prepend('lineage/descent.ts', 'function reachesFloor', 'return true'),
+    ],
+    breaks: [invariants.descentProven, invariants.intactMajorityKept],
+    plan: during('revertMainVoters'),
   },
 };

@@ -1,7 +1,8 @@
 /** Watches every Raft replica and deletion from outside the managers, and checks the safety rules at the moment of each step. */
 import { type Configuration, Raft, type RaftStatus, WriteAheadLog } from '@cluster/raft';
-import type { World } from '@cluster/sim';
-import type { Host } from './host.ts';
+import { listsAt } from '../cluster/contents.ts';
+import type { Deployment } from '../cluster/deployment.ts';
+import type { Machine } from '../cluster/machine.ts';
 import { invariants } from './invariants.ts';
 import type { Mix } from './mix.ts';
 
@@ -20,12 +21,10 @@ export const steps = [
 /** A step in the life of a shard's replica. */
 export type Step = (typeof steps)[number];
 
-interface Observed {
-  readonly world: World;
+interface Fleet extends Deployment {
   readonly replicas: Mix['replicas'];
-  readonly machines: ReadonlyMap<string, Host>;
   readonly groups: readonly number[];
-  note(line: string): void;
+  hasSetAside(host: Machine, group: number): boolean;
 }
 
 /** One generation of a Raft group. */
@@ -40,7 +39,7 @@ interface Generation {
 
 interface Replica {
   readonly raft: Raft;
-  readonly process: Host['process'];
+  readonly process: Machine['process'];
   isOpen: boolean;
 }
 
@@ -57,7 +56,9 @@ export class Observer {
   changedAtMs = 0;
   /** While it is set, any deletion violates this invariant. */
   forbidsDeletion: string | null = null;
-  readonly #fleet: Observed;
+  /** `reverted`: former hosts may have forked a shard. `forked`: so may the main group, and no index or configuration proves anything. */
+  history: 'single' | 'reverted' | 'forked' = 'single';
+  readonly #fleet: Fleet;
   readonly #current = new Map<number, Generation>();
   /** As `group/log ID`. */
   readonly #superseded = new Set<string>();
@@ -65,7 +66,7 @@ export class Observer {
   /** The latest replica, by group and node. */
   readonly #replicas = new Map<number, Map<string, Replica>>();
 
-  constructor(fleet: Observed) {
+  constructor(fleet: Fleet) {
     this.#fleet = fleet;
   }
 
@@ -115,6 +116,11 @@ export class Observer {
       .map(({ raft }) => raft.status());
   }
 
+  /** The last index that a node's running replica has applied; 0 if it has none. */
+  appliedAt(node: string, group: number): number {
+    return this.running(group).find(({ nodeId }) => nodeId === node)?.appliedIndex ?? 0;
+  }
+
   leaderOf(group: number): string | undefined {
     const leaders = this.running(group).filter(({ role }) => role === 'leader');
     return leaders.toSorted((a, b) => b.term - a.term)[0]?.nodeId;
@@ -141,9 +147,14 @@ export class Observer {
     const fail = (invariant: string, detail: string): void =>
       world.fail(invariant, `${node} deletes its replica of group ${group}: ${detail}`);
     const { applied, configuration } = generation;
+    const host = machines.get(node) as Machine;
+    const isSetAside = this.#fleet.hasSetAside(host, group);
+    const lastCopy = isSetAside ? undefined : this.#onlyAt(host, group);
     const holders = [...applied].filter(([id, index]) => id !== node && index >= status.commitIndex);
-    if (this.#replaceable.has(group) || this.isSuperseded(node, group)) {
-      if (status.log !== null && machines.get(node)?.hasSetAside(group) !== true)
+    if (lastCopy !== undefined) fail(invariants.descentProven, `no other replica has ${lastCopy}`);
+    else if (this.history === 'forked' || (this.history === 'reverted' && isSetAside)) return;
+    else if (this.#replaceable.has(group) || this.isSuperseded(node, group)) {
+      if (status.log !== null && !isSetAside)
         fail(invariants.generationKept, `it has no copy of the log ${status.log}`);
     } else if (replicas === 'all') fail(invariants.allKept, 'no node has a number of replicas');
     else if ([...configuration.voters, ...configuration.outgoing].includes(node))
@@ -157,6 +168,15 @@ export class Observer {
       fail(this.forbidsDeletion, 'it has entries');
     applied.delete(node);
     this.#replicasOf(group).delete(node);
+  }
+
+  /** A write that only this host has. */
+  #onlyAt(host: Machine, group: number): string | undefined {
+    const elementsAt = (one: Machine): string[] => Object.values(listsAt(this.#fleet, one, group)).flat();
+    const others = new Set(
+      [...this.#fleet.machines.values()].filter((one) => one !== host).flatMap(elementsAt),
+    );
+    return elementsAt(host).find((element) => !others.has(element));
   }
 
   #watch(raft: Raft): Raft {
@@ -240,11 +260,11 @@ export class Observer {
     for (const node of were.filter((id) => !are.includes(id))) {
       this.#step('removed', node, group);
       if (replicas === 'all' || before.learners.includes(node) || !groups.includes(group)) continue;
+      if (this.history === 'forked') continue;
       const detail = `group ${group} has removed ${node}, and has the ${text}`;
-      const lost = after.voters.filter((id) => {
-        const host = machines.get(id) as Host;
-        return !host.isEnabled && world.nowMs - host.stoppedAtMs > detectionMs;
-      });
+      const lost = after.voters.filter(
+        (id) => world.nowMs - (machines.get(id) as Machine).stoppedAtMs > detectionMs,
+      );
       if (after.voters.length < replicas) world.fail(invariants.replacedFirst, detail);
       else if (2 * lost.length >= after.voters.length) world.fail(invariants.quorumKept, detail);
     }
@@ -254,6 +274,7 @@ export class Observer {
     if (!this.#fleet.groups.includes(group)) return;
     this.#fleet.note(`group ${group}: ${step} ${node}`);
     this.#fleet.world.counters.add(`replica.${step}`);
+    if (this.#fleet.mix.database === 'sqlite') this.#fleet.world.counters.add(`sqlite.${step}`);
     this.onStep(step, node, group);
   }
 }

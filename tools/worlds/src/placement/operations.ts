@@ -1,17 +1,20 @@
 /** Planned changes and incidents that must lose no write. */
+import { readSql } from '../cluster/list-database.ts';
+import type { Machine } from '../cluster/machine.ts';
 import { pick, sample } from '../cluster/mix.ts';
+import { shardName } from '../cluster/node-process.ts';
 import { controlStoreGroup, readinessProblem, settle } from './convergence.ts';
 import type { Fleet } from './fleet.ts';
-import { type Host, shardName } from './host.ts';
 import { invariants } from './invariants.ts';
 import { detectionMs } from './observer.ts';
 import type { Action } from './workload.ts';
 
 const hostsMax = 7;
 
-export const namesOf = (hosts: readonly Host[]): string => hosts.map(({ name }) => name).join();
+export const namesOf = (hosts: readonly Machine[]): string => hosts.map(({ name }) => name).join();
 
-const anyReplica = (fleet: Fleet): Host => pick(fleet.prng, fleet.votersOf(pick(fleet.prng, fleet.groups)));
+const anyReplica = (fleet: Fleet): Machine =>
+  pick(fleet.prng, fleet.votersOf(pick(fleet.prng, fleet.groups)));
 
 /** The shard that is the most likely to lose its quorum while the main group keeps its own. */
 export function mostlyOnLearners({ groups, observer, prng }: Fleet): number {
@@ -22,11 +25,11 @@ export function mostlyOnLearners({ groups, observer, prng }: Fleet): number {
 
 /** Starts new machines until so many hosts run. */
 export function provide(fleet: Fleet, hosts: number): void {
-  while (fleet.hosts.length < Math.min(hostsMax, hosts)) fleet.add().start();
+  while (fleet.hosts.length < Math.min(hostsMax, hosts)) fleet.add({}).start();
 }
 
 /** Retries `removeNode()` until it succeeds. */
-export async function remove(fleet: Fleet, host: Host): Promise<void> {
+export async function remove(fleet: Fleet, host: Machine): Promise<void> {
   const { groups, observer, prng } = fleet;
   await fleet.expect(invariants.converges, async () => {
     const caller = pick(
@@ -54,6 +57,20 @@ const drain: Action = async (fleet) => {
   fleet.did('drain', host.name);
   if (host.process !== null) host.process.isStopping = true;
   await remove(fleet, host);
+  await host.shutDown();
+  host.wipe();
+};
+
+/** The leader of a shard has no space for a snapshot, so its drain ends only if another voter leads. */
+const drainFullLeader: Action = async (fleet) => {
+  const { groups, machines, mix, observer, prng } = fleet;
+  provide(fleet, mix.voters + 1);
+  await fleet.expect(invariants.serves, () => readinessProblem(fleet.hosts));
+  const host = machines.get(observer.leaderOf(pick(prng, groups)) ?? '') ?? anyReplica(fleet);
+  fleet.strike('drainFullLeader', host.name);
+  fleet.shortOfSpace.add(host);
+  await remove(fleet, host);
+  await host.shutDown();
   host.wipe();
 };
 
@@ -67,7 +84,7 @@ const cancelDrain: Action = async (fleet) => {
   );
   provide(fleet, mix.voters + 1);
   await fleet.expect(invariants.serves, () => readinessProblem(fleet.hosts));
-  fleet.disturb('cancelDrain', host.name);
+  fleet.strike('cancelDrain', host.name);
   const removal = call((manager) => manager.removeNode(host.name), 180_000);
   await world.wait(50 + prng.exponential(700));
   await call((manager) => manager.cancelDrain(host.name));
@@ -86,8 +103,8 @@ const drainTooMany: Action = async (fleet) => {
 };
 
 /** Stops a host until every shard has replaced it. */
-async function outlast(fleet: Fleet, host: Host): Promise<void> {
-  host.kill();
+export async function outlast(fleet: Fleet, host: Machine): Promise<void> {
+  host.kill(true);
   provide(fleet, fleet.mix.voters);
   await fleet.expect(invariants.converges, () => {
     const group = fleet.groups.find((one) => fleet.observer.votersOf(one).includes(host.name));
@@ -97,7 +114,7 @@ async function outlast(fleet: Fleet, host: Host): Promise<void> {
 
 const loseHost: Action = async (fleet) => {
   const host = anyReplica(fleet);
-  fleet.disturb('loseHost', host.name);
+  fleet.strike('loseHost', host.name);
   host.wipe();
   provide(fleet, fleet.mix.voters);
   if (fleet.prng.chance(0.5)) await outlast(fleet, host);
@@ -107,7 +124,7 @@ const loseHost: Action = async (fleet) => {
 /** A host returns with replicas that were replaced, and may be given the same shards again while it deletes them. */
 const returnLate: Action = async (fleet) => {
   const host = anyReplica(fleet);
-  fleet.disturb('returnLate', host.name);
+  fleet.strike('returnLate', host.name);
   await outlast(fleet, host);
   host.start();
 };
@@ -115,7 +132,7 @@ const returnLate: Action = async (fleet) => {
 const wipeHost: Action = async (fleet) => {
   const host = anyReplica(fleet);
   await fleet.world.wait(fleet.prng.exponential(1000));
-  fleet.disturb('wipeHost', host.name);
+  fleet.strike('wipeHost', host.name);
   host.wipe();
   await fleet.world.wait(fleet.prng.exponential(1500));
   host.start();
@@ -124,21 +141,20 @@ const wipeHost: Action = async (fleet) => {
 /** A volume snapshot from before some moves is put back. */
 const rollBackDisk: Action = async (fleet, workload) => {
   const host = anyReplica(fleet);
-  host.disk.backUp();
+  const copy = host.copyDisk(fleet.newDirectory());
   await grow(fleet, workload);
   await settle(fleet, workload);
-  fleet.disturb('rollBackDisk', host.name);
-  host.kill();
-  fleet.world.perform({ type: 'restoreDisk', node: host.name, of: host.name });
+  fleet.strike('rollBackDisk', host.name);
+  host.kill(true);
+  copy.putBack();
   host.start();
 };
 
 /** A new machine starts from the image of another one, until the operator notices and wipes it. */
 const cloneDisk: Action = async (fleet) => {
-  const [original, clone] = [anyReplica(fleet), fleet.add()];
-  fleet.disturb('cloneDisk', `${original.name} to ${clone.name}`);
-  original.disk.backUp();
-  fleet.world.perform({ type: 'restoreDisk', node: clone.name, of: original.name });
+  const [original, clone] = [anyReplica(fleet), fleet.add({})];
+  fleet.strike('cloneDisk', `${original.name} to ${clone.name}`);
+  original.copyDisk(fleet.newDirectory()).putBack(clone);
   fleet.mayExit.add(clone);
   clone.start();
   await fleet.world.wait(4000);
@@ -148,8 +164,8 @@ const cloneDisk: Action = async (fleet) => {
 };
 
 const restartAll: Action = async (fleet) => {
-  const { nodes, prng, world } = fleet;
-  fleet.disturb('restartAll');
+  const { members: nodes, prng, world } = fleet;
+  fleet.strike('restartAll');
   for (const { name } of nodes) world.crash(name);
   await Promise.all(
     nodes.map(({ name }) => world.wait(prng.exponential(1000)).then(() => world.restart(name))),
@@ -163,42 +179,47 @@ const twoPlanners: Action = async (fleet, workload) => {
   await world.wait(prng.exponential(1500));
   const leader = observer.leaderOf(0);
   if (leader === undefined) return;
-  fleet.disturb('twoPlanners', leader);
+  fleet.strike('twoPlanners', leader);
   world.pause(leader);
   await world.wait(prng.between(3000, 10_000));
   world.resume(leader);
 };
 
-const weakestMargin = ({ groups, observer }: Fleet): number =>
+export const weakestMargin = ({ groups, observer }: Fleet): number =>
   Math.min(...[0, ...groups].map((group) => observer.marginOf(group)));
 
-/** A majority of a shard's voters want to leave concurrently. */
+/** A majority of a shard's voters want to leave concurrently. All must be permitted to, if enough other hosts can take over. */
 const leaveTogether: Action = async (fleet) => {
-  const { prng, world } = fleet;
+  const { mix, prng, world } = fleet;
   const voters = fleet.votersOf(mostlyOnLearners(fleet));
   const leavers = sample(prng, voters, (voters.length >> 1) + 1);
-  fleet.disturb('leaveTogether', namesOf(leavers));
-  const leave = async (host: Host): Promise<void> => {
+  const mayWait = fleet.hosts.length - leavers.length < mix.voters;
+  fleet.strike('leaveTogether', namesOf(leavers));
+  const leave = async (host: Machine): Promise<void> => {
     await world.wait(prng.exponential(200));
     if (host.process !== null) host.process.isStopping = true;
-    const result = await host.call((manager) => manager.leave(), 6000);
-    if (!result.ok) return fleet.did('leaveDelayed', host.name);
-    host.kill();
+    const result = await host.call(
+      (manager) => manager.leave(),
+      mayWait ? 6000 : mix.leaveQuorumWaitMs - 1000,
+    );
+    if (!result.ok && mayWait) return fleet.did('leaveDelayed', host.name);
+    if (!result.ok) return fleet.fail(invariants.leavePermitted, `${host.name}: ${result.error}`);
+    host.kill(true);
     fleet.did('leavePermitted', host.name);
     if (weakestMargin(fleet) < 0)
       await fleet.fail(invariants.quorumKept, `${host.name} was permitted to leave`);
   };
   await Promise.all(leavers.map(leave));
-  for (const host of leavers) host.kill();
+  for (const host of leavers) host.kill(true);
   for (const host of leavers) host.start();
 };
 
 const rollingRestart: Action = async (fleet) => {
   const { shell } = fleet;
-  fleet.disturb('rollingRestart');
+  fleet.strike('rollingRestart');
   shell.restartNode = async (name) => {
-    const host = fleet.machines.get(name) as Host;
-    await host.shutDown();
+    const host = fleet.machines.get(name) as Machine;
+    await host.shutDown(false);
     if (weakestMargin(fleet) < 0)
       await fleet.fail(invariants.quorumKept, `the rolling restart has stopped ${name}`);
     host.start();
@@ -226,10 +247,10 @@ const shardOutage: Action = async (fleet, workload) => {
     .toSorted((a, b) => Number(main.includes(a.name)) - Number(main.includes(b.name)));
   const victims = voters.slice(0, Math.min(pick(prng, [1, 2, 2, 3]), fleet.hosts.length - 1));
   await withoutTransfers(fleet, workload);
-  fleet.disturb('shardOutage', `${namesOf(victims)} of group ${group}`);
-  for (const host of victims) host.kill();
+  fleet.strike('shardOutage', `${namesOf(victims)} of group ${group}`);
+  for (const host of victims) host.kill(true);
   await world.wait(detectionMs);
-  for (const { call, name } of fleet.nodes) {
+  for (const { call, name } of fleet.members) {
     const before = weakestMargin(fleet);
     const result = await call((manager) => manager.survives().nodes);
     const margin = Math.max(0, before, weakestMargin(fleet));
@@ -240,10 +261,10 @@ const shardOutage: Action = async (fleet, workload) => {
       );
   }
   if (observer.marginOf(0) >= 0 && observer.marginOf(group) < 0) {
-    await fleet.expect(invariants.failsAlone, () => readinessProblem(fleet.nodes), 20_000);
+    await fleet.expect(invariants.failsAlone, () => readinessProblem(fleet.members), 20_000);
     const caller = pick(prng, workload.callers);
     const refusal = await caller.call((api) =>
-      api.query('READ 0', { group, consistency: 'linearizable', timeoutMs: 1500 }),
+      api.query(readSql(0), { group, consistency: 'linearizable', timeoutMs: 1500 }),
     );
     if (
       refusal.ok ||
@@ -272,17 +293,18 @@ const shardOutage: Action = async (fleet, workload) => {
 const mainOutage: Action = async (fleet) => {
   const { observer, prng, world } = fleet;
   const host = anyReplica(fleet);
-  fleet.disturb('mainOutage', `${host.name} is replaced first`);
+  fleet.strike('mainOutage', `${host.name} is replaced first`);
   await outlast(fleet, host);
-  const load = ({ name }: Host): number =>
-    fleet.groups.filter((group) => host.hasFilesOf(group) && observer.votersOf(group).includes(name)).length;
+  const load = ({ name }: Machine): number =>
+    fleet.groups.filter((group) => fleet.hasFilesOf(host, group) && observer.votersOf(group).includes(name))
+      .length;
   await fleet.expect(invariants.converges, () =>
     observer.votersOf(0).includes(host.name) ? `${host.name} still votes in the main group` : null,
   );
   const voters = prng.shuffle(fleet.votersOf(0)).toSorted((a, b) => load(a) - load(b));
   const victims = voters.slice(0, (voters.length >> 1) + 1);
   fleet.note(`${namesOf(victims)} are killed`);
-  for (const victim of victims) victim.kill();
+  for (const victim of victims) victim.kill(true);
   await world.wait(2000);
   observer.forbidsDeletion = invariants.frozenWithoutMain;
   host.start();
@@ -298,7 +320,7 @@ export const withoutTransfers: Action = async (fleet, workload) => {
     const databases = fleet.groups.flatMap((group) =>
       fleet.votersOf(group).map(({ process }) => process?.databases.get(group)),
     );
-    return workload.inFlight > 0 || databases.some((one) => one?.transactions.holder())
+    return workload.inFlight > 0 || databases.some((one) => one?.transactions?.holder())
       ? 'a transaction does not finish'
       : null;
   });
@@ -306,9 +328,9 @@ export const withoutTransfers: Action = async (fleet, workload) => {
 
 const resetControlStore: Action = async (fleet, workload) => {
   await withoutTransfers(fleet, workload);
-  const { nodes } = fleet;
-  fleet.disturb('resetControlStore');
-  await Promise.all(nodes.map((host) => host.shutDown()));
+  const { members: nodes } = fleet;
+  fleet.strike('resetControlStore');
+  await Promise.all(nodes.map((host) => host.shutDown(false)));
   fleet.observer.expectNewLog(controlStoreGroup);
   for (const host of nodes) host.removeDirectory('records');
   for (const host of nodes) host.start();
@@ -316,7 +338,7 @@ const resetControlStore: Action = async (fleet, workload) => {
 };
 
 /** Until its cluster has confirmed a catalogue, the file has only the node's own setting. */
-function hasRecordedNumber({ disk }: Host): boolean {
+function hasRecordedNumber({ disk }: Machine): boolean {
   const text = Buffer.from(disk.readFiles().get('shards.json') ?? []).toString();
   return text.includes('"replicas"') && /"isConfirmed": ?true/.test(text);
 }
@@ -325,13 +347,13 @@ function hasRecordedNumber({ disk }: Host): boolean {
 const setNumber: Action = async (fleet) => {
   const { hosts, observer, prng, world } = fleet;
   const last = pick(prng, fleet.votersOf(0));
-  const upgrade = async (host: Host): Promise<void> => {
-    await host.shutDown();
-    host.isOld = false;
+  const upgrade = async (host: Machine): Promise<void> => {
+    await host.shutDown(false);
+    fleet.oldHosts.delete(host);
     host.start();
   };
-  fleet.disturb('setNumber', `${last.name} is the last`);
-  for (const host of hosts) host.isOld = true;
+  fleet.strike('setNumber', `${last.name} is the last`);
+  for (const host of hosts) fleet.oldHosts.add(host);
   fleet.replicas = 3;
   for (const host of prng.shuffle(hosts.filter((one) => one !== last))) {
     await upgrade(host);
@@ -350,14 +372,14 @@ const setNumber: Action = async (fleet) => {
 /** A host is installed again without support for placement, until the operator notices. */
 const oldNode: Action = async (fleet) => {
   const host = anyReplica(fleet);
-  fleet.disturb('oldNode', host.name);
+  fleet.strike('oldNode', host.name);
   host.wipe();
-  host.isOld = true;
+  fleet.oldHosts.add(host);
   fleet.mayExit.add(host);
   host.start();
   await fleet.world.wait(6000);
-  host.kill();
-  host.isOld = false;
+  host.kill(true);
+  fleet.oldHosts.delete(host);
   fleet.mayExit.delete(host);
   host.start();
 };
@@ -365,12 +387,12 @@ const oldNode: Action = async (fleet) => {
 /** The disk of a new host fills up while it gets its first replicas. */
 const fullTarget: Action = async (fleet) => {
   const { groups, observer, prng, world } = fleet;
-  const host = fleet.add();
+  const host = fleet.add({});
   host.start();
   const isTarget = (): boolean => groups.some((group) => observer.membersOf(group).includes(host.name));
   for (const endMs = world.nowMs + prng.exponential(10_000); !isTarget() && world.nowMs < endMs;)
     await world.wait(20);
-  fleet.disturb('fullTarget', host.name);
+  fleet.strike('fullTarget', host.name);
   host.disk.full = true;
   await world.wait(prng.between(3000, 12_000));
   host.disk.full = false;
@@ -379,6 +401,7 @@ const fullTarget: Action = async (fleet) => {
 export const operations = {
   grow,
   drain,
+  drainFullLeader,
   cancelDrain,
   drainTooMany,
   loseHost,

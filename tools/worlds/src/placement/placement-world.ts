@@ -9,6 +9,8 @@ const mustHappen = [
     'append',
     'read',
     'transfer',
+    'locks',
+    'sessions',
     'client.query',
     'nemesis',
     'grow',
@@ -22,15 +24,11 @@ const mustHappen = [
   ['opened', 'founded', 'staged', 'promoted', 'removed', 'closed', 'tombstone', 'filesRemoved'].flatMap(
     (step) => [`replica.${step}`, `faultAt.${step}`],
   ),
-  ['replica.snapshotInstalled'],
+  ['replica.snapshotInstalled', 'sqlite.filesRemoved'],
 ].flat();
 
 export const placementWorld: BundledKind = bundledKind(
-  { name: 'placement', mustHappen, bugs: Object.keys(placementMutants) },
-  async (bug) => {
-    const mutant = placementMutants[bug ?? ''];
-    const { buildPlacement } = await import('./build.ts');
-    const { drawPlan, runPlacement } = await buildPlacement(mutant);
-    return (seed, trace) => runPlacement(seed, trace, { ...drawPlan(seed), ...mutant?.plan });
-  },
+  { name: 'placement', mustHappen },
+  placementMutants,
+  async (mutant) => (await import('./build.ts')).buildPlacement(mutant),
 );

@@ -2,9 +2,10 @@
 import { World } from '@cluster/sim';
 import { type ClusterRun, runToEnd } from '../cluster/run.ts';
 import { Fleet } from './fleet.ts';
-import { drawPlan, type Plan, runScenario } from './scenario.ts';
+import { drawPlan, type Plan } from './plan.ts';
+import { runScenario } from './scenario.ts';
 
-export { drawPlan };
+export { drawPlan, runPlacement as run };
 
 /** Runs one seed. Runs must not overlap. */
 export function runPlacement(seed: number, trace = false, plan: Plan = drawPlan(seed)): Promise<ClusterRun> {

@@ -1,26 +1,27 @@
 /** Appends, reads and cross-shard transfers from every kind of caller, and the history of what they have seen. */
 import { ClusterError, type Prng } from '@cluster/core';
 import { History, type Pending } from '../cluster/history.ts';
+import { appendSql, readSql } from '../cluster/list-database.ts';
 import { pick, sample } from '../cluster/mix.ts';
-import type { Manager } from '../cluster/node-process.ts';
+import { type Manager, NodeProcess, shardName } from '../cluster/node-process.ts';
 import type { Process } from '../cluster/process.ts';
 import { errorText } from '../cluster/result.ts';
 import { type ClientApi, codeOf } from '../cluster/workloads/operation.ts';
+import { createTableSql } from '../cluster/workloads/sql.ts';
 import type { Fleet } from './fleet.ts';
-import { HostProcess, shardName } from './host.ts';
 import { invariants } from './invariants.ts';
 
 const thinkMs = 900;
 const inFlightMax = 4;
 
 export async function readList(api: ClientApi, group: number, key: number): Promise<string[]> {
-  const { rows } = await api.query(`READ ${key}`, { group, consistency: 'linearizable' });
+  const { rows } = await api.query(readSql(key), { group, consistency: 'linearizable' });
   return rows.map(([element]) => String(element));
 }
 
 export class Workload {
   readonly history: History = new History();
-  isActive = true;
+  isActive = false;
   hasTransfers = true;
   readonly #fleet: Fleet;
   readonly #prng: Prng;
@@ -37,11 +38,11 @@ export class Workload {
   }
 
   get callers(): Process<ClientApi>[] {
-    const { client, nodes } = this.#fleet;
-    const serving = nodes.flatMap(({ process }) =>
+    const { members, runningServices } = this.#fleet;
+    const serving = members.flatMap(({ process }) =>
       process?.isServing === true && process.isAlive && !process.isStopping ? [process] : [],
     );
-    return client === null ? serving : [...serving, client];
+    return [...serving, ...runningServices];
   }
 
   get inFlight(): number {
@@ -69,7 +70,19 @@ export class Workload {
     }
   }
 
-  async run(): Promise<never> {
+  /** Resolves once the shards have their tables. The operations then continue until the end of the run. */
+  async start(): Promise<void> {
+    const fleet = this.#fleet;
+    for (const group of fleet.mix.database === 'sqlite' ? fleet.groups : [])
+      await fleet.expect(invariants.serves, async () => {
+        const result = await fleet.anyHost().call((manager) => manager.query(createTableSql, { group }));
+        return result.ok ? null : `CREATE TABLE in group ${group}: ${result.error}`;
+      });
+    this.isActive = fleet.operator.clients.isActive = true;
+    void this.#run();
+  }
+
+  async #run(): Promise<never> {
     for (;;) {
       this.begin();
       await this.#fleet.world.wait(this.#prng.exponential(thinkMs));
@@ -87,7 +100,7 @@ export class Workload {
     const kind = pick(this.#prng, ['append', 'append', 'read', 'transfer']);
     const entry = { process };
     const perform = async (): Promise<unknown> => {
-      if (kind === 'transfer' && this.hasTransfers && other !== undefined && process instanceof HostProcess)
+      if (kind === 'transfer' && this.hasTransfers && other !== undefined && process instanceof NodeProcess)
         return this.transfer(process.api, [group, other]);
       return kind === 'read' ? this.read(process, group) : this.append(process, group);
     };
@@ -103,10 +116,10 @@ export class Workload {
     return this.#record('append', name, [group], async (pending) => {
       pending.steps.push(['append', key, pending.id]);
       try {
-        await api.query(`APPEND ${key} ${pending.id}`, { group });
+        await api.query(appendSql(key, pending.id), { group });
       } catch (error) {
         if (ClusterError.is(error) && error.retry === 'safe') this.history.end(pending, 'fail');
-        if (fleet.calmSinceMs <= beganMs && !process.isStopping)
+        if (fleet.wasCalmSince(beganMs) && !process.isStopping)
           fleet.world.fail(invariants.movesHarmless, `${pending.id} in group ${group}: ${errorText(error)}`);
         throw error;
       }
@@ -138,12 +151,12 @@ export class Workload {
         for (const [group, key] of keys) {
           const [options, element] = [{ participant: shardName(group) }, `${pending.id}/${group}`];
           if (group === groups[0]) {
-            const { rows } = await transaction.query(`READ ${key}`, options);
+            const { rows } = await transaction.query(readSql(key), options);
             if (this.keyOf(group) === key)
               pending.steps.push(['read', key, rows.map(([one]) => String(one))]);
           }
           pending.steps.push(['append', key, element]);
-          await transaction.query(`APPEND ${key} ${element}`, options);
+          await transaction.query(appendSql(key, element), options);
         }
       } catch (error) {
         this.history.end(pending, 'fail');

@@ -50,7 +50,7 @@ const think = ({ prng, process }: Operation): Promise<void> => process.sleep(prn
 export const createTable = (manager: Manager, group: number): Promise<unknown> =>
   group === 0
     ? manager.query(createTableSql)
-    : manager.propose(databaseOf(manager, group).encodeWrite(createTableSql), { group });
+    : manager.propose(databaseOf(manager, group).encodeWrite(createTableSql, []), { group });
 
 async function runStep(
   { prng }: Operation,

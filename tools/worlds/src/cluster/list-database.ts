@@ -1,4 +1,4 @@
-/** A database of lists, with transactions and snapshots, in one file of a simulated disk. It knows `APPEND key element` and `READ key`. */
+/** A database of lists, with transactions and snapshots, in one file of a simulated disk. It is much cheaper than SQLite. */
 import { type ByteSource, type Done, packPlain, type Prng, unpackPlain } from '@cluster/core';
 import type { World } from '@cluster/sim';
 import {
@@ -14,6 +14,13 @@ import {
   transactionsError,
 } from '@cluster/transactions';
 import { invariants } from './invariants.ts';
+
+/** The only statements that it knows. SQLite runs them too. */
+export const appendSql = (key: number, element: string): string =>
+  `INSERT INTO lists VALUES (${key}, '${element}')`;
+export const readSql = (key: number): string => `SELECT element FROM lists WHERE key = ${key} ORDER BY rowid`;
+
+export const elementIn = (sql: string): string | undefined => /'(.*)'/.exec(sql)?.[1];
 
 export type Lists = Record<string, readonly string[]>;
 
@@ -48,11 +55,11 @@ const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 export const decodeContents = (bytes: Uint8Array): Contents => JSON.parse(textOf(bytes)) as Contents;
 
 function execute(lists: Lists, sql: string): StatementResult {
-  const [verb, key = '', element = ''] = sql.split(' ');
+  const [key, element] = [/\d+/.exec(sql)?.[0] ?? '', elementIn(sql)];
   const list = lists[key] ?? [];
-  if (verb === 'APPEND') lists[key] = [...list, element];
-  const rows = verb === 'READ' ? list.map((one) => [one]) : [];
-  return { columns: ['element'], rows, rowsAffected: Number(verb === 'APPEND'), lastInsertRowid: null };
+  if (element !== undefined) lists[key] = [...list, element];
+  const rows = element === undefined ? list.map((one) => [one]) : [];
+  return { columns: ['element'], rows, rowsAffected: Number(element !== undefined), lastInsertRowid: null };
 }
 
 export class ListDatabase implements Database {
@@ -86,7 +93,7 @@ export class ListDatabase implements Database {
   }
 
   classify(sql: string): { readonly readOnly: boolean } {
-    return { readOnly: sql.startsWith('READ') };
+    return { readOnly: sql.startsWith('SELECT') };
   }
 
   /** An unopened database returns empty lists, so the history shows a read that has reached one. */

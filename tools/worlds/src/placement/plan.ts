@@ -1,0 +1,112 @@
+/** What a seed has drawn before it runs. */
+import { Prng } from '@cluster/core';
+import { pick } from '../cluster/mix.ts';
+import type { disasters } from './disasters.ts';
+import { drawMix, type Mix } from './mix.ts';
+import type { operations } from './operations.ts';
+import type { orchestrations } from './orchestrator.ts';
+import type { reverts } from './reverts.ts';
+
+export type ActionName = keyof (typeof operations &
+  typeof disasters &
+  typeof orchestrations &
+  typeof reverts);
+
+export type Faults = 'none' | 'nemesis' | 'steps';
+
+export interface Round {
+  readonly actions: readonly ActionName[];
+  readonly faults: Faults;
+}
+
+export interface Plan extends Mix {
+  readonly foundingFaults: Faults;
+  readonly rounds: readonly Round[];
+}
+
+/** These run under any faults. */
+const changes: readonly (readonly ActionName[])[] = [
+  ['grow'],
+  ['drain'],
+  ['drain'],
+  ['loseHost'],
+  ['returnLate'],
+  ['returnLate'],
+  ['wipeHost'],
+  ['backup'],
+  ['restartAll'],
+  ['twoPlanners'],
+  ['grow', 'wipeHost'],
+  ['grow', 'loseHost'],
+  ['grow', 'drain'],
+  ['grow', 'backup'],
+  ['cloneDisk'],
+  ['oldNode'],
+  ['fullTarget'],
+];
+
+/** These bring their own faults, and their checks must know all of them. */
+const incidents: readonly (readonly ActionName[])[] = [
+  ['drainTooMany', 'grow'],
+  ['rollBackDisk'],
+  ['cancelDrain'],
+  ['drainFullLeader'],
+  ['leaveTogether'],
+  ['rollingRestart'],
+  ['shardOutage'],
+  ['shardOutage'],
+  ['mainOutage'],
+  ['resetControlStore'],
+  ['grow', 'resetControlStore'],
+  ['restore'],
+  ['restore'],
+  ['destroyShards'],
+];
+
+/** The default of `shards.replaceAfterMs`. A shorter time would hide that nothing else starts a repair. */
+const slowRepair = { replaceAfterMs: 300_000 };
+
+/** These need a certain cluster, and are its only round. */
+const stagings: Readonly<Partial<Record<ActionName, Partial<Mix>>>> = {
+  refreshInstances: { nodes: 3, ...slowRepair },
+  scaleDown: { nodes: 6, ...slowRepair },
+  rollOutEmptyVolumes: { nodes: 5, shards: 3, leaveQuorumWaitMs: 0, ...slowRepair },
+  revertFormerHosts: { nodes: 5, shards: 3 },
+  revertMainVoters: { nodes: 3, shards: 3, racks: 1, workloads: [] },
+};
+
+/** Three replicas and voters, which go through one action. */
+export const planOf = (
+  action: ActionName,
+  more: Partial<Plan> = {},
+  faults: Faults = 'none',
+): Partial<Plan> => ({
+  replicas: 3,
+  nodes: 4,
+  voters: 3,
+  foundingFaults: 'none',
+  rounds: [{ actions: [action], faults }],
+  ...stagings[action],
+  ...more,
+});
+
+export function drawPlan(seed: number): Plan {
+  const prng = Prng.fromSeed(seed, 'placement');
+  const mix = drawMix(prng);
+  const drawFaults = (): Faults =>
+    pick(prng, ['none', 'nemesis', 'nemesis', 'steps', 'steps', 'steps'] as const);
+  const drawRound = (): Round => {
+    if (mix.replicas === 3 && mix.nodes > 3 && prng.chance(0.12))
+      return { actions: ['recoverShard'], faults: pick(prng, ['none', 'steps'] as const) };
+    if (mix.replicas !== 'all' && prng.chance(0.05))
+      return { actions: pick(prng, [['recoverMain'], ['grow', 'recoverMain']] as const), faults: 'none' };
+    return prng.chance(0.65)
+      ? { actions: pick(prng, changes), faults: drawFaults() }
+      : { actions: pick(prng, incidents), faults: 'none' };
+  };
+  const rounds = Array.from({ length: prng.chance(0.15) ? 2 : 1 }, drawRound);
+  if (mix.replicas === 'all' && prng.chance(0.4))
+    rounds[0] = { actions: ['setNumber'], faults: drawFaults() };
+  const plan = { ...mix, foundingFaults: prng.chance(0.25) ? drawFaults() : 'none', rounds };
+  return prng.chance(0.2) ? { ...plan, ...planOf(pick(prng, Object.keys(stagings) as ActionName[])) } : plan;
+}
