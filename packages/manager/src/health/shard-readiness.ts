@@ -65,7 +65,7 @@ export function shardReadiness(
     !hasData(replicaIn(reports.get(nodeId), group) ?? { state: 'none' }) && !(wasReady && held.has(group));
   let isUncertain = false;
   for (const [group, replicas] of placement.shards) {
-    const { voters = [], outgoing = [] } = newestOf(replicas) ?? {};
+    const { voters = [], outgoing = [], staging = [] } = newestOf(replicas) ?? {};
     isUncertain ||= !replicas.some(
       (one) => one.state === 'voting' && reportOf(one.nodeId)?.leaderless?.includes(group) !== true,
     );
@@ -75,13 +75,19 @@ export function shardReadiness(
       ids.filter(mayVote).length < majorityOf({ voters: ids });
     const state = replicas.find((one) => one.nodeId === nodeId)?.state ?? 'none';
     const isArriving = wasReady && state === 'catchingUp' && voters.length > placement.replicas;
+    // Raft demotes a wiped voter while it refills it, so the shard counts on a node that is not among its voters.
+    const isRefilling =
+      !wasReady &&
+      voters.length < placement.replicas &&
+      !voters.includes(nodeId) &&
+      [...staging, ...outgoing].includes(nodeId);
     if (lacksQuorum(voters) || (outgoing.length > 0 && lacksQuorum(outgoing))) {
       lost.push(group);
       const isListed = voters.length === 0 ? listing.has(group) : [...voters, ...outgoing].includes(nodeId);
-      if (isListed && lacksData(group)) missing.push(group);
+      if (isRefilling || (isListed && lacksData(group))) missing.push(group);
     }
     // A running node that is being removed learns that before the others report it.
-    else if (voters.includes(nodeId) && !isArriving && !(wasReady && state === 'none'))
+    else if (isRefilling || (voters.includes(nodeId) && !isArriving && !(wasReady && state === 'none')))
       needed.set(group, state);
   }
   const unheard = isUncertain && placement.hosts.includes(nodeId) ? pending : [];

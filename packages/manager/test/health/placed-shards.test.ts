@@ -105,6 +105,19 @@ describe('readiness', () => {
     expect([...cluster({ d: null, e: def, f: def }).readiness('d').needed]).toEqual([[group, 'none']]);
   });
 
+  it.each([{ staging: ['d'] }, { outgoing: ['d', 'e', 'f'] }])(
+    'waits for a wiped replica that was demoted: %j',
+    (more) => {
+      const demoted = replica('ef', 2, more);
+      const d = { ...demoted, state: 'catchingUp' } as const;
+      const { readiness } = cluster({ d, e: demoted, f: demoted });
+      expect([...readiness('d').needed]).toEqual([[group, 'catchingUp']]);
+      expect(cluster({ d, e: demoted }).readiness('d').missing).toEqual([group]);
+      // A host that is in service stays so while it receives a replica for a repair.
+      expect(readiness('d', true).needed.size).toBe(0);
+    },
+  );
+
   it('does not wait for a shard without a quorum', () => {
     expect(cluster({ d: behind }).readiness('d')).toEqual({
       needed: new Map(),
