@@ -12,6 +12,7 @@
 #   kubectl set env statefulset/db --namespace shop CLUSTER_BOOTSTRAP=never
 # Further pods are spares, which replace a failed voter: add their certificates to the Secret, and `kubectl scale`.
 # Before scaling down, run `kubectl exec --namespace shop db-0 -- cluster remove db-3` for each pod that goes.
+# For placed shards, apply kustomization.yaml instead.
 # After an incident: kubectl exec --namespace shop db-0 -- cluster trace - | tar xf -
 # To restore a backup or recover from quorum loss, follow docs/guides/kubernetes-recovery.md.
 apiVersion: v1

@@ -3,11 +3,12 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { managerConfigSchema } from '@cluster/manager';
 import { askRunning, givenSettings } from '@cluster/manager/node';
 import { startCluster } from '@cluster/manager/testing/cluster';
 import { sqlite } from '@cluster/sql';
 import { expect, it } from 'vitest';
-import { sqlSettings } from '../src/node/sql-port.ts';
+import { sourcesOf } from '../src/node/node-configuration.ts';
 
 const deploy = fileURLToPath(new URL('../../../deploy', import.meta.url));
 const read = (name: string): string => readFileSync(join(deploy, name), 'utf8');
@@ -17,13 +18,14 @@ const expectAccepted = (program: string, ...args: string[]): void =>
 
 it('they refer only to settings that exist', async () => {
   const names = new Set(
-    readdirSync(deploy).flatMap((name) => read(name).match(/\bCLUSTER_[A-Z_]+(?=[=:,])/g) ?? []),
+    readdirSync(deploy).flatMap((name) => read(name).match(/\bCLUSTER_[A-Z_]+(?=[=:,\n])/g) ?? []),
   );
   names.delete('CLUSTER_CONFIG');
   expect(names.size).toBeGreaterThan(10);
+  const { extra } = await sourcesOf({});
   for (const name of names) {
     const env = { [name]: name.endsWith('_FILE') ? join(deploy, 'Dockerfile') : '1' };
-    expect(await givenSettings({ env, extra: sqlSettings })).toMatchObject([{ from: name }]);
+    expect(await givenSettings({ env, extra })).toMatchObject([{ from: name }]);
   }
 });
 
@@ -50,3 +52,37 @@ it.skipIf(lacks('systemd-analyze'))('systemd accepts the service', () =>
 it.skipIf(lacks('docker-compose'))('Compose accepts the three nodes', () =>
   expectAccepted('docker-compose', '-f', 'compose.yaml', 'config', '--quiet'),
 );
+
+it('the overlay for placed shards allows for the longest leave, and for all shards in one pod', ({
+  skip,
+}) => {
+  skip(lacks('kubectl'), 'kubectl is not installed');
+  // This needs no Kubernetes cluster.
+  const { status, stderr, stdout } = spawnSync('kubectl', ['kustomize', deploy], { encoding: 'utf8' });
+  expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
+  const numberAt = (pattern: string): number => Number(new RegExp(pattern).exec(stdout)?.[1]);
+  const setting = (name: string): number => numberAt(`name: CLUSTER_${name}\\s+value: "(\\d+)"`);
+
+  // A patch with a misspelt container name would add a second container.
+  expect(stdout.match(/^ {6}- env:$/gm)).toHaveLength(1);
+  expect(setting('SHARD_REPLICAS')).toBe(3);
+  const { leaveTimeoutMs } = managerConfigSchema.parse({});
+  const transactionsMs = 10_000;
+  expect(1000 * numberAt('terminationGracePeriodSeconds: (\\d+)')).toBeGreaterThan(
+    setting('SQL_DRAIN_DELAY_MS') + transactionsMs + setting('LEAVE_QUORUM_WAIT_MS') + leaveTimeoutMs,
+  );
+  expect(1024 * numberAt('limits:\\s+memory: (\\d+)Gi')).toBeGreaterThanOrEqual(
+    1024 + 128 * setting('SHARDS'),
+  );
+  expect(stdout).toMatch(/CLUSTER_DATACENTER\s+valueFrom:\s+fieldRef:\s+.*topology\.kubernetes\.io\/zone/);
+  expect(stdout).toContain('whenScaled: Retain');
+
+  // A pod that lacks a replica is not ready. It must keep running, and stay reachable.
+  const probes = [...stdout.matchAll(/(\w+)Probe:[^]*?path: (\S+)/g)].map((match) => match.slice(1));
+  expect(Object.fromEntries(probes)).toEqual({
+    startup: '/startupz',
+    liveness: '/livez',
+    readiness: '/readyz',
+  });
+  expect(stdout).toContain('publishNotReadyAddresses: true');
+});
