@@ -48,6 +48,7 @@ export class Departure {
       ...shared,
       leaveQuorumWaitMs: withStandardNames(config).leaveQuorumWaitMs ?? 0,
       isHost: () => reports.placement?.hosts.includes(nodeId) === true,
+      isUp: (id) => ['Alive', 'Suspect'].includes(options.membership.member(id)?.state ?? ''),
       requestPermit: (leaderId, timeoutMs, done) =>
         void complete(() => this.#request(leaderId, timeoutMs), done),
     });

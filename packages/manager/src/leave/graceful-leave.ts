@@ -35,6 +35,8 @@ export interface GracefulLeaveOptions {
   readonly status: () => Pick<LogStatus, 'voters' | 'leaderId' | 'isCutOff'> | null;
   /** Whether this node may have replicas of placed shards, for which it needs a permit even as a learner of the main group. */
   readonly isHost?: () => boolean;
+  /** Whether gossip knows a node as running. */
+  readonly isUp?: (nodeId: string) => boolean;
   /** Yields the reason for a denial, or null for a permit. */
   readonly requestPermit: (leaderId: string, timeoutMs: number, done: Done<string | null>) => void;
   readonly onBug: (error: unknown) => void;
@@ -160,11 +162,17 @@ export class GracefulLeave {
   }
 
   #requestPermit(): void {
-    const { nodeId, clock, timings, status, requestPermit } = this.#options;
+    const { nodeId, clock, timings, status, requestPermit, isHost, isUp = () => false } = this.#options;
     const { voters = [], leaderId = null, isCutOff = false } = status() ?? {};
     // With fewer than three voters, the quorum never survives a stop.
-    if (voters.includes(nodeId) ? voters.length < 3 : this.#options.isHost?.() !== true) return this.waive();
-    if (leaderId === null || isCutOff) return this.#driver.dispatch({ type: 'LEADER_MISSING' });
+    if (voters.includes(nodeId) ? voters.length < 3 : isHost?.() !== true) return this.waive();
+    if (leaderId === null || isCutOff) {
+      // Placed shards have quorums of their own, which a slow election of the main group does not make less worth protecting.
+      const mayElect = isHost?.() === true && 2 * voters.filter(isUp).length > voters.length;
+      return this.#driver.dispatch(
+        mayElect ? { type: 'DENIED', reason: 'there is no leader' } : { type: 'LEADER_MISSING' },
+      );
+    }
     const sentMs = clock.nowMs();
     requestPermit(leaderId, timings.retryMs, (outcome) => {
       // A leader before 0.3 grants no permits.

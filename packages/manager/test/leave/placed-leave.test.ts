@@ -1,5 +1,6 @@
 // Whole nodes with shards. An orchestrator stops hosts gracefully, and discards their disks.
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { NodeCatalogue } from '../../src/replication/catalogue/node-catalogue.ts';
 import { PlacedCluster } from '../placed-cluster.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
@@ -59,6 +60,18 @@ it('a blocked leave also replaces a host that has crashed', async () => {
   await discard(cluster, 'n4');
   await discard(cluster, 'n3');
   await expectIntact(cluster, 'n1');
+});
+
+it('a host waits for a slow election, but not for voters that are down', async () => {
+  const cluster = await PlacedCluster.started(3, { count: 1, replicas: 3 }, config);
+  const accepts = vi.spyOn(NodeCatalogue.prototype, 'acceptsRaftFrom').mockReturnValue(false);
+  onTestFinished(() => accepts.mockRestore());
+  await cluster.until('no leader is known', () => cluster.at('n3').leadership.status().leaderId === null);
+  const left = cluster.at('n3').leave();
+  await cluster.world.pass(5000);
+  expect(cluster.at('n3').state).toBe('running.member');
+  for (const id of ['n1', 'n2']) cluster.world.crash(id);
+  expect((await cluster.outcome(left)).tookMs).toBeLessThan(config.leaveQuorumWaitMs / 2);
 });
 
 it('a rolling restart moves no replica', async () => {
