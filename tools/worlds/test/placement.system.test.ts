@@ -8,7 +8,6 @@ const { drawPlan, runPlacement } = await buildPlacement();
 const small = { ...drawPlan(1), shards: 2, racks: 1, database: 'lists', workloads: [] } as const;
 
 test.each([
-  ['returnLate', 'nemesis', 'replica.removed'],
   ['recoverShard', 'none', 'loseShard'],
   ['restore', 'none', 'cluster restore'],
 ] as const)(
@@ -29,18 +28,17 @@ test('a drain moves SQLite replicas beside locks and sessions, with faults at it
   );
 });
 
-test('a seed runs the same way each time', async () => {
-  const plan = { ...small, ...planOf('grow', { nodes: 3 }, 'steps') };
-  const [first, second] = [await runPlacement(2, false, plan), await runPlacement(2, false, plan)];
+test('a seed with a replaced host and random faults runs the same way each time', async () => {
+  const plan = { ...small, ...planOf('returnLate', {}, 'nemesis') };
+  const [first, second] = [await runPlacement(1, false, plan), await runPlacement(1, false, plan)];
   expect(first.world.broke).toBeNull();
+  expect(first.world.counters.get('replica.removed')).toBeGreaterThan(0);
   expect(second.timeline).toEqual(first.timeline);
   expect(second.world.digest).toBe(first.world.digest);
 });
 
 test('the world finds a voter that is removed before it is replaced', async () => {
   const mutant = placementMutants['removedBeforeReplaced'] as PlacementMutant;
-  const { world } = await (
-    await buildPlacement(mutant)
-  ).runPlacement(1, false, { ...drawPlan(1), ...mutant.plan });
+  const { world } = await (await buildPlacement(mutant)).runPlacement(1, false, { ...small, ...mutant.plan });
   expect(mutant.breaks).toContain(world.broke?.invariant);
 });

@@ -118,5 +118,10 @@ export const finish: Action = async (fleet, workload) => {
       );
       return contents.size === 1 ? null : `group ${group} has ${[...contents].join(' and ')}`;
     });
+  for (const { call, name } of observer.history === 'single' ? fleet.hosts : []) {
+    const health = await call((manager) => manager.healthCheck());
+    const fork = health.ok ? health.value.checks.find((one) => one.name === 'forks' && !one.ok) : undefined;
+    if (fork !== undefined) await fleet.fail(invariants.forksReal, `${name}: ${JSON.stringify(fork)}`);
+  }
   await workload.check();
 };

@@ -41,15 +41,21 @@ async function snapshotIn(file: string, group: number): Promise<Uint8Array> {
 }
 
 /** Takes a backup under load, and checks its contents. Only a fault excuses its failure. */
-async function takeBackup(fleet: Fleet, workload: Workload): Promise<Backup | null> {
+async function takeBackup(
+  fleet: Fleet,
+  workload: Workload,
+  coordinator = fleet.anyHost(),
+  operations = 10,
+): Promise<Backup | null> {
   const { groups, prng, shell, world } = fleet;
   await world.wait(prng.between(1000, 2000));
-  for (let left = 10; left > 0; left--) world.after(prng.exponential(25), () => workload.begin());
+  for (let left = operations; left > 0; left--)
+    world.after(prng.exponential(2.5 * operations), () => workload.begin());
   await world.wait(prng.exponential(10));
   const [file, beganMs] = [fleet.newDirectory(), world.nowMs];
   const expected = groups.map((group) => workload.acknowledgedIn(group));
   const read = workload.history.begin(`backup-${world.steps}`);
-  const result = await shell.run('backup', fleet.anyHost().name, file);
+  const result = await shell.run('backup', coordinator.name, file);
   if (!result.ok)
     return fleet.wasCalmSince(beganMs) ? fleet.fail(invariants.backupWorks, result.error) : null;
   const shards: SavedShard[] = [];
@@ -89,7 +95,16 @@ export async function readSaved(
   return found;
 }
 
-const backup: Action = async (fleet, workload) => void (await takeBackup(fleet, workload));
+/** The coordinator's links may be slow, so that the other hosts take their snapshots later than it does, while the writes continue. */
+const backup: Action = async (fleet, workload) => {
+  const { hosts, prng, world } = fleet;
+  const coordinator = fleet.anyHost();
+  const others = hosts.filter((host) => host !== coordinator);
+  for (const { name } of others)
+    world.setLink(coordinator.name, name, { delayMeanMs: pick(prng, [1, 40, 40]) });
+  await takeBackup(fleet, workload, coordinator, 40);
+  for (const { name } of others) world.setLink(coordinator.name, name, {});
+};
 
 /** Restores a backup, often onto another number of hosts. */
 const restore: Action = async (fleet, workload) => {

@@ -9,6 +9,7 @@ export const invariants = {
   voterKept: 'no deleted replica is a voter',
   entriesKept: 'enough other hosts have the entries of a deleted replica',
   descentProven: 'a replica is deleted only if another one has all its writes',
+  forksReal: 'unless a former quorum was reverted, no replica is reported or set aside as a fork',
   intactMajorityKept: 'a shard whose majority was not reverted serves its writes, or fails and keeps them',
   lastCopyKept: 'a rollout that waits for readiness stops before it wipes the last replica',
   leavePermitted: 'a leave is permitted in time if a host is free to take over',

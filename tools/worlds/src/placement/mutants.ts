@@ -134,7 +134,11 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     name: 'backup: it takes no locks, so it has no single cut',
     patches: patch('backup/backup-cut.ts', /isStale \|\| !isSeveral\s+\? \[\]/, 'true ? []'),
     breaks: [invariants.backupComplete],
-    plan: during('backup'),
+    plan: during('backup', {
+      nodes: 5,
+      shards: 3,
+      rounds: [{ actions: Array.from({ length: 4 }, () => 'backup'), faults: 'none' }],
+    }),
   },
   numberBeforeAgreement: {
     name: 'old nodes: the number takes effect before every member supports it',
