@@ -114,7 +114,7 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
   },
   learnerLeavesFreely: {
     name: 'drain: a host without a vote in the main group needs no leave permit',
-    patches: patch('leave/graceful-leave.ts', 'this.#options.isHost?.() !== true', 'true'),
+    patches: patch('leave/graceful-leave.ts', 'isHost?.() !== true', 'true'),
     breaks: [invariants.quorumKept],
     plan: during('leaveTogether', { nodes: 6 }),
   },
