@@ -144,3 +144,21 @@ it.each([
   for (const node of ['n1', 'n2']) expect(await forksAt(node)).toContain('set aside in set-aside/shard-3.1');
   expect(await forksAt('n3')).toBeUndefined();
 });
+
+it('a follower that has lost its snapshot files is repaired, and harms no other replica', async () => {
+  const { cluster, world, forksAt, start } = await setUp(3, 3);
+  for (let write = 0; write < 45; write++) await cluster.queryShard('n1', 3, 'ADD a 1');
+  await cluster.leave('n3');
+  await start('n3');
+  await world.pass(3000);
+  // The entries that hold the epochs are compacted.
+  for (let write = 0; write < 45; write++) await cluster.queryShard('n1', 3, 'ADD a 1');
+  await world.pass(2000);
+  world.crash('n3');
+  cluster.removeDirectory('n3', 'shards/snapshots');
+  await start('n3');
+  await world.pass(10_000);
+  for (const node of ['n1', 'n2', 'n3']) expect(await forksAt(node)).toBeUndefined();
+  expect(await cluster.queryShard('n1', 3, 'ADD a 1')).toBe(96);
+  await cluster.until('n3 is repaired', () => cluster.databaseOf('n3', 3).values.get('a') === 96);
+});

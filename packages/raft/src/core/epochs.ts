@@ -25,7 +25,7 @@ export interface Lineage {
   readonly epochs: readonly Epoch[];
   /** Whether earlier epochs may have been dropped. */
   readonly isPruned: boolean;
-  /** The highest index that the replica knows to be committed, also from before a restart. */
+  /** The highest index that the replica knows to be committed, also from before a restart. 0 if it has lost its epochs. */
   readonly commitIndex: number;
   readonly lastIndex: number;
 }

@@ -128,7 +128,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   /** The history in this node's log. It has epochs only if its leaders had the port `epochClock`. */
   get lineage(): Lineage {
     const epochs = epochsIn(this.storages?.annotations);
-    const { knownCommitIndex: commitIndex, log } = this.#parts.shared;
+    const { knownCommitIndex: commitIndex, identity, log } = this.#parts.shared;
+    // The epochs were lost with the snapshot. A commit index without them would claim a history that no leader has written.
+    if (this.storages === null && identity.log !== 0)
+      return { epochs, isPruned: true, commitIndex: 0, lastIndex: log.lastIndex };
     return { epochs, isPruned: epochs.length >= epochsMax, commitIndex, lastIndex: log.lastIndex };
   }
   /** Index of the entry that holds `storages`. */
