@@ -105,7 +105,9 @@ export class Generation {
         () => false,
       ));
     return shardHost.exclusively(this.#group, async (replica) => {
-      const kept = (await this.#setAside.list()).filter((entry) => entry.type === 'kept');
+      const kept = (await this.#setAside.list())
+        .filter((entry) => entry.type === 'kept')
+        .map(({ reason: _reason, ...entry }) => entry);
       const state = shardHost.stateOf(this.#group);
       const isInMemory = state === 'absent' || state === 'open' || log.hasFailed();
       const extent = isInMemory ? this.#runningExtent : await this.#close(replica);

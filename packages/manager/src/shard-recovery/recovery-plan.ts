@@ -8,7 +8,7 @@ import { numberedShard } from '../replication/catalogue/catalogue.ts';
 export interface ShardRecoveryOptions extends Pick<CallOptions, 'signal'> {
   /** Opens a backup of this cluster, such as `() => createReadStream(path)`. Default: the shard is recovered from a surviving replica. */
   readonly backup?: (() => AsyncIterable<Uint8Array>) | undefined;
-  /** Considers only the survivors with this node ID or log ID. */
+  /** Considers only the survivors with this node ID or log ID. A node ID is required if the survivors have forked histories. */
   readonly from?: string | undefined;
 }
 
@@ -51,6 +51,9 @@ export interface ShardRecoveryPlan {
 export type SurvivorReports = ReadonlyMap<string, SurvivorReport>;
 type Survivor = ShardSurvivor & SurvivorReport['replicas'][number];
 
+/** The `lastTerm` of a fork that was set aside. No entry has it, so it marks the copy in a message of 0.8, which also ranks it last. */
+export const forkTerm = 0;
+
 export const refusal = (group: number, reason: string, advice: string): ClusterError =>
   managerError('MANAGER_RECOVERY_REFUSED', `Cannot recover ${numberedShard(group).name}: ${reason}.`, {
     advice,
@@ -76,15 +79,43 @@ export function survivorsIn(reports: SurvivorReports, current: string): readonly
   );
 }
 
-/** @throws ClusterError `MANAGER_RECOVERY_REFUSED` */
+/**
+ * @param runningForks the nodes whose replica is a fork that has not been set aside yet.
+ * @throws ClusterError `MANAGER_RECOVERY_REFUSED`
+ */
 export function bestSurvivor(
   group: number,
   survivors: readonly Survivor[],
   from: string | undefined,
+  runningForks: readonly string[] = [],
 ): Survivor {
-  const best = survivors.find(({ nodeId, log }) => from === undefined || from === nodeId || from === log);
-  if (best !== undefined) return best;
+  const candidates = survivors.filter(
+    ({ nodeId, log }) => from === undefined || from === nodeId || from === log,
+  );
+  const [best] = candidates;
+  if (best === undefined) throw noSurvivor(group, from);
+  const isFork = ({ directory, lastIndex, lastTerm, nodeId }: Survivor): boolean =>
+    directory === null ? runningForks.includes(nodeId) : lastTerm === forkTerm && lastIndex > 0;
+  const rivals = candidates.filter(({ log }) => log === best.log);
+  const [forks, originals] = [rivals.filter(isFork), rivals.filter((one) => !isFork(one))];
+  if (forks.length === 0 || originals.length === 0) return best;
   throw refusal(
+    group,
+    `its history has forked, with the original on ${listOf(originals)}, and the fork on ${listOf(forks)}`,
+    'Each may have acknowledged writes that the other lacks. Pass `from` (`--from`) with a node that has only the history to continue.',
+  );
+}
+
+const listOf = (survivors: readonly Survivor[]): string =>
+  survivors
+    .map(
+      ({ directory, lastIndex, nodeId }) =>
+        `${nodeId} (up to entry ${lastIndex}${directory === null ? '' : ` in ${directory}`})`,
+    )
+    .join(', ');
+
+function noSurvivor(group: number, from: string | undefined): ClusterError {
+  return refusal(
     group,
     from === undefined
       ? 'no reachable node has an intact replica'

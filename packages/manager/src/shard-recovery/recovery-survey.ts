@@ -12,6 +12,7 @@ import type { SurvivorReport } from '../messaging/recovery-schemas.ts';
 import { numberedShard } from '../replication/catalogue/catalogue.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import { groupLabel, groupName } from '../replication/fault-tolerance.ts';
+import { relationOf } from '../replication/lineage/descent.ts';
 import type { CompleteLog } from '../replication/ports.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
 import {
@@ -40,6 +41,7 @@ export interface Survey {
 }
 
 const responseMs = 10_000;
+const historyMs = 2000;
 
 export const withoutDetails = ({ nodeId, log, lastIndex, lastTerm }: ShardSurvivor): ShardSurvivor => ({
   nodeId,
@@ -75,9 +77,11 @@ export async function surveyShard(
   const restored = inBackup && shardInBackup(inBackup, group, log, main.log);
   const { reports, revokes } = await askNodes(parts, group, log, hosts, signal);
   const survivors = survivorsIn(reports, log);
+  const running = survivors.flatMap((one) => (one.log === log && one.directory === null ? one.nodeId : []));
+  const forks = restored ? [] : await forksAmong(parts, group, running, signal);
   const source: ShardRecoveryPlan['source'] = restored
     ? { type: 'backup', nodeId: context.nodeId, lastIndex: restored.index, timeMs: restored.timeMs }
-    : { type: 'survivor', ...withoutDetails(bestSurvivor(group, survivors, from)) };
+    : { type: 'survivor', ...withoutDetails(bestSurvivor(group, survivors, from, forks)) };
   if (!hosts.includes(source.nodeId))
     throw refusal(
       group,
@@ -181,6 +185,34 @@ async function askNodes(
       );
   }
   return { reports, revokes };
+}
+
+/** A fork runs until it is set aside, which a full disk prevents. A node of 0.8 has no history to compare, nor has a closed replica. */
+async function forksAmong(
+  { messenger }: SurveyParts,
+  group: number,
+  nodes: readonly string[],
+  signal: AbortSignal | undefined,
+): Promise<readonly string[]> {
+  if (nodes.length < 2) return [];
+  const call = { timeoutMs: historyMs, signal };
+  const replies = await Promise.all(
+    nodes.map(async (id) => {
+      const reply = await tryControl(
+        messenger,
+        id,
+        controlMessages.replicaHistory,
+        { group, history: null },
+        call,
+      );
+      return reply.type === 'response' && reply.value !== null ? [{ id, ...reply.value }] : [];
+    }),
+  );
+  throwIfAborted(signal);
+  const histories = replies.flat();
+  return histories.flatMap(({ id, lineage }) =>
+    histories.some((other) => relationOf(lineage, other.lineage) === 'fork') ? id : [],
+  );
 }
 
 /** The transactions of this shard that are decided, but not applied everywhere. */

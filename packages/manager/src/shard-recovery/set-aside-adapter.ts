@@ -27,12 +27,16 @@ const stagedSchema = z.object({
   /** The directory of the survivor whose database it needs; null for a backup. */
   survivor: z.string().nullable(),
 });
+const reasonSchema = z.enum(['forked', 'unprovable']);
 const manifestSchema = z.discriminatedUnion('type', [
-  replicaExtentSchema.extend({ type: z.literal('kept') }),
+  // A recovery gives no `reason`, and 0.8 ignores it.
+  replicaExtentSchema.extend({ type: z.literal('kept'), reason: reasonSchema.optional() }),
   stagedSchema,
 ]);
 
 type Manifest = z.output<typeof manifestSchema>;
+/** Why a replica could not be deleted, or follow its shard. */
+export type SetAsideReason = z.output<typeof reasonSchema>;
 export type StagedLog = z.output<typeof stagedSchema>;
 export type SetAsideEntry = Manifest & { readonly directory: string };
 
@@ -78,7 +82,7 @@ export class SetAside {
   }
 
   /** Closes the replica, and copies it. @returns the directory. */
-  keep(replica: HeldReplica, extent: ReplicaExtent): Promise<string> {
+  keep(replica: HeldReplica, extent: ReplicaExtent & { readonly reason?: SetAsideReason }): Promise<string> {
     return this.#add({ ...extent, type: 'kept' }, async (directory) => {
       if (extent.lastIndex > 0) await replica.withStorage((ports) => this.logIn(directory).copyFrom(ports));
       await this.#files.directories.copy(this.#name, `${directory}/database`);

@@ -1,6 +1,7 @@
 // Former hosts of a shard start on old copies of their disks. What was written before that is never deleted or overwritten.
 import { afterEach, expect, it, vi } from 'vitest';
 import type { ShardRecoveryOptions } from '../../src/index.ts';
+import { ShardLineages } from '../../src/replication/lineage/shard-lineages.ts';
 import type { CompleteStatus } from '../../src/replication/ports.ts';
 import { ShardTargets } from '../../src/replication/targets/shard-targets.ts';
 import { PlacedCluster } from '../placed-cluster.ts';
@@ -22,12 +23,25 @@ async function setUp(nodes: number, mainVoters: number) {
         ? [[replica.status(), opened.mock.contexts[at] as ShardTargets]]
         : [],
     );
+  const down = new Set<string>();
+  const crash = (node: string): void => {
+    down.add(node);
+    world.crash(node);
+  };
   const moveTo = async (...voters: string[]): Promise<void> => {
     await cluster.until(`the hosts are ${voters.join()}`, () => {
       for (const [{ log, membersIndex: index }, targets] of leaders())
         if (targets.of(3)?.current === null)
           targets.of(3)?.accept({ group: 3, log: log ?? '', index, voters });
-      return cluster.hostsOf(3).join() === voters.join();
+      // A host that is down keeps its replica.
+      const hosts = cluster.hostsOf(3).filter((node) => !down.has(node));
+      const hasMoved = leaders().some(
+        ([one]) =>
+          one.voters.toSorted().join() === voters.join() &&
+          one.membersIndex <= one.commitIndex &&
+          one.outgoing.length === 0,
+      );
+      return hosts.join() === voters.join() && (down.size === 0 || hasMoved);
     });
   };
   const revert = (): void => {
@@ -55,7 +69,7 @@ async function setUp(nodes: number, mainVoters: number) {
     const plan = await world.settle(cluster.at(node).planShardRecovery(3, options));
     await world.settle(cluster.at(node).recoverShard(plan, options));
   };
-  return { cluster, world, elect, forksAt, moveTo, recover, revert, start };
+  return { cluster, world, crash, elect, forksAt, moveTo, recover, revert, start };
 }
 
 it('former hosts learn from the main log that their shard has moved, and do not serve it', async () => {
@@ -87,22 +101,83 @@ it('a fork does not count as a quorum that forbids the recovery of its lost shar
 });
 
 it.each([
-  ['the intact replica', {}, 15],
-  ['the fork, if the operator chooses it', { from: 'n2' }, 105],
-])('after a revert of most current hosts, a recovery continues with %s', async (_name, options, total) => {
-  const { cluster, world, forksAt, recover, revert, start } = await setUp(3, 3);
+  ['the intact replica', { from: 'n3' }, 15],
+  ['the fork', { from: 'n2' }, 105],
+])(
+  'after a revert of most current hosts, the operator can recover from %s',
+  async (_name, options, total) => {
+    const { cluster, world, forksAt, recover, revert, start } = await setUp(3, 3);
+    expect(await cluster.queryShard('n3', 3, 'ADD a 10')).toBe(15);
+    await world.pass(1000);
+    revert();
+    world.partition([['n1', 'n2'], ['n3']]);
+    await start('n1', 'n2');
+    expect(await cluster.queryShard('n1', 3, 'ADD a 100')).toBe(105);
+    world.heal();
+    await world.pass(10_000);
+    for (const node of ['n1', 'n2']) expect(await forksAt(node)).toContain('is set aside');
+    await expect(recover('n1')).rejects.toThrow(/original on n3 .* fork on n[12] .* n[12] /);
+    await recover('n1', options);
+    expect(await cluster.queryShard('n1', 3, 'GET a')).toBe(total);
+    expect(await forksAt('n1')).toContain('set aside in set-aside/shard-3.1');
+    expect(await forksAt('n3')).toBeUndefined();
+  },
+);
+
+it('a removed host that returns late does not make a recovery drop the writes of a fork that has moved on', async () => {
+  const { cluster, world, crash, forksAt, moveTo, recover, revert, start } = await setUp(4, 3);
   expect(await cluster.queryShard('n3', 3, 'ADD a 10')).toBe(15);
   await world.pass(1000);
+  crash('n3');
   revert();
-  world.partition([['n1', 'n2'], ['n3']]);
   await start('n1', 'n2');
   expect(await cluster.queryShard('n1', 3, 'ADD a 100')).toBe(105);
-  world.heal();
+  await moveTo('n1', 'n2', 'n4');
+  expect(await cluster.queryShard('n1', 3, 'ADD a 100')).toBe(205);
+  await start('n3');
   await world.pass(10_000);
-  for (const node of ['n1', 'n2']) expect(await forksAt(node)).toContain('is set aside');
-  await recover('n1', options);
-  expect(await cluster.queryShard('n1', 3, 'GET a')).toBe(total);
-  expect(await forksAt('n1')).toBeUndefined();
+  await expect(recover('n1')).rejects.toThrow('its history has forked');
+  await recover('n1', { from: 'n1' });
+  expect(await cluster.queryShard('n1', 3, 'GET a')).toBe(205);
+  expect(await forksAt('n4')).toContain('is set aside');
+});
+
+it.each([
+  ['deleted after an ordinary move', false, ['n1', 'n2', 'n4'], undefined],
+  [
+    'set aside if a fork has replaced most of its voters',
+    true,
+    ['n1', 'n4', 'n5'],
+    expect.stringContaining('is set aside'),
+  ],
+])('a replica that 0.8 has stored is %s', async (_name, forks, voters, problem: unknown) => {
+  // Without a wall clock, a leader records no epochs.
+  const watch = Reflect.get(ShardLineages.prototype, 'watch');
+  const asReleased = vi.spyOn(ShardLineages.prototype, 'watch').mockImplementation(function (
+    this: ShardLineages,
+    ...given
+  ) {
+    Object.assign(this, { wallClock: undefined });
+    watch.apply(this, given);
+  });
+  const { cluster, world, crash, forksAt, moveTo, revert, start } = await setUp(5, 3);
+  expect(await cluster.queryShard('n3', 3, 'ADD a 10')).toBe(15);
+  await world.pass(1000);
+  crash('n3');
+  if (forks) {
+    revert();
+    await start('n1', 'n2');
+    for (let write = 0; write < 5; write++) await cluster.queryShard('n1', 3, 'ADD a 100');
+  }
+  asReleased.mockRestore();
+  for (const node of ['n1', 'n2', 'n4', 'n5']) world.crash(node);
+  await start('n1', 'n2', 'n4', 'n5');
+  await moveTo(...voters);
+  await start('n3');
+  await cluster.until('n3 has no replica', () => !cluster.hostsOf(3).includes('n3'));
+  await world.pass(500);
+  expect(await forksAt('n3')).toEqual(problem);
+  expect(await cluster.queryShard('n1', 3, 'GET a')).toBe(forks ? 505 : 15);
 });
 
 it('a replica that has missed too many elections is set aside and refilled, until the operator deletes it', async () => {

@@ -1,6 +1,12 @@
 // Which of two histories of a shard contains the other, and which one is the fork.
+import { systemClock } from '@cluster/core/node';
 import { expect, it } from 'vitest';
 import { descendsFrom, isOutdated, reachesFloor, relationOf } from '../../src/replication/lineage/descent.ts';
+import {
+  ReplicaLineage,
+  type ReplicaLineageOptions,
+  type RunningReplica,
+} from '../../src/replication/lineage/replica-lineage.ts';
 import type { Epoch, Lineage } from '../../src/replication/raft-adapter.ts';
 
 const epoch = (id: number, index: number, term: number, more: Partial<Epoch> = {}): Epoch => ({
@@ -74,4 +80,27 @@ it('a log reaches a floor only with the entry of that epoch', () => {
     log([first, epoch(2, 11, 2)], 30),
   ];
   expect(logs.map((one) => reachesFloor(one, floor))).toEqual([true, true, false, false]);
+});
+
+it('a fork that 0.8 has led does not outrank the replicas that were upgraded before it', () => {
+  const intact = log([epoch(1, 50, 3, { commitIndex: 49 })], 90);
+  const upgraded = log([epoch(2, 101, 9, { commitIndex: 100 })], 101);
+  for (const fork of [log([], 60), upgraded]) expect(both(intact, fork)).toBe('original fork');
+});
+
+it.each([
+  ['cannot be opened', null, 'unprovable'],
+  ['has lost its epochs', { ...log([], 0, 90), isPruned: true }, 'unprovable'],
+  ['is intact', log([], 90), 'unsupported'],
+])('at a leader of 0.8, the proof for a replica that %s', async (_name, lineage, proof) => {
+  const request = (): Promise<never> =>
+    Promise.reject(Object.assign(new Error('unknown message'), { code: 'TRANSPORT_UNKNOWN_TYPE' }));
+  const options = { group: 3, clock: systemClock, messenger: { request } };
+  const replica = new ReplicaLineage(options as unknown as ReplicaLineageOptions);
+  if (lineage !== null) {
+    const running = { log: { onEvent: () => undefined }, history: () => ({ log: 'a', term: 1, lineage }) };
+    replica.opened(running as unknown as RunningReplica);
+    replica.closed();
+  }
+  expect(await replica.proofAt('leader')).toBe(proof);
 });

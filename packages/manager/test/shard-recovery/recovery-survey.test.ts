@@ -4,6 +4,7 @@ import { systemClock } from '@cluster/core/node';
 import { transactionRecord } from '@cluster/transactions';
 import { expect, it } from 'vitest';
 import { controlMessages } from '../../src/messaging/control-messages.ts';
+import type { ReplicaHistory } from '../../src/messaging/lineage-schemas.ts';
 import type { SurvivorReport } from '../../src/messaging/recovery-schemas.ts';
 import type { ShardRecoveryOptions, ShardRecoveryPlan } from '../../src/shard-recovery/recovery-plan.ts';
 import { type SurveyParts, surveyShard } from '../../src/shard-recovery/recovery-survey.ts';
@@ -26,11 +27,15 @@ const having = (
 async function planOf(
   responses: Record<string, Partial<SurvivorReport> | string>,
   options: ShardRecoveryOptions = {},
+  histories: Record<string, ReplicaHistory> = {},
 ): Promise<ShardRecoveryPlan> {
   const entries = [3, 4].map((group) =>
     transactionRecord.put(`decided-${group}`, { outcome: 'committed', participants: [`shard-${group}`] }),
   );
+  const surveyed = new Set<string>();
   const request = async (to: string): Promise<Uint8Array> => {
+    if (surveyed.has(to)) return controlMessages.replicaHistory.response.encode(histories[to] ?? null);
+    surveyed.add(to);
     const given = responses[to] ?? 'TRANSPORT_TIMEOUT';
     if (typeof given === 'string') throw Object.assign(new Error(given), { code: given });
     return controlMessages.recoverySurvey.response.encode({
@@ -69,6 +74,30 @@ it('chooses the survivor by generation, then term, then index, and skips a corru
   expect([source.nodeId, survivors.map(({ nodeId }) => nodeId)]).toEqual(['d', ['d', 'c', 'b', 'a']]);
   expect((await planOf(responses, { from: 'b' })).source.nodeId).toBe('b');
   expect((await planOf(responses, { from: former })).source.nodeId).toBe('a');
+});
+
+it('requires a node to recover from only if the survivors of that generation have both histories', async () => {
+  const fork = having(0, 90, { directory: 'set-aside/shard-3.1' });
+  const responses = { a: having(1, 20), b: fork };
+  for (const from of [undefined, current])
+    await expect(planOf(responses, { from })).rejects.toThrow('its history has forked');
+  for (const from of ['a', 'b']) expect((await planOf(responses, { from })).source.nodeId).toBe(from);
+  expect((await planOf({ b: fork })).source.nodeId).toBe('b');
+  expect((await planOf({ a: having(1, 20, { log: former }), b: fork })).source.nodeId).toBe('b');
+});
+
+it('tells a fork that has not been set aside from a replica that is only ahead', async () => {
+  const historyOf = (commitIndex: number, ...starts: number[]): ReplicaHistory => {
+    const epochs = starts.map((index, at) => ({ index, term: at + 1, id: index, commitIndex: 0, wallMs: 0 }));
+    return {
+      log: current,
+      term: starts.length,
+      lineage: { epochs, isPruned: false, commitIndex, lastIndex: commitIndex },
+    };
+  };
+  const [responses, a] = [{ a: having(1, 20), b: having(2, 90) }, historyOf(20, 1)];
+  await expect(planOf(responses, {}, { a, b: historyOf(90, 1, 11) })).rejects.toThrow('the fork on b');
+  expect((await planOf(responses, {}, { a, b: historyOf(90, 1, 21) })).source.nodeId).toBe('b');
 });
 
 it('names the groups that depend on the revoked nodes, and the transactions in doubt', async () => {

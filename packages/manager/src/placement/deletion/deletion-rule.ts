@@ -74,8 +74,9 @@ export function verdictOn(evidence: DeletionEvidence): Refusal | 'confirmed' {
 }
 
 /**
- * Stands in for the proof of descent at a leader of 0.8, which records no epochs. Either the replica's own history has taken its vote, so
- * that other hosts have that history, or a majority of its voters follow the leader, which is all that Raft itself relies on.
+ * Stands in for the proof of descent where 0.8, which records no epochs, leads or has written the replica. Either the replica's own history
+ * has taken its vote, so that other hosts have that history, or a majority of its voters follow the leader, which is all that Raft
+ * itself relies on.
  */
 export const continuesConfiguration = (
   host: string,

@@ -20,7 +20,7 @@ export type DeletionEvent =
   | { readonly type: 'DRY_RUN_PASSED' }
   | { readonly type: 'CLOSED' }
   | { readonly type: 'CONFIRMED' }
-  /** The replica is a fork, or too old to be compared with the leader. */
+  /** The replica is a fork, or cannot be compared with the leader. */
   | { readonly type: 'UNPROVABLE' }
   | { readonly type: 'REFUSED'; readonly reason: string }
   | { readonly type: 'REOPENED' }

@@ -61,11 +61,13 @@ export class Deletions {
     checkSoon();
   }
 
-  /** For the health report. A recovery of the shard ends them, because the operator has then chosen a history. */
+  /** For the health report. A copy that this node has set aside by itself counts until it is deleted, also after a recovery of the shard. */
   get forkProblems(): readonly string[] {
     const { catalogue, lineages } = this.#options;
     const forks = [...this.#logs.keys()].filter((group) => lineages.of(group).isFork);
-    const kept = this.#kept.all.filter(({ group, log }) => log === catalogue.foundingOf(group)?.log);
+    const kept = this.#kept.all.filter(
+      ({ group, log, reason }) => reason !== undefined || log === catalogue.foundingOf(group)?.log,
+    );
     return [
       ...forks.map(
         (group) =>

@@ -4,13 +4,21 @@ import type { CompleteContext } from '../../context.ts';
 import { managerError } from '../../errors.ts';
 import { numberedShard } from '../../replication/catalogue/catalogue.ts';
 import type { HeldReplica, ShardFiles, ShardHostComponent } from '../../replication/hosting/ports.ts';
-import { groupsSetAside, LogCopy, SetAside } from '../../shard-recovery/set-aside-adapter.ts';
+import { forkTerm } from '../../shard-recovery/recovery-plan.ts';
+import {
+  groupsSetAside,
+  LogCopy,
+  SetAside,
+  type SetAsideReason,
+} from '../../shard-recovery/set-aside-adapter.ts';
 
 export interface KeptReplica {
   readonly group: number;
   readonly log: string | null;
   /** Within the data directory. */
   readonly directory: string;
+  /** Undefined if a recovery has set it aside. */
+  readonly reason: SetAsideReason | undefined;
 }
 
 const rereadMs = 30_000;
@@ -40,7 +48,7 @@ export class KeptReplicas {
   }
 
   /** Copies a closed replica, and then ends it. @returns the directory of the copy. */
-  async add(group: number, replica: HeldReplica, { isFork }: { readonly isFork: boolean }): Promise<string> {
+  async add(group: number, replica: HeldReplica, reason: SetAsideReason): Promise<string> {
     const [bytes, free] = [await this.#shardHost.sizeOf(group), await this.#shardHost.freeBytes()];
     if (free < bytes + Math.min(bytes, reservedBytes))
       throw managerError(
@@ -52,8 +60,8 @@ export class KeptReplicas {
     const directory = await new SetAside(this.#shardHost.files as ShardFiles, group).keep(replica, {
       ...end,
       log: position?.log ?? end.log,
-      // A recovery prefers the survivor with the highest term, which a fork may well have.
-      ...(isFork && { lastTerm: 0 }),
+      ...(reason === 'forked' && { lastTerm: forkTerm }),
+      reason,
       voters: [],
       isCorrupt: false,
     });
@@ -68,8 +76,9 @@ export class KeptReplicas {
     const all: KeptReplica[] = [];
     try {
       for (const group of new Set(await groupsSetAside(files)))
-        for (const { directory, log, type } of await new SetAside(files, group).list())
-          if (type === 'kept') all.push({ group, log, directory });
+        for (const entry of await new SetAside(files, group).list())
+          if (entry.type === 'kept')
+            all.push({ group, log: entry.log, directory: entry.directory, reason: entry.reason });
       this.all = all;
       if (all.length === 0) return;
     } catch (error) {

@@ -37,7 +37,7 @@ const barrierMs = 1000;
 const setAsideReasons = {
   forked: 'its history has forked from that of the shard, as after a start on an old copy of the disk',
   unprovable:
-    "it cannot be opened, or has missed too many elections to be compared with the leader's history",
+    "it cannot be compared with the leader's history: it is unreadable, has missed too many elections, or was stored by 0.8 and has missed several moves",
 } as const;
 
 export class ReplicaDeletion {
@@ -131,7 +131,8 @@ export class ReplicaDeletion {
     if (suspicion() === null) return { type: 'DISMISSED' };
     if (isBackingUp()) return { type: 'REFUSED', reason: 'a backup may be reading the replica' };
     const { commitIndex, lastIndex, log: id, term, voters } = log.status();
-    this.#voters = voters;
+    // A replica that has failed to reopen shows none.
+    if (voters.length > 0) this.#voters = voters;
     const running = { term, commitIndex, lastTerm: log.lastTerm?.() ?? 0 };
     // Until the log ID is committed, only the stored log shows it.
     const replica =
@@ -154,11 +155,12 @@ export class ReplicaDeletion {
       return this.#refused('listed');
     if (proof === 'unprovable') return { type: 'UNPROVABLE' };
     if (verdict === 'ahead') return this.#refused(verdict);
-    const isProved =
-      proof === 'unsupported'
-        ? continuesConfiguration(context.nodeId, this.#voters, votersAt(leaderId))
-        : proof === 'proved';
-    return isProved ? { type: 'CONFIRMED' } : this.#refused('unproved');
+    if (proof === 'unproved') return this.#refused(proof);
+    const voters = votersAt(leaderId);
+    if (proof === 'proved' || continuesConfiguration(context.nodeId, this.#voters, voters))
+      return { type: 'CONFIRMED' };
+    // A leader that has not reported its voters yet will do so, and one of 0.8 may be upgraded. Otherwise no more evidence can come.
+    return proof === 'assumed' && voters.length > 0 ? { type: 'UNPROVABLE' } : this.#refused('unproved');
   }
 
   /** Whether a quorum still counts on this replica, so that the node which says otherwise leads a fork. */
@@ -192,7 +194,7 @@ export class ReplicaDeletion {
     const { context, group, kept, lineage } = this.#options;
     const reason = lineage.setAsideReason ?? 'unprovable';
     return this.#withReplica(async (replica) => {
-      const directory = await kept.add(group, replica, { isFork: reason === 'forked' });
+      const directory = await kept.add(group, replica, reason);
       lineage.ended();
       context.logger.log('error', 'set a replica aside that may have writes which its shard lacks', {
         group,

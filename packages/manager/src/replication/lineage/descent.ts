@@ -12,6 +12,8 @@ interface Divergence {
   readonly own: readonly Epoch[];
   readonly other: readonly Epoch[];
   readonly index: number;
+  /** If not, the logs begin with entries of 0.8, which records no epochs. Those may differ too. */
+  readonly hasCommonEpoch: boolean;
 }
 
 /** Null if the last common epoch may have been pruned. */
@@ -23,14 +25,17 @@ function divergenceOf(own: Lineage, other: Lineage): Divergence | null {
     epochs.slice(epochs.findIndex(({ id }) => id === common?.id) + 1);
   const [ofOwn, ofOther] = [later(own), later(other)];
   const index = Math.min(ofOwn[0]?.index ?? Infinity, ofOther[0]?.index ?? Infinity);
-  return { own: ofOwn, other: ofOther, index };
+  return { own: ofOwn, other: ofOther, index, hasCommonEpoch: common !== undefined };
 }
 
 /** Raft takes the entries of two leaders with the same term for the same entries, and would never repair the difference. */
 const shareTerm = ({ own, other }: Divergence): boolean =>
   own.some(({ term }) => other.some((epoch) => epoch.term === term));
 
-/** The proof that a replica may follow `survivor`, or be deleted: that has every entry which the replica knows to be committed. */
+/**
+ * The proof that a replica may follow `survivor`, or be deleted: that has every entry which the replica knows to be committed.
+ * Unless they `shareEpoch`, it only assumes that they have the same entries from 0.8.
+ */
 export function descendsFrom(survivor: Lineage, replica: Lineage): boolean {
   if (replica.lastIndex === 0) return true;
   const divergence = divergenceOf(replica, survivor);
@@ -41,6 +46,12 @@ export function descendsFrom(survivor: Lineage, replica: Lineage): boolean {
     !shareTerm(divergence)
   );
 }
+
+export const shareEpoch = (own: Lineage, other: Lineage): boolean =>
+  divergenceOf(own, other)?.hasCommonEpoch === true;
+
+/** Whether a replica has lost its epochs together with its snapshot. */
+export const isUnknown = ({ epochs, isPruned }: Lineage): boolean => isPruned && epochs.length === 0;
 
 /** Whether `survivor` has pruned every epoch that could prove its descent from the replica. */
 export const isOutdated = (replica: Lineage, survivor: Lineage): boolean =>
@@ -70,10 +81,14 @@ export function relationOf(own: Lineage, other: Lineage): Relation {
 /**
  * A leader that was elected without a committed entry of the common epoch has begun the fork. If neither was, only the wall clocks tell
  * which election came first. A wrong clock sets the wrong replicas aside, and deletes nothing.
+ *
+ * Without a common epoch the indexes say nothing, because 0.8 may have led a fork past any of them. The history that was upgraded first
+ * stays: a revert can undo an upgrade.
  */
-function cameFirst({ own: [own], other: [other] }: Divergence): boolean {
-  if (own === undefined || other === undefined) return own === undefined;
-  if (own.commitIndex >= other.index || other.commitIndex >= own.index) return own.commitIndex >= other.index;
+function cameFirst({ own: [own], other: [other], hasCommonEpoch }: Divergence): boolean {
+  if (own === undefined || other === undefined) return (hasCommonEpoch ? own : other) === undefined;
+  if (hasCommonEpoch && (own.commitIndex >= other.index || other.commitIndex >= own.index))
+    return own.commitIndex >= other.index;
   return (own.wallMs - other.wallMs || own.id - other.id) < 0;
 }
 

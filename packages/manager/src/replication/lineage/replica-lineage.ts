@@ -13,7 +13,7 @@ import { type Reply, tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import type { CompleteLog } from '../ports.ts';
 import type { Lineage } from '../raft-adapter.ts';
-import { descendsFrom, isOutdated, reachesFloor, relationOf } from './descent.ts';
+import { descendsFrom, isOutdated, isUnknown, reachesFloor, relationOf, shareEpoch } from './descent.ts';
 
 export interface ReplicaLineageOptions {
   readonly group: number;
@@ -41,11 +41,12 @@ interface ReportedMembers {
 /**
  * What the history of a shard's leader says about the local replica.
  * - `proved`: it has all that the replica knows to be committed.
- * - `unprovable`: the epochs that could show this are pruned, or the replica cannot be opened.
+ * - `assumed`: nothing contradicts that, but 0.8 has written the replica's entries, so they have no epoch in common.
+ * - `unprovable`: the epochs that could show this are pruned or lost, or the replica cannot be opened.
  * - `unsupported`: the leader runs 0.8.
  * - `unproved`: it does not respond, or lacks such entries.
  */
-export type Proof = 'proved' | 'unprovable' | 'unsupported' | 'unproved';
+export type Proof = 'proved' | 'assumed' | 'unprovable' | 'unsupported' | 'unproved';
 
 const call = { timeoutMs: 2000, failFast: true, priority: 'High' } as const;
 const recheckMs = { first: 100, last: 5000 };
@@ -146,14 +147,16 @@ export class ReplicaLineage {
       if (running === null || running !== this.#running) return false;
       const { leaderId, learners, standing, voters } = running.log.status();
       // 0.8 has no proof, but a node from outside at least must not take a voter from its leader.
-      if (reply.type === 'unsupported')
-        return leaderId === null || standing !== 'voter' || [...voters, ...learners].includes(from);
+      const isPlausible =
+        leaderId === null || standing !== 'voter' || [...voters, ...learners].includes(from);
+      if (reply.type === 'unsupported') return isPlausible;
       if (reply.type !== 'response' || reply.value?.term !== term) return false;
       const [own, leader] = [running.history(), reply.value];
       // Raft compares log IDs itself.
       if (own.log !== null && leader.log !== null && own.log !== leader.log) return true;
       if (own.log === null && own.lineage.commitIndex === 0) return true;
-      if (descendsFrom(leader.lineage, own.lineage)) return true;
+      if (descendsFrom(leader.lineage, own.lineage))
+        return isPlausible || shareEpoch(own.lineage, leader.lineage);
       if (leaderId === null && own.log === leader.log && isOutdated(own.lineage, leader.lineage)) {
         this.#isStranded = true;
         this.#options.onChange();
@@ -168,11 +171,15 @@ export class ReplicaLineage {
   /** For a deletion. Only the result for a closed replica is final. */
   async proofAt(leaderId: string): Promise<Proof> {
     const reply = await this.#exchange(leaderId);
+    const own = this.history ?? this.#closed;
+    if (own === null || isUnknown(own.lineage)) return 'unprovable';
     if (reply.type === 'unsupported') return 'unsupported';
     if (reply.type !== 'response' || reply.value === null) return 'unproved';
-    const [own, leader] = [this.history ?? this.#closed, reply.value];
-    if (own === null || isOutdated(own.lineage, leader.lineage)) return 'unprovable';
-    return descendsFrom(leader.lineage, own.lineage) ? 'proved' : 'unproved';
+    const { lineage } = reply.value;
+    if (isOutdated(own.lineage, lineage)) return 'unprovable';
+    if (!descendsFrom(lineage, own.lineage)) return 'unproved';
+    // Without a committed log ID, it has at most the restored entries with which the leader's log began.
+    return own.log === null || shareEpoch(own.lineage, lineage) ? 'proved' : 'assumed';
   }
 
   /** Call it when the replica, the floor or a witness has changed. */
