@@ -308,7 +308,7 @@ async function openNode(
     });
     const expectsPlacement = parts.placement !== undefined;
     const lineages = expectsPlacement
-      ? new ShardLineages({ clock, wallClock, messenger, catalogue, onBug: onError })
+      ? new ShardLineages({ nodeId, clock, tracer, wallClock, messenger, catalogue, onBug: onError })
       : null;
     const targets =
       declared.count === null

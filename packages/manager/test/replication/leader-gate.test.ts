@@ -4,14 +4,19 @@ import { ManualClock } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
 import { LeaderGate } from '../../src/replication/lineage/leader-gate.ts';
 
-/** The replica has entries, and is in term 5. */
-function setUp() {
+/** The replica has entries unless `isEmpty`, and is in term 5. */
+function setUp(isEmpty = false) {
   const clock = new ManualClock();
   const verdicts: ((isProved: boolean) => void)[] = [];
   const delivered: string[] = [];
   const gate = new LeaderGate({
+    nodeId: 'n1',
+    group: 3,
     clock,
-    replica: () => ({ term: 5, isEmpty: false }),
+    onBug: (error) => {
+      throw error;
+    },
+    replica: () => ({ term: 5, isEmpty }),
     verify: (_from, _term, done) => verdicts.push(done),
     deliver: (from) => delivered.push(from),
   });
@@ -61,4 +66,31 @@ it('lets Raft depose the leader of an earlier term, but not believe that its con
   send('a', append(4));
   send('b', { type: 'leftOut', term: 4, index: 900, indexTerm: 4 });
   expect(delivered).toEqual(['a']);
+});
+
+it('ignores the verdict on an earlier term of the sender', () => {
+  const { delivered, send, verdicts } = setUp();
+  send('a', append(5));
+  send('a', append(6));
+  verdicts[0]?.(true);
+  expect(delivered).toEqual([]);
+  verdicts[1]?.(true);
+  expect(delivered).toEqual(['a']);
+});
+
+it('verifies a later term of a refused sender immediately, and holds its messages past the retry delay', async () => {
+  const { clock, delivered, send, verdicts } = setUp();
+  send('a', append(5));
+  verdicts[0]?.(false);
+  send('a', append(6));
+  await clock.advance(100);
+  verdicts[1]?.(true);
+  expect(delivered).toEqual(['a']);
+});
+
+it('needs no proof for an empty replica', () => {
+  const { delivered, send, verdicts } = setUp(true);
+  send('a', append(5));
+  send('a', append(5));
+  expect([delivered, verdicts]).toEqual([['a', 'a'], []]);
 });

@@ -39,9 +39,9 @@ const routine: Readonly<Record<string, string>> = {
   'manager.commandVersion': 'UPGRADE_POSSIBLE, VERSION_REPORTED',
   'manager.catalogue': 'SETTLED, UNSETTLED, SURVEYED, FETCHED, CONFIRMED, after retry',
   'manager.comparison': 'CHECK_DUE, MEMBERS_REPORTED, STEP_APPLIED, after pause, after settle',
-  // REFUSED: the replica is kept, and the attempt is repeated.
+  // REFUSED: the replica is kept, and the attempt is repeated. UNPROVABLE: setting it aside logs an error.
   'manager.deletion':
-    'SUSPECTED, DISMISSED, after backoff, DRY_RUN_PASSED, CLOSED, CONFIRMED, REFUSED, REOPENED, DELETED',
+    'SUSPECTED, DISMISSED, after backoff, DRY_RUN_PASSED, CLOSED, CONFIRMED, UNPROVABLE, REFUSED, REOPENED, DELETED',
   'manager.divergence': 'MISMATCH, comparing:CHECKSUM_REPORTED, after poll',
   'manager.founding': 'SETTLED, UNSETTLED, SURVEYED, CONFIRMED, after retry',
   // LOCK_FAILED, UNCONFIRMED: the attempt is repeated. FENCE_CHECKED: the coordinator records a refusal.
@@ -49,6 +49,8 @@ const routine: Readonly<Record<string, string>> = {
     'SUSPECTED, after backoff, LOCKED, LOCK_FAILED, UNCONFIRMED, COMPARED, FENCE_CHECKED, DISCARDED, CLOSED, SET_ASIDE, DELETED, INSTALLED, OPENED, UNLOCKED',
   'manager.leaderBalance':
     'GROUPS_CHANGED, after poll, NO_SURPLUS, SURVEYED, OFFER_RETURNED, TRANSFERRED, after pause',
+  // REFUSED: the sender's next message is verified again, as after any lost response.
+  'manager.leaderGate': 'CONTACTED, PROVED, REFUSED, after retry',
   // REFUSED: the step is retried.
   'manager.move': 'SETTLED, STEP_DUE, OPENED, COMMITTED, VOTERS_RESPONDED, TRANSFERRED, REFUSED',
   'manager.planner':

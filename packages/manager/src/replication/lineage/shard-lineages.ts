@@ -1,5 +1,5 @@
 /** Connects the `ReplicaLineage` of each placed shard to its replica, to the other hosts and to the main log. */
-import type { Clock, WallClock } from '@cluster/core';
+import type { Clock, Tracer, WallClock } from '@cluster/core';
 import { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
 import { handleControl } from '../../messaging/control.ts';
@@ -16,7 +16,9 @@ import { LeaderGate } from './leader-gate.ts';
 import { ReplicaLineage } from './replica-lineage.ts';
 
 export interface ShardLineagesOptions {
+  readonly nodeId: string;
   readonly clock: Clock;
+  readonly tracer: Tracer | undefined;
   readonly wallClock: WallClock;
   readonly messenger: Pick<MessengerComponent, 'handle' | 'isConnected' | 'request'>;
   readonly catalogue: Pick<CatalogueComponent, 'foundingOf' | 'onChange' | 'replicas'> & {
@@ -34,6 +36,7 @@ export class ShardLineages {
   readonly wallClock: WallClock;
   readonly #options: ShardLineagesOptions;
   readonly #lineages = new Map<number, ReplicaLineage>();
+  readonly #gates = new Map<number, LeaderGate>();
   readonly #listeners: (() => void)[] = [];
   #mainLog: Pick<CompleteLog, 'status'> | undefined;
 
@@ -77,7 +80,8 @@ export class ShardLineages {
   gate(group: number, deliver: Receiver): Receiver {
     const lineage = this.of(group);
     const gate = new LeaderGate({
-      clock: this.#options.clock,
+      ...this.#options,
+      group,
       replica: () => {
         const { history } = lineage;
         return { term: history?.term ?? 0, isEmpty: history?.lineage.lastIndex === 0 };
@@ -85,12 +89,15 @@ export class ShardLineages {
       verify: (from, term, done) => lineage.verifyLeader(from, term, done),
       deliver,
     });
+    this.#gates.get(group)?.stop();
+    this.#gates.set(group, gate);
     return (from, bytes) => gate.receive(from, bytes);
   }
 
   /** Call it when a replica has started. @returns its log, which passes no read barrier while it is superseded. */
   attach(group: number, log: CompleteLog, history: () => ReplicaHistory): CompleteLog {
     const lineage = this.of(group);
+    const gate = this.#gates.get(group);
     lineage.opened({ log, history });
     return {
       ...log,
@@ -100,7 +107,13 @@ export class ShardLineages {
         if (lineage.isSuperseded) throw superseded(group);
         return index;
       },
-      stop: () => log.stop().finally(() => lineage.closed()),
+      stop: () =>
+        log.stop().finally(() => {
+          gate?.stop();
+          // The gate would keep the stopped replica in memory.
+          if (this.#gates.get(group) === gate) this.#gates.delete(group);
+          lineage.closed();
+        }),
     };
   }
 
