@@ -17,6 +17,7 @@ export { catalogueMachine } from './replication/catalogue/catalogue.machine.ts';
 export { foundingMachine } from './replication/founding/founding.machine.ts';
 export { leaderBalanceMachine } from './leadership/leader-balance/leader-balance.machine.ts';
 export { leaderGateMachine } from './replication/lineage/leader-gate.machine.ts';
+export { lineageMachine } from './replication/lineage/lineage.machine.ts';
 export { moveMachine } from './replication/targets/move.machine.ts';
 export { plannerMachine } from './placement/planner/planner.machine.ts';
 export { replicaProgressMachine } from './replication/progress/progress.machine.ts';

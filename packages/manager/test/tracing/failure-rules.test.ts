@@ -51,6 +51,8 @@ const routine: Readonly<Record<string, string>> = {
     'GROUPS_CHANGED, after poll, NO_SURPLUS, SURVEYED, OFFER_RETURNED, TRANSFERRED, after pause',
   // REFUSED: the sender's next message is verified again, as after any lost response.
   'manager.leaderGate': 'CONTACTED, PROVED, REFUSED, after retry',
+  // STRANDED: `manager.deletion` sets the replica aside.
+  'manager.lineage': 'OPENED, CLOSED, ENDED, CHANGED, after recheck, CHECKED, STRANDED, FLOOR_SENT',
   // REFUSED: the step is retried.
   'manager.move': 'SETTLED, STEP_DUE, OPENED, COMMITTED, VOTERS_RESPONDED, TRANSFERRED, REFUSED',
   'manager.planner':

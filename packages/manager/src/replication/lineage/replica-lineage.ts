@@ -5,8 +5,9 @@
  * - A *witness* is the history of another replica. It needs no main log, which may have been reverted too.
  *
  * A replica that contradicts either is *superseded*: it does not serve, change its members, or report a configuration.
+ * `lineage.machine.ts` decides when to check that, and what to do about it.
  */
-import type { Clock, TimerHandle } from '@cluster/core';
+import { assert, type Clock, Driver, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
 import { controlMessages } from '../../messaging/control-messages.ts';
 import type { Floor, FloorRequest, ReplicaHistory } from '../../messaging/lineage-schemas.ts';
 import { type Reply, tryControl } from '../../messaging/peer-support.ts';
@@ -14,10 +15,13 @@ import type { MessengerComponent } from '../../messaging/ports.ts';
 import type { CompleteLog } from '../ports.ts';
 import type { Lineage } from '../raft-adapter.ts';
 import { descendsFrom, isOutdated, isUnknown, reachesFloor, relationOf, shareEpoch } from './descent.ts';
+import { type Findings, type LineageEvent, lineageMachine } from './lineage.machine.ts';
 
 export interface ReplicaLineageOptions {
+  readonly nodeId: string;
   readonly group: number;
   readonly clock: Clock;
+  readonly tracer: Tracer | undefined;
   readonly messenger: Pick<MessengerComponent, 'isConnected' | 'request'>;
   readonly floor: () => Floor | null;
   /** Never rejects. */
@@ -48,8 +52,10 @@ interface ReportedMembers {
  */
 export type Proof = 'proved' | 'assumed' | 'unprovable' | 'unsupported' | 'unproved';
 
+type Effect = MachineEffect<typeof lineageMachine>;
+
 const call = { timeoutMs: 2000, failFast: true, priority: 'High' } as const;
-const recheckMs = { first: 100, last: 5000 };
+const noFloorDue = { isFloorDue: false, floor: null } as const;
 
 export class ReplicaLineage {
   readonly #options: ReplicaLineageOptions;
@@ -61,12 +67,11 @@ export class ReplicaLineage {
   /** By node: what it had reported when it was last asked. */
   readonly #asked = new Map<string, string>();
   readonly #due = new Set<string>();
-  /** The replica has no leader, and cannot follow the one that has contacted it. */
-  #isStranded = false;
-  #isRecordingFloor = false;
-  #wasSuperseded = false;
-  #timer: TimerHandle | null = null;
-  #delayMs = recheckMs.first;
+  /** Null until a replica opens: a node hosts few of the shards. */
+  #machine: {
+    readonly core: MachineCore<typeof lineageMachine>;
+    readonly driver: Driver<LineageEvent, Effect>;
+  } | null = null;
 
   constructor(options: ReplicaLineageOptions) {
     this.#options = options;
@@ -75,23 +80,22 @@ export class ReplicaLineage {
   opened(replica: RunningReplica): void {
     this.#running = replica;
     this.#closed = null;
-    this.#isStranded = false;
     this.#asked.clear();
     replica.log.onEvent(() => this.#running === replica && this.check());
-    this.check();
+    this.#machine ??= this.#createMachine();
+    this.#dispatch({ type: 'OPENED' });
   }
 
   closed(): void {
     this.#closed = this.history ?? this.#closed;
     this.#running = null;
-    this.#timer?.cancel();
-    this.#timer = null;
+    this.#dispatch({ type: 'CLOSED' });
   }
 
   /** The closed replica was deleted or set aside. */
   ended(): void {
     this.#closed = null;
-    this.#isStranded = false;
+    this.#dispatch({ type: 'ENDED' });
   }
 
   /** Null unless the replica is open. */
@@ -114,7 +118,7 @@ export class ReplicaLineage {
     const own = this.history ?? this.#closed;
     if (own === null) return null;
     if (this.#witnessesOf(own).some((other) => relationOf(own.lineage, other) === 'fork')) return 'forked';
-    return this.#isStranded ? 'unprovable' : null;
+    return this.#isIn('follower.stranded') ? 'unprovable' : null;
   }
 
   /** Whether it is superseded for good, unlike a follower that only lags. */
@@ -157,10 +161,8 @@ export class ReplicaLineage {
       if (own.log === null && own.lineage.commitIndex === 0) return true;
       if (descendsFrom(leader.lineage, own.lineage))
         return isPlausible || shareEpoch(own.lineage, leader.lineage);
-      if (leaderId === null && own.log === leader.log && isOutdated(own.lineage, leader.lineage)) {
-        this.#isStranded = true;
-        this.#options.onChange();
-      }
+      if (leaderId === null && own.log === leader.log && isOutdated(own.lineage, leader.lineage))
+        this.#dispatch({ type: 'STRANDED' });
       return false;
     };
     this.#exchange(from)
@@ -184,22 +186,69 @@ export class ReplicaLineage {
 
   /** Call it when the replica, the floor or a witness has changed. */
   check(): void {
-    if (this.#running === null || (this.#timer !== null && this.#delayMs === recheckMs.first)) return;
-    this.#checkAfter(recheckMs.first);
+    // The machine would ignore it, and the trace would record each one.
+    if (this.#running !== null && !this.#isIn('replica.open.changed')) this.#dispatch({ type: 'CHANGED' });
   }
 
-  #checkAfter(delayMs: number): void {
-    this.#timer?.cancel();
-    this.#delayMs = delayMs;
-    this.#timer = this.#options.clock.setTimer(delayMs, () => {
-      this.#timer = null;
-      const { isSuperseded } = this;
-      if (isSuperseded || this.#wasSuperseded) this.#options.onChange();
-      this.#wasSuperseded = isSuperseded;
-      for (const nodeId of this.#due) this.#poll(nodeId).catch(this.#options.onBug);
-      // Raft has no event for a commit.
-      if (isSuperseded || this.#advanceFloor()) this.#checkAfter(Math.min(2 * delayMs, recheckMs.last));
+  /** Call it when the catalogue has changed. Most changes concern another shard, and must not add steps to the trace for this one. */
+  noteCatalogue(): void {
+    if (this.#isIn('replica.open.idle')) {
+      const { isFloorDue, isSuperseded } = this.#findings();
+      if (!isFloorDue && !isSuperseded) return;
+    }
+    this.check();
+  }
+
+  #isIn(state: string): boolean {
+    return this.#machine?.core.state.split(' | ').includes(state) === true;
+  }
+
+  #dispatch(event: LineageEvent): void {
+    this.#machine?.driver.dispatch(event);
+  }
+
+  #createMachine(): { core: MachineCore<typeof lineageMachine>; driver: Driver<LineageEvent, Effect> } {
+    const { clock, group, nodeId, onBug, tracer } = this.#options;
+    const core = new MachineCore(lineageMachine);
+    const driver = new Driver<LineageEvent, Effect>({
+      node: nodeId,
+      name: `lineage:${group}`,
+      completions: { FLOOR_SENT: ['recordFloor'] },
+      core,
+      clock,
+      tracer,
+      onBug,
+      view: () => ({ group, lineage: core.state }),
+      execute: (effect) => this.#execute(effect),
     });
+    return { core, driver };
+  }
+
+  #execute(effect: Effect): void {
+    const { floor: recorded, group, onBug, onChange, recordFloor } = this.#options;
+    switch (effect.type) {
+      // The machine performs its assignments itself.
+      case 'doubleDelay':
+      case 'resetDelay':
+        return;
+      case 'checkReplica':
+        return this.#dispatch({ type: 'CHECKED', ...this.#findings() });
+      case 'reportChange':
+        return onChange();
+      case 'retryRequests':
+        for (const nodeId of this.#due) this.#poll(nodeId).catch(onBug);
+        return;
+      case 'recordFloor':
+        assert(effect.floor !== null, 'only a committed floor is recorded');
+        recordFloor({ group, floor: effect.floor, previous: recorded() })
+          .finally(() => this.#dispatch({ type: 'FLOOR_SENT' }))
+          .catch(onBug);
+    }
+  }
+
+  #findings(): Findings {
+    const { isSuperseded } = this;
+    return { isSuperseded, ...(isSuperseded ? noFloorDue : this.#dueFloor()) };
   }
 
   async #poll(nodeId: string): Promise<void> {
@@ -245,28 +294,23 @@ export class ReplicaLineage {
     );
   }
 
-  /** The leader records each finished move, and any replica replaces the floor of a fork. @returns whether that is still due. */
-  #advanceFloor(): boolean {
-    const { floor: recorded, group, onBug, recordFloor } = this.#options;
+  /** The leader records each finished move, and any replica replaces the floor of a fork. */
+  #dueFloor(): Omit<Findings, 'isSuperseded'> {
     const [own, status] = [this.history, this.#running?.log.status()];
-    if (own === null || own.log === null || status === undefined) return false;
+    if (own === null || own.log === null || status === undefined) return noFloorDue;
     const { commitIndex, epochs } = own.lineage;
     const { learners, membersIndex, role } = status;
     const current = this.#floorOf(own);
     const hasMoved = role === 'leader' && learners.length === 0 && membersIndex > (current?.index ?? 0);
-    if (!hasMoved && (current === null || !this.#isOfFork(current, own))) return false;
+    if (!hasMoved && (current === null || !this.#isOfFork(current, own))) return noFloorDue;
     const epoch = epochs.findLast(({ index }) => index <= commitIndex);
-    if (epoch === undefined || membersIndex > commitIndex || this.#isRecordingFloor) return true;
+    if (epoch === undefined || membersIndex > commitIndex) return { isFloorDue: true, floor: null };
     const floor = {
       log: own.log,
       id: epoch.id,
       term: epoch.term,
       index: Math.max(epoch.index, membersIndex),
     };
-    this.#isRecordingFloor = true;
-    recordFloor({ group, floor, previous: recorded() })
-      .finally(() => (this.#isRecordingFloor = false))
-      .catch(onBug);
-    return true;
+    return { isFloorDue: true, floor };
   }
 }

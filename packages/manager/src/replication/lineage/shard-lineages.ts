@@ -53,7 +53,7 @@ export class ShardLineages {
       // The sender retries until its own main log shows the floor.
       catalogue.recordFloor(request, new Deadline(clock, recordMs, undefined)).catch(() => undefined),
     );
-    catalogue.onChange(() => this.#lineages.forEach((lineage) => lineage.check()));
+    catalogue.onChange(() => this.#lineages.forEach((lineage) => lineage.noteCatalogue()));
   }
 
   of(group: number): ReplicaLineage {

@@ -6,7 +6,7 @@ import type { TraceView } from '@cluster/core';
 export const mainGroup = 'raft:0';
 
 const groupCore =
-  /^(?:raft|comparison|divergence|commandVersion|replicaProgress|move|deletion|generation|leaderGate|shardRecovery):(\d+)$/;
+  /^(?:raft|comparison|divergence|commandVersion|replicaProgress|move|deletion|generation|leaderGate|lineage|shardRecovery):(\d+)$/;
 
 /** The group that a core belongs to, as the name of its Raft core; undefined for a core of the whole node. */
 export function groupOf(core: string): string | undefined {
