@@ -21,9 +21,9 @@ export async function describeSeeds(
   if (kind === undefined) throw new RangeError(`there is no world ${name}`);
   describe(`${name}, seeds ${first} to ${last}`, () => {
     const coverage: Record<string, number> = {};
-    const ranges = Array.from({ length: (last - first + 1) / chunk }, (_, i) => ({
+    const ranges = Array.from({ length: Math.ceil((last - first + 1) / chunk) }, (_, i) => ({
       first: first + i * chunk,
-      last: first + (i + 1) * chunk - 1,
+      last: Math.min(last, first + (i + 1) * chunk - 1),
     }));
     for (const [i, range] of ranges.entries())
       test(
@@ -33,7 +33,7 @@ export async function describeSeeds(
           const report = runSeeds(kind, range, { failures });
           addCounts(coverage, report.coverage);
           expect(report.violations.map(({ message, trace }) => `${message} (${trace})`)).toEqual([]);
-          expect(report.seeds).toBe(chunk);
+          expect(report.seeds).toBe(range.last - range.first + 1);
         },
       );
 
