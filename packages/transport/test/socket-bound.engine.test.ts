@@ -80,8 +80,6 @@ it('writes nothing to a socket that has filled again before its drain event arri
 
 it.each(['a Critical message', 'a ping', 'the answer to a ping'])(
   'has 32 ms in flight for one priority, for which %s waits only once',
-  // The second wait is from 2 to 6 ms, depending on the seed. The bound below is that of this seed.
-  { tags: ['fixed-seeds'] },
   (what) => {
     const world = new EngineWorld();
     const [a, b] = [world.boot('a'), world.boot('b')];
@@ -114,7 +112,10 @@ it.each(['a Critical message', 'a ping', 'the answer to a ping'])(
     expect(firstMs).toBeLessThan(36);
     const secondMs = criticalMs();
     expect(secondMs).toBeGreaterThan(0);
-    expect(secondMs).toBeLessThan(4);
+    // A sample of the round-trip time includes up to three messages. Two such round trips and `inFlightDelayMs` hold 7.5 messages, or
+    // 8.6 if a rate sample is one message too high, and a message that begins below the bound is sent whole.
+    const { bytesPerMs, latencyMs } = world.network;
+    expect(secondMs).toBeLessThan((9 * body.length) / bytesPerMs + 2 * latencyMs);
   },
 );
 
