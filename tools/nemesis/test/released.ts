@@ -23,6 +23,7 @@ export const releases: readonly Release[] = [
   { version: '0.5', commit: '9b256300', binding: 'current' },
   { version: '0.6', commit: '7ce9fdcd', binding: 'current' },
   { version: '0.7', commit: 'cc24f555', binding: 'current' },
+  { version: '0.8', commit: '4cad956a', binding: 'current' },
 ];
 
 export type Packages = typeof Manager & Partial<Pick<typeof Sql, 'sqlite'>>;
