@@ -13,10 +13,12 @@ const files = (suffix: string): string[] => [`test/**/*${suffix}`, `{packages,to
 
 const tool = (path: string): string => join(import.meta.dirname, 'tools/check/src', path);
 
+const setup = [tool('test-setup/cpu-time.ts'), tool('test-setup/fixed-seed.ts')];
+
 /** Importing the packages takes longer than most test files, so these share their processes, one file after the other. */
 const shared = {
   isolate: false,
-  setupFiles: [tool('test-setup/fixed-seed.ts'), tool('test-setup/restore-process.ts')],
+  setupFiles: [...setup, tool('test-setup/restore-process.ts')],
   // Simulations allocate much short-lived garbage, and the other workers keep the other cores busy. These flags save a quarter of the CPU time.
   execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64', '--single-threaded-gc'],
 };
@@ -45,14 +47,14 @@ const projects = [
   {
     name: 'isolated',
     include: files('.isolated.system.test.ts'),
-    setupFiles: [tool('test-setup/fixed-seed.ts')],
+    setupFiles: setup,
   },
-  { name: 'night', include: files('.night.test.ts'), setupFiles: [tool('test-setup/fixed-seed.ts')] },
+  { name: 'night', include: files('.night.test.ts'), setupFiles: setup },
 ];
 
 const tags = [
   { name: 'fixed-seeds', description: 'TEST_SEED_SHIFT does not apply.' },
-  { name: 'night', description: 'Too slow for CI: `pnpm night` runs it.' },
+  { name: 'night', description: 'Too slow for CI: the release suite and `pnpm night` run it.' },
 ];
 
 export default defineConfig(({ mode }) => ({

@@ -1,6 +1,5 @@
-import { writeFileSync } from 'node:fs';
 import type { Reporter, SerializedError, TestModule, TestRunEndReason } from 'vitest/node';
-import { type Counts, durationsFileVariable, vitestLine } from './counts.ts';
+import { type Counts, vitestLine } from './counts.ts';
 
 /**
  * Counts vitest's own results. A file that fails to load or whose hook fails has no failed test: it counts as one
@@ -12,23 +11,10 @@ export default class CountReporter implements Reporter {
     errors: readonly SerializedError[],
     reason: TestRunEndReason,
   ): void {
-    const durationsFile = process.env[durationsFileVariable];
-    if (durationsFile !== undefined)
-      writeFileSync(durationsFile, `${JSON.stringify(durationsOf(modules), null, 2)}\n`);
     const counts = countResults(modules, errors.length);
     const failed = reason !== 'passed' && counts.failed === 0 ? 1 : counts.failed;
     process.stdout.write(`${vitestLine({ ...counts, failed })}\n`);
   }
-}
-
-/** Slowest first. A file's time includes its imports and hooks. */
-function durationsOf(modules: readonly TestModule[]): readonly object[] {
-  return modules
-    .map((testModule) => {
-      const { collectDuration, duration } = testModule.diagnostic();
-      return { file: testModule.relativeModuleId, ms: Math.round(collectDuration + duration) };
-    })
-    .toSorted((a, b) => b.ms - a.ms);
 }
 
 export function countResults(modules: readonly TestModule[], errors = 0): Counts {

@@ -1,3 +1,5 @@
+import type { Cost } from './test-costs.ts';
+
 /** The result of a test run. */
 export interface Counts {
   readonly passed: number;
@@ -7,8 +9,29 @@ export interface Counts {
 
 export const noCounts: Counts = { passed: 0, failed: 0, skipped: 0 };
 
-/** The file a test run writes the duration of each test file to. */
-export const durationsFileVariable = 'TEST_DURATIONS_FILE';
+/** The result of one test file. */
+export interface FileResult {
+  /** Relative to the root. */
+  readonly file: string;
+  readonly counts: Counts;
+  /** Including its imports and hooks. */
+  readonly ms: number;
+  readonly cost: Cost;
+}
+
+const filePrefix = 'vitest file ';
+
+/** The line with which vitest reports a file. */
+export const fileLine = (result: FileResult): string => `${filePrefix}${JSON.stringify(result)}`;
+
+export const fileResultIn = (line: string): FileResult | undefined =>
+  line.startsWith(filePrefix) ? (JSON.parse(line.slice(filePrefix.length)) as FileResult) : undefined;
+
+/** Each step of the check counts as one test. */
+export function countsOfSteps(steps: readonly { readonly ok: boolean }[]): Counts {
+  const passed = steps.filter(({ ok }) => ok).length;
+  return { passed, failed: steps.length - passed, skipped: 0 };
+}
 
 /** The directory of a test file's package, as in `packages/raft`. */
 export const packageOf = (file: string): string =>

@@ -12,14 +12,17 @@ export {
 } from './generated.ts';
 export { type ExportedMachine, exportedMachines } from './machines.ts';
 export { type MutateOptions, type MutationResult, runMutation, type Survivor } from './mutation/mutate.ts';
+export { mutantsOf } from './mutation/mutants.ts';
 export { reportLines } from './mutation/report.ts';
 export { errorTypes } from './error-types.ts';
 export { optionTypes } from './option-types.ts';
 export { classExamples } from './reference/class-pages.ts';
 export { reference } from './reference/reference.ts';
 export { checkSteps } from './steps.ts';
-export { nightFiles, seededFiles } from './test-files.ts';
+export { TestCosts } from './test-costs.ts';
+export { hasNightTag, isNightFile, nightFiles, seededFiles } from './test-files.ts';
 export { seedShiftVariable } from './test-setup/seed-shift.ts';
 export { runTests, type TestOptions } from './tests.ts';
 export { runTurbo } from './turbo.ts';
+export { runVerify, type VerifyOptions, type VerifyReport } from './verify.ts';
 export { sourceFiles, workspaceRoot } from './workspace.ts';

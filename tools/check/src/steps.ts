@@ -11,6 +11,7 @@ import { checkImports, importRules } from './import-rules.ts';
 import { optionTypes } from './option-types.ts';
 import { reference } from './reference/reference.ts';
 import { runTool, type SubprocessResult } from './subprocess.ts';
+import { TestCosts } from './test-costs.ts';
 import { runTurbo } from './turbo.ts';
 import { workspacePackages } from './workspace.ts';
 
@@ -71,6 +72,12 @@ export const checkSteps: readonly CheckStep[] = [
     what: 'packages use what they declare, and lower layers do not declare higher ones',
     fix: 'declare the dependency in package.json, or remove the import',
     run: (root) => runTool(root, 'turbo', ['boundaries']),
+  },
+  {
+    name: 'budget',
+    what: 'the recorded costs of the tests fit into the budget of CI',
+    fix: 'record a new file with pnpm test --no-check --record <file>; move tests to the release suite as docs/guides/developing.md says',
+    run: (root) => Promise.resolve(lines(new TestCosts(root).budgetProblems())),
   },
   {
     name: 'lint',

@@ -1,4 +1,4 @@
-/** Finds the test files that `pnpm night` and `pnpm mutate` run. */
+/** Finds the test files of each suite. Paths are relative to the root, unless a function says otherwise. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { sourceFiles, workspacePackages } from './workspace.ts';
@@ -6,36 +6,46 @@ import { sourceFiles, workspacePackages } from './workspace.ts';
 /** The absolute paths of a package's test files. */
 export function testFiles(packageFolder: string): string[] {
   const folder = join(packageFolder, 'test');
-  return existsSync(folder) ? sourceFiles(folder).filter((file) => file.endsWith('.test.ts')) : [];
+  return existsSync(folder) ? sourceFiles(folder).filter(isTestFile) : [];
 }
 
-export const isNightFile = (file: string): boolean => file.endsWith('.night.test.ts');
-
-const hasNightTag = (file: string): boolean =>
-  /\btags: (?:\[[^\]]*)?'night'/.test(readFileSync(file, 'utf8'));
-
-/** The files with tests that CI leaves out, relative to the root. */
-export const nightFiles = (root: string): string[] =>
+export const allTestFiles = (root: string): string[] =>
   workspacePackages(root)
     .flatMap(({ folder }) => testFiles(folder))
-    .filter((file) => isNightFile(file) || hasNightTag(file))
     .map((file) => relative(root, file));
 
-/** The files of CI that are worth repeating with shifted seeds, by package: property tests, and fast tests that simulate or name a seed. */
-export function seededFiles(root: string): Map<string, string[]> {
-  const found = new Map<string, string[]>();
-  for (const { folder } of workspacePackages(root)) {
-    const files = testFiles(folder)
-      .filter((file) => isSeeded(file))
-      .map((file) => relative(root, file));
-    if (files.length > 0) found.set(relative(root, folder), files);
-  }
-  return found;
+export const isTestFile = (file: string): boolean => file.endsWith('.test.ts');
+export const isNightFile = (file: string): boolean => file.endsWith('.night.test.ts');
+export const isFastFile = (file: string): boolean => !/\.(?:system|night)\.test\.ts$/.test(file);
+
+/** Lists the system test files that do not fit into CI. */
+export const releaseOnlyFile = '.ci/release-only';
+
+export function releaseOnlyFiles(root: string): string[] {
+  const path = join(root, releaseOnlyFile);
+  return existsSync(path) ? (readFileSync(path, 'utf8').match(/^[^#\s]\S*/gm) ?? []) : [];
 }
 
-function isSeeded(file: string): boolean {
-  if (isNightFile(file)) return false;
-  const text = readFileSync(file, 'utf8');
-  if (/^import .* from 'fast-check'/m.test(text)) return true;
-  return !/\.(?:node|system)\.test\.ts$/.test(file) && /seed|world|simulat|\brunFor\b/i.test(text);
+const matches = (root: string, file: string, pattern: RegExp): boolean =>
+  pattern.test(readFileSync(join(root, file), 'utf8'));
+
+export const hasNightTag = (root: string, file: string): boolean =>
+  matches(root, file, /\btags: (?:\[[^\]]*)?'night'/);
+
+/** The files with tests that CI leaves out. */
+export function nightFiles(root: string): string[] {
+  const moved = releaseOnlyFiles(root);
+  return allTestFiles(root).filter(
+    (file) => isNightFile(file) || moved.includes(file) || hasNightTag(root, file),
+  );
+}
+
+/** The files of CI that are worth repeating with shifted seeds: property tests, and fast tests that simulate or name a seed. */
+export function seededFiles(root: string): { readonly property: string[]; readonly scripted: string[] } {
+  const files = allTestFiles(root).filter((file) => !isNightFile(file));
+  const property = files.filter((file) => matches(root, file, /^import .* from 'fast-check'/m));
+  const scripted = files
+    .filter((file) => !property.includes(file) && !/\.(?:node|system)\.test\.ts$/.test(file))
+    .filter((file) => matches(root, file, /seed|world|simulat|\brunFor\b/i));
+  return { property, scripted };
 }

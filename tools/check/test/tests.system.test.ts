@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { addCounts, countLine, countsIn } from '../src/counts.ts';
 import { writeGenerated } from '../src/generated.ts';
 import { reference } from '../src/reference/reference.ts';
 import { checkSteps } from '../src/steps.ts';
+import { TestCosts } from '../src/test-costs.ts';
 import { nightFiles } from '../src/test-files.ts';
 import { runTests, type TestOptions } from '../src/tests.ts';
 import { workspaceRoot } from '../src/workspace.ts';
@@ -15,8 +17,12 @@ import { plantedWorkspace } from './planted-workspace.ts';
 const imports = `import { expect, it } from 'vitest';\n`;
 const passing = `${imports}it('passes', () => expect(1).toBe(1));\n`;
 
-async function run(files: Readonly<Record<string, string>>, options: TestOptions = { check: false }) {
-  const { root, plant } = plantedWorkspace();
+async function run(
+  files: Readonly<Record<string, string>>,
+  options: TestOptions = { check: false },
+  workspace = plantedWorkspace(),
+) {
+  const { root, plant } = workspace;
   plant('vitest.config.ts', `export { default } from '${workspaceRoot()}/vitest.config.ts';\n`);
   for (const [name, text] of Object.entries(files)) plant(`packages/swim/test/${name}.test.ts`, text);
   if (options.check !== false)
@@ -129,6 +135,50 @@ describe('test', () => {
       '2 passed, 0 failed',
     );
   });
+
+  it('leaves a listed file to the release suite, unless it is named', async () => {
+    const workspace = plantedWorkspace();
+    workspace.plant('.ci/release-only', 'packages/swim/test/b.system.test.ts\n');
+    const files = { 'a.system': passing, 'b.system': passing };
+    const ran = async (options: TestOptions) =>
+      (await run(files, { check: false, ...options }, workspace)).printed.match(/(?<=test\/)[ab](?=\.)/g);
+    expect(await ran({ suite: 'system' })).toEqual(['a']);
+    expect(await ran({ suite: 'system', files: ['b.system'] })).toEqual(['b']);
+    expect((await ran({ suite: 'all' }))?.toSorted()).toEqual(['a', 'b']);
+  });
+
+  it('resumes the release suite with the files that have not passed on the same code', async () => {
+    const workspace = plantedWorkspace();
+    execFileSync('git', ['init', '-q'], { cwd: workspace.root });
+    const resume = async (files: Record<string, string>) => {
+      const { printed, last } = await run(files, { check: false, suite: 'all', resume: true }, workspace);
+      return [[...new Set(printed.match(/(?<=test\/)[a-c](?=\.)/g))].toSorted().join(''), last];
+    };
+    const stray = `${imports}it('passes', () => void Promise.reject(new Error('stray')));\n`;
+    const failing = passing.replace('(1)', '(2)');
+    expect(await resume({ a: passing, b: failing, c: stray })).toEqual(['abc', '2 passed, 2 failed']);
+    expect(await resume({ b: passing })).toEqual(['bc', '3 passed, 1 failed']);
+    expect(await resume({ c: passing })).toEqual(['c', '3 passed, 0 failed']);
+    expect(await resume({})).toEqual(['', '3 passed, 0 failed']);
+    workspace.plant('packages/core/src/index.ts', 'export {};\n');
+    expect(await resume({})).toEqual(['abc', '3 passed, 0 failed']);
+  });
+
+  it.skipIf(process.platform !== 'linux')(
+    'records the CPU time of a file with its child processes',
+    async () => {
+      const workspace = plantedWorkspace();
+      workspace.plant('.ci/costs.json', '{}');
+      const burn = `execFileSync(process.execPath, ['-e', 'while (process.cpuUsage().user < 1e6);'])`;
+      const busy = `${passing}import { execFileSync } from 'node:child_process';
+it('is busy', { tags: 'night' }, () => void ${burn});\n`;
+      await run({ busy }, { check: false, suite: 'all', record: true }, workspace);
+      const [costs, file] = [new TestCosts(workspace.root), 'packages/swim/test/busy.test.ts'];
+      expect(costs.ofTagged(file)).toBeGreaterThan(0.9);
+      expect(costs.ofTagged(file)).toBeLessThan(60);
+      expect(costs.of(file)).toBeLessThan(0.9);
+    },
+  );
 
   it('runs only the requested files', async () => {
     const { last } = await run({ passing, other: passing }, { check: false, files: ['other'] });

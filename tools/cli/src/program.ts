@@ -16,12 +16,14 @@ import { releaseCommand } from './commands/release.ts';
 import { simCommand } from './commands/sim.ts';
 import { soakCommand } from './commands/soak.ts';
 import { testCommand } from './commands/test.ts';
+import { verifyCommand } from './commands/verify.ts';
 
 const commands: readonly MakeCommand[] = [
   demoCommand,
   // `pnpm node` was released without a database and without a data directory.
   ...operatorCommands({ database: false }),
   testCommand,
+  verifyCommand,
   checkCommand,
   diagramsCommand,
   mutateCommand,

@@ -89,6 +89,7 @@ describe('the command', () => {
       'status',
       'import',
       'test',
+      'verify',
       'check',
       'diagrams',
       'mutate',

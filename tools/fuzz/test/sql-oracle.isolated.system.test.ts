@@ -20,6 +20,7 @@ describe.skipIf(isMissing)(
 
     it.skipIf(released === null)(
       'SQLite 3.53.0 applies OFFSET wrongly after EXISTS, in reads and in writes',
+      { tags: 'night' },
       async () => {
         const { failures } = await runFuzz([sqlOracleTargetWith(released as SqlVersion)], options);
         const statements = failures.map(({ problem }) => problem.split(' returns [')[0]);

@@ -162,54 +162,66 @@ describe('the nemesis', () => {
     },
   );
 
-  it('pauses processes and partitions the network for 5 s each; the history is linearizable with ReadIndex and with lease reads', async () => {
-    const programs = await bundlePrograms(join(temporary, 'programs'));
-    const until = { seconds: 5 };
-    // In CI the absence of namespaces is a failure, elsewhere this is said as the skip of the network below.
-    const cut = noNetwork === null || process.env['CI'] ? [judge('partition-3', { programs, until })] : [];
-    const results = await Promise.all([judge('pause-some-3', { programs, until }), ...cut]);
-    for (const result of results) {
+  it(
+    'pauses processes and partitions the network for 5 s each; the history is linearizable with ReadIndex and with lease reads',
+    { tags: 'night' },
+    async () => {
+      const programs = await bundlePrograms(join(temporary, 'programs'));
+      const until = { seconds: 5 };
+      // In CI the absence of namespaces is a failure, elsewhere this is said as the skip of the network below.
+      const cut = noNetwork === null || process.env['CI'] ? [judge('partition-3', { programs, until })] : [];
+      const results = await Promise.all([judge('pause-some-3', { programs, until }), ...cut]);
+      for (const result of results) {
+        expect(result).toMatchObject({
+          ok: true,
+          failures: [],
+          linearizable: true,
+          acknowledgedWritesLost: 0,
+          countersExact: true,
+          replicasAgree: true,
+          kills: 0,
+        });
+        expect(result.acknowledgedWrites).toBeGreaterThan(20);
+        expect(result.faults).toBeGreaterThan(0);
+      }
+    },
+  );
+
+  it(
+    'kills a node that has all yes votes for a transaction; balances and sessions stay intact',
+    { tags: 'night' },
+    async () => {
+      const programs = await bundlePrograms(join(temporary, 'programs'));
+      const result = await judge('failover-coordinator-3', { programs, until: { kills: 1 } });
       expect(result).toMatchObject({
         ok: true,
         failures: [],
         linearizable: true,
-        acknowledgedWritesLost: 0,
         countersExact: true,
         replicasAgree: true,
-        kills: 0,
+        kills: 1,
       });
+      expect(result.transfers).toBeGreaterThan(0);
       expect(result.acknowledgedWrites).toBeGreaterThan(20);
-      expect(result.faults).toBeGreaterThan(0);
-    }
-  });
+    },
+  );
 
-  it('kills a node that has all yes votes for a transaction; balances and sessions stay intact', async () => {
-    const programs = await bundlePrograms(join(temporary, 'programs'));
-    const result = await judge('failover-coordinator-3', { programs, until: { kills: 1 } });
-    expect(result).toMatchObject({
-      ok: true,
-      failures: [],
-      linearizable: true,
-      countersExact: true,
-      replicasAgree: true,
-      kills: 1,
-    });
-    expect(result.transfers).toBeGreaterThan(0);
-    expect(result.acknowledgedWrites).toBeGreaterThan(20);
-  });
-
-  it('kills the leader under SQL transactions; their history is strictly serializable', async () => {
-    const programs = await bundlePrograms(join(temporary, 'programs'));
-    const result = await judge('sql-kill-leader-3', { programs, until: { kills: 1 } });
-    expect(result).toMatchObject({
-      ok: true,
-      failures: [],
-      linearizable: true,
-      replicasAgree: true,
-      kills: 1,
-    });
-    expect(result.acknowledgedWrites).toBeGreaterThan(0);
-  });
+  it(
+    'kills the leader under SQL transactions; their history is strictly serializable',
+    { tags: 'night' },
+    async () => {
+      const programs = await bundlePrograms(join(temporary, 'programs'));
+      const result = await judge('sql-kill-leader-3', { programs, until: { kills: 1 } });
+      expect(result).toMatchObject({
+        ok: true,
+        failures: [],
+        linearizable: true,
+        replicasAgree: true,
+        kills: 1,
+      });
+      expect(result.acknowledgedWrites).toBeGreaterThan(0);
+    },
+  );
 
   it('finds planted bugs: stale reads, ignored sessions, lost logs', { tags: 'night' }, async () => {
     const programs = await bundlePrograms(join(temporary, 'programs'));

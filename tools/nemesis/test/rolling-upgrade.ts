@@ -17,10 +17,10 @@ export interface Upgrade extends Release {
   readonly isNightly: boolean;
 }
 
-/** CI upgrades the newest release, and the oldest with partition quorum. */
+/** CI upgrades the newest release. The oldest is also upgraded with partition quorum. */
 export const upgrades: readonly Upgrade[] = [
   ...releases.map((release) => ({ ...release, hasQuorum: false, isNightly: release !== releases.at(-1) })),
-  { ...(releases[0] as Release), hasQuorum: true, isNightly: false },
+  { ...(releases[0] as Release), hasQuorum: true, isNightly: true },
 ];
 
 const clusterName = 'upgraded';

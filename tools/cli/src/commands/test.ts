@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { MakeCommand } from '@cluster/cli/internal';
 
 interface Options {
@@ -9,6 +9,8 @@ interface Options {
   readonly cache: boolean;
   readonly system?: boolean;
   readonly all?: boolean;
+  readonly resume?: boolean;
+  readonly record?: boolean;
   readonly durations?: string;
   readonly json?: boolean;
 }
@@ -25,23 +27,30 @@ export const testCommand: MakeCommand = ({ out, err }, done) =>
       '--system',
       'run the linter, the type checker and the system tests instead: real clusters, browsers, other programs and packed installs',
     )
-    .option('--all', 'include the system tests, and the slow tests that `night` runs')
+    .option('--all', 'run the release suite: all checks and tests, including those that do not fit into CI')
+    .addOption(
+      new Option('--resume', 'in the release suite, skip the files that have passed on the same code')
+        .implies({ all: true })
+        .conflicts(['system', 'name', 'update']),
+    )
+    .addOption(
+      new Option('--record', 'write the CPU time of each passing file to the table of costs').conflicts([
+        'name',
+        'update',
+      ]),
+    )
     .option('--durations <file>', 'write the duration of each test file as JSON, slowest first')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
-    .action(
-      async (files: string[], { name, update, check, cache, system, all, durations, json }: Options) => {
-        const { runTests } = await import('@cluster/check');
-        const counts = await runTests({
-          files,
-          check: check && !(system && files.length > 0),
-          suite: system ? 'system' : all || files.length > 0 ? 'all' : 'regular',
-          cache,
-          ...(durations === undefined ? {} : { durations: resolve(durations) }),
-          ...(name === undefined ? {} : { name }),
-          ...(update === undefined ? {} : { update }),
-          ...(json ? { print: (line) => err(`${line}\n`) } : {}),
-        });
-        if (json) out(`${JSON.stringify(counts)}\n`);
-        done(counts.failed === 0 ? 0 : 1);
-      },
-    );
+    .action(async (files: string[], { check, system, all, durations, json, ...options }: Options) => {
+      const { runTests } = await import('@cluster/check');
+      const counts = await runTests({
+        ...options,
+        files,
+        check: check && !(system && files.length > 0),
+        suite: system ? 'system' : all || files.length > 0 ? 'all' : 'regular',
+        ...(durations === undefined ? {} : { durations: resolve(durations) }),
+        ...(json ? { print: (line) => err(`${line}\n`) } : {}),
+      });
+      if (json) out(`${JSON.stringify(counts)}\n`);
+      done(counts.failed === 0 ? 0 : 1);
+    });
