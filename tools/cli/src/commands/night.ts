@@ -4,6 +4,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { chosenFrom, integer, type MakeCommand } from '@cluster/cli/internal';
+import { planNight } from '../night/plan.ts';
 import { runProcessTree } from '../night/process-tree.ts';
 import { resultLines, summaryLines } from '../night/report.ts';
 import { runNight } from '../night/schedule.ts';
@@ -22,9 +23,9 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 export const nightCommand: MakeCommand = ({ out: write, err }, done) =>
   new Command('night')
     .description(
-      'run the nightly tests with new seeds, within a time budget: a cluster of 100 managers, fault injection in real processes, slow test files, mutation testing, and simulation seed sweeps',
+      'search for bugs with new seeds, within a time budget: simulations, fuzzing and fault injection in the first hour; after it or by name, 100 managers, slow test files, models and mutation testing',
     )
-    .argument('[parts...]', `${nightParts.join(', ')}; default: all`)
+    .argument('[parts...]', `${nightParts.join(', ')}; default: what fits`)
     .option('--minutes <n>', 'time budget, which the parts share', integer(1, 10_080), 480)
     .option('--seed <n>', 'determines all seeds, and what runs first (default: random)', integer(1, seedMax))
     .option('--seeds <n>', 'maximum number of seeds for each world', integer(1, 1_000_000), 20_000)
@@ -47,19 +48,20 @@ export const nightCommand: MakeCommand = ({ out: write, err }, done) =>
       const title = ['pnpm night', ...names, `--minutes ${minutes} --seed ${seed}`].join(' ');
       say(title);
       const stages = await nightStages(parts, { ...options, seed });
+      const plan = planNight(stages, { seconds: minutes * 60, jobs, areNamed: names.length > 0 });
       await mkdir(out, { recursive: true });
       const interruption = new AbortController();
       const interrupt = (): void => interruption.abort();
       for (const signal of signals) process.on(signal, interrupt);
       const program = [process.execPath, ...process.execArgv, process.argv[1] ?? ''];
-      const report = await runNight(stages, {
+      const report = await runNight(plan, {
         endMs,
         nowMs: () => performance.now(),
         out,
         jobs,
         signal: interruption.signal,
         run: (args, how) => runProcessTree([...program, ...args], how),
-        onStage: (name, seconds) => say('', `${name}: up to ${seconds} s`),
+        onStage: (name, tasks, seconds) => say('', `${name}: ${tasks} planned, in about ${seconds} s`),
         onResult: (result) => say(...resultLines(result)),
       });
       for (const signal of signals) process.off(signal, interrupt);

@@ -1,6 +1,7 @@
-/** Divides a time budget among stages, and a stage's share among its tasks. Time that one does not use goes to those after it. */
+/** Runs a plan. Time that a task or a stage does not use goes to those after it, and a planned task that does not finish fails the run. */
 import { join } from 'node:path';
 import { describeError } from '@cluster/core';
+import type { PlannedStage } from './plan.ts';
 import { type Exit, graceMs, type RunOptions } from './process-tree.ts';
 import type { Stage, Task } from './task.ts';
 
@@ -8,11 +9,13 @@ export interface NightResult {
   readonly name: string;
   readonly command: string;
   readonly outcome: 'passed' | 'failed' | 'unfinished' | 'skipped';
-  /** False only for `failed`. */
+  /** False for `failed` and `unfinished`. */
   readonly ok: boolean;
   readonly seconds: number;
   readonly progress: string | undefined;
   readonly failures: readonly string[];
+  /** An input that exceeded its time limit beside other tasks, but not alone. */
+  readonly slowInput?: string;
   /** The shell command that repeats its first failure, or else all of it. */
   readonly repeat: string;
   /** The file with its output. */
@@ -22,7 +25,7 @@ export interface NightResult {
 export interface NightReport {
   readonly ok: boolean;
   readonly commands: readonly NightResult[];
-  /** What was not started, by stage. */
+  /** What was not planned, by stage. */
   readonly omitted: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -34,7 +37,7 @@ export interface ScheduleOptions {
   readonly jobs: number;
   readonly signal: AbortSignal;
   readonly run: (args: readonly string[], options: RunOptions) => Promise<Exit>;
-  readonly onStage: (name: string, seconds: number) => void;
+  readonly onStage: (name: string, tasks: number, seconds: number) => void;
   readonly onResult: (result: NightResult) => void;
 }
 
@@ -42,79 +45,87 @@ export interface ScheduleOptions {
 const overrunMax = 3;
 const hangSecondsMin = 180;
 
-const weightOf = (all: readonly { readonly weight?: number }[]): number =>
-  all.reduce((sum, { weight = 1 }) => sum + weight, 0);
+const notStarted: Exit = { code: null, output: '' };
 
-/** Runs all stages, even after a failure. */
-export async function runNight(stages: readonly Stage[], options: ScheduleOptions): Promise<NightReport> {
+const secondsOf = (all: readonly { readonly seconds: number }[]): number =>
+  all.reduce((sum, { seconds }) => sum + seconds, 0);
+
+/** Runs all stages, even after a failure. A run in which nothing has passed fails too. */
+export async function runNight(
+  plan: readonly PlannedStage[],
+  options: ScheduleOptions,
+): Promise<NightReport> {
   const commands: NightResult[] = [];
-  const omitted: Record<string, readonly string[]> = {};
   const onResult = (result: NightResult): void => {
     commands.push(result);
     options.onResult(result);
   };
-  for (const [i, stage] of stages.entries()) {
-    // The reserve is for stopping the last commands.
-    const leftMs = Math.max(0, options.endMs - 2 * graceMs - options.nowMs());
-    const seconds = (leftMs * stage.weight) / weightOf(stages.slice(i)) / 1000;
-    if (!options.signal.aborted) options.onStage(stage.name, Math.round(seconds));
-    const left = await runStage(stage, seconds, { ...options, onResult });
-    const names = [...left.map(({ name }) => name), ...(stage.omits?.(seconds) ?? [])];
-    if (names.length > 0) omitted[stage.name] = names;
+  // The reserve is for stopping the last commands.
+  const endMs = options.endMs - 2 * graceMs;
+  const stages = plan.filter(({ tasks }) => tasks.length > 0);
+  for (const [i, planned] of stages.entries()) {
+    if (options.signal.aborted) break;
+    const seconds = (endMs - options.nowMs()) / 1000 - secondsOf(stages.slice(i + 1));
+    options.onStage(planned.stage.name, planned.tasks.length, Math.max(0, Math.round(seconds)));
+    await runStage({ ...planned, seconds }, { ...options, endMs, onResult });
   }
-  return { ok: commands.every(({ ok }) => ok), commands, omitted };
+  const omitted = plan.filter((one) => one.omitted.length > 0).map((one) => [one.stage.name, one.omitted]);
+  const ok = commands.every((one) => one.ok) && commands.some(({ outcome }) => outcome === 'passed');
+  return { ok, commands, omitted: Object.fromEntries(omitted) as NightReport['omitted'] };
 }
 
-/** @returns the tasks that were not started. */
-async function runStage(stage: Stage, seconds: number, options: ScheduleOptions): Promise<readonly Task[]> {
+async function runStage({ stage, tasks, seconds }: PlannedStage, options: ScheduleOptions): Promise<void> {
   const { nowMs, signal, onResult } = options;
   const endMs = nowMs() + seconds * 1000;
-  const waiting = [...stage.tasks(seconds)];
-  const lanes = Math.min(stage.alone ? 1 : options.jobs, waiting.length);
+  const waiting = [...tasks];
+  const replays: (() => Promise<void>)[] = [];
   /** When each lane is expected to take its next task. */
-  const freeAtMs = Array.from({ length: lanes }, nowMs);
+  const freeAtMs = Array.from({ length: Math.min(stage.alone ? 1 : options.jobs, tasks.length) }, nowMs);
   const work = async (lane: number): Promise<void> => {
-    for (let isFirst = true; !signal.aborted; isFirst = false) {
-      const [task] = waiting;
-      const left = (endMs - nowMs()) / 1000;
-      if (task === undefined || left < (isFirst ? 1 : stage.secondsMin)) return;
+    for (let [task] = waiting; task !== undefined && !signal.aborted; [task] = waiting) {
       freeAtMs[lane] = nowMs();
       const free = freeAtMs.reduce((sum, atMs) => sum + endMs - Math.max(atMs, nowMs()), 0) / 1000;
-      const share = Math.min(left, Math.max(stage.secondsMin, (free * weightOf([task])) / weightOf(waiting)));
+      const fair = Math.min((endMs - nowMs()) / 1000, (free * task.seconds) / secondsOf(waiting));
+      const share = Math.max(task.seconds, fair);
       waiting.shift();
       freeAtMs[lane] = nowMs() + share * 1000;
-      // A stopped command gives no verdict, so it may overrun its share, but not take all from the others.
-      const timeout = Math.min(left, Math.max(overrunMax * share, seconds / 2));
-      onResult(await runTask(stage, task, share, timeout * 1000, options));
+      const result = await runTask(stage, task, share, options);
+      const [slowInput = ''] = result.failures;
+      const args = result.failures.length === 1 ? task.replay?.(slowInput) : undefined;
+      if (args === undefined) onResult(result);
+      else {
+        const again = { ...task, name: `${task.name}-alone`, args: () => args };
+        replays.push(async () => {
+          const replayed = await runTask(stage, again, share, options);
+          onResult(replayed.ok ? { ...replayed, slowInput } : replayed);
+        });
+      }
     }
   };
   await Promise.all(freeAtMs.map((_, lane) => work(lane)));
-  return waiting;
+  for (const replay of replays) await replay();
 }
 
 async function runTask(
   stage: Stage,
   task: Task,
   share: number,
-  timeoutMs: number,
-  { out, run, nowMs, signal }: ScheduleOptions,
+  options: ScheduleOptions,
 ): Promise<NightResult> {
+  const { out, run, nowMs, signal, endMs } = options;
   const { name, env = {}, repeat } = task;
   const args = task.args(share);
   const log = join(out, `${stage.name}-${name.replaceAll('/', '-')}.log`);
   const beganMs = nowMs();
+  const timeoutMs = Math.min(endMs - beganMs, Math.max(overrunMax * share, hangSecondsMin) * 1000);
   const failures: string[] = [];
-  const { code, output } = await run(args, { env, log, timeoutMs, signal }).catch((error: unknown) => {
+  const exit = timeoutMs > 0 ? run(args, { env, log, timeoutMs, signal }) : Promise.resolve(notStarted);
+  const { code, output } = await exit.catch((error: unknown) => {
     failures.push(describeError(error));
     return { code: 1, output: '' };
   });
   const found = output.match(stage.failures) ?? [];
   failures.push(...found);
-  const isOverdue = timeoutMs >= Math.max(overrunMax * share, hangSecondsMin) * 1000;
-  if (stage.isSelfLimiting === true && code === null && isOverdue && !signal.aborted)
-    failures.push(
-      `It hangs: its share was ${Math.round(share)} s, and it was stopped after ${Math.round(timeoutMs / 1000)} s.`,
-    );
   const outcome = outcomeOf(code, failures.length > 0, stage.skipped?.test(output) === true);
   const variables = Object.entries(env).map(([key, value]) => `${key}=${value}`);
   const whole = [...variables, 'pnpm cluster', ...args.map(quoted)].join(' ');
@@ -122,7 +133,7 @@ async function runTask(
     name: `${stage.name} ${name}`,
     command: args.join(' '),
     outcome,
-    ok: outcome !== 'failed',
+    ok: outcome === 'passed' || outcome === 'skipped',
     seconds: Math.round((nowMs() - beganMs) / 1000),
     progress: stage.progress && output.match(stage.progress)?.at(-1),
     failures,

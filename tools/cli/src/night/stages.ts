@@ -3,9 +3,34 @@ import { join } from 'node:path';
 import { Prng } from '@cluster/core';
 import type { Stage, Task } from './task.ts';
 
-/** In the order in which they run. The simulations can use any amount of time, so they come last and get what the others leave. */
 export const nightParts = ['scale', 'nemesis', 'kills', 'tests', 'mutation', 'sim'] as const;
 export type NightPart = (typeof nightParts)[number];
+
+/**
+ * The stages in the order in which they run, with their percentages of the first hour or of the time beyond it. Simulation finds most bugs,
+ * and whole nodes can use any amount of time. So they end each period, and get what the others leave.
+ */
+const shares = {
+  property: { period: 'first', weight: 5 },
+  nemesis: { period: 'first', weight: 10 },
+  fuzz: { period: 'first', weight: 20 },
+  sim: { period: 'first', weight: 20 },
+  nodes: { period: 'first', weight: 45 },
+  scale: { period: 'beyond', weight: 10 },
+  'more-nemesis': { period: 'again', weight: 15 },
+  kills: { period: 'beyond', weight: 5 },
+  seeded: { period: 'beyond', weight: 5 },
+  tests: { period: 'beyond', weight: 30 },
+  model: { period: 'beyond', weight: 2 },
+  mutation: { period: 'beyond', weight: 13 },
+  'more-nodes': { period: 'again', weight: 20 },
+} as const;
+
+const stage = (name: keyof typeof shares, rest: Omit<Stage, 'name' | 'period' | 'weight'>): Stage => ({
+  name,
+  ...shares[name],
+  ...rest,
+});
 
 export interface NightOptions {
   readonly seed: number;
@@ -26,7 +51,7 @@ const clamp = (value: number, min: number, max = Infinity): string =>
   String(Math.min(max, Math.max(min, Math.floor(value))));
 
 /** For a command that stops by itself: it needs the rest of its share to start, and to finish its last seed. */
-const timeLimit = (share: number): string[] => ['--seconds', clamp(share * 0.85 - 8, 1)];
+const timeLimit = (share: number, restSeconds = 8): string[] => ['--seconds', clamp(share - restSeconds, 1)];
 
 /** How long phases take with 100 managers on two cores, with a margin: see docs/benchmarks/cluster.md. */
 const phaseSeconds: Readonly<Record<string, number>> = {
@@ -46,39 +71,31 @@ async function scale({ seed }: NightOptions): Promise<Stage[]> {
     for (const name of cases) if (secondsOf([...chosen, name]) <= seconds) chosen.push(name);
     return chosen;
   };
-  const args = (seconds: number): string[] => [
-    'bench',
-    'cluster',
-    '--sizes',
-    '100',
-    '--cases',
-    fitting(seconds).join(','),
-    '--json',
-  ];
+  const managers = (seconds: number): Task => ({
+    name: '100-managers',
+    seconds: secondsOf(fitting(seconds)),
+    args: () => ['bench', 'cluster', '--sizes', '100', '--cases', fitting(seconds).join(','), '--json'],
+  });
   return [
-    {
-      name: 'scale',
-      weight: 18,
+    stage('scale', {
       alone: true,
-      secondsMin: 100,
-      tasks: (seconds) => [{ name: '100-managers', args: () => args(seconds) }],
+      tasks: (seconds) => [managers(seconds)],
       omits: (seconds) => cases.filter((name) => !fitting(seconds).includes(name)),
       failures: /^ *DID NOT HOLD.*/gm,
       progress: /(?<=^100 managers, ).*/gm,
-    },
+    }),
   ];
 }
 
 const faultInjection = {
   alone: true,
-  isSelfLimiting: true,
-  secondsMin: 40,
   failures: /(?<=FAILED: ).*|^ *DID NOT HOLD.*/gm,
   // In CI, a scenario that cannot run is a failure.
   ...(process.env['CI'] === undefined && { skipped: /^0 held, 0 did not, [1-9]/m }),
 } as const;
 /** For starting the nodes of a scenario, and checking its history. */
 const scenarioOverheadSeconds = 25;
+const scenarioSecondsMin = scenarioOverheadSeconds + 15;
 const secondsPerKill = 3;
 
 async function nemesis({ seed, seconds, out }: NightOptions): Promise<Stage[]> {
@@ -86,145 +103,172 @@ async function nemesis({ seed, seconds, out }: NightOptions): Promise<Stage[]> {
   const tasks = scenarios.flatMap(({ name, fault }) =>
     (fault.kind === 'managers' ? [false, true] : [false]).map((isGreedy): Task => ({
       name: isGreedy ? `${name}-greedy` : name,
+      seconds: scenarioSecondsMin,
       args: (share) =>
         [
           ['nemesis', name],
           isGreedy ? ['--greedy', '--out', join(out, 'greedy')] : ['--out', out],
-          [
-            '--seconds',
-            clamp(share - scenarioOverheadSeconds, 10, seconds),
-            '--seed',
-            String(seed),
-            '--json',
-          ],
+          ['--seconds', clamp(share - scenarioOverheadSeconds, 10, seconds)],
+          ['--seed', String(seed), '--json'],
         ].flat(),
     })),
   );
-  return [{ ...faultInjection, name: 'nemesis', weight: 10, tasks: () => shuffled(tasks, seed) }];
+  return [
+    stage('nemesis', { ...faultInjection, tasks: () => shuffled(tasks, seed) }),
+    stage('more-nemesis', { ...faultInjection, tasks: () => shuffled(tasks, seed).toReversed() }),
+  ];
 }
 
 function kills({ seed, kills: killsMax, out }: NightOptions): Stage[] {
   const tasks = ['kill-random-3', 'kill-random-5'].map((name): Task => ({
     name,
+    seconds: scenarioSecondsMin,
     args: (share) =>
       [
         ['nemesis', name, '--out', join(out, 'kills'), '--seed', String(seed), '--json'],
         ['--kills', clamp((share - scenarioOverheadSeconds) / secondsPerKill, 2, Math.ceil(killsMax / 2))],
       ].flat(),
   }));
-  return [{ ...faultInjection, name: 'kills', weight: 4, tasks: () => shuffled(tasks, seed) }];
+  return [stage('kills', { ...faultInjection, tasks: () => shuffled(tasks, seed) })];
 }
 
+/** For starting vitest, and transforming the modules. */
+const vitestStartSeconds = 15;
+
 async function tests({ seed }: NightOptions): Promise<Stage[]> {
-  const { nightFiles, seededFiles, seedShiftVariable, workspaceRoot } = await import('@cluster/check');
-  const task = (name: string, files: readonly string[], shift = seed): Task => ({
+  const check = await import('@cluster/check');
+  const { seedShiftVariable } = check;
+  const root = check.workspaceRoot();
+  const costs = new check.TestCosts(root);
+  const task = (name: string, files: readonly string[], seconds: number, shift = seed): Task => ({
     name,
+    seconds: vitestStartSeconds + seconds,
     args: () => ['test', '--no-check', ...files],
     env: { [seedShiftVariable]: String(shift) },
-    weight: files.length,
     repeat: (failure) => `${seedShiftVariable}=${shift} pnpm test --no-check ${failure.split(' ')[2] ?? ''}`,
   });
-  const seeded = [...seededFiles(workspaceRoot())].map(([name, files]) => task(name, files));
-  // Tests with the night tag keep the seeds of their file, as in CI. The sweeps give their worlds new ones.
-  const slow = nightFiles(workspaceRoot()).map((file) =>
-    task(file, [file], file.endsWith('.night.test.ts') ? seed : 0),
-  );
+  const tagged = new Set(check.nightFiles(root).filter((file) => check.hasNightTag(root, file)));
+  const costOf = (file: string): number => costs.of(file) + (tagged.has(file) ? costs.ofTagged(file) : 0);
   const vitest = {
     failures: /^TEST FAILED: .*/gm,
     progress: /(?<=^vitest total ).*/gm,
     skipped: /^vitest total 0 passed, 0 failed, \d+ skipped/m,
   };
-  return [
-    // Vitest itself runs the files of a package in parallel.
-    {
+  /** One vitest process runs the files that fit, two at a time. */
+  const shifted = (name: 'property' | 'seeded', files: readonly string[]): Stage => {
+    const secondsFor = (chosen: readonly string[]): number =>
+      Math.max(0, ...chosen.map(costOf), chosen.reduce((sum, file) => sum + costOf(file), 0) / 2);
+    const fitting = (seconds: number): string[] => {
+      const chosen: string[] = [];
+      for (const file of shuffled(files, seed))
+        if (vitestStartSeconds + secondsFor([...chosen, file]) <= seconds) chosen.push(file);
+      return chosen;
+    };
+    return stage(name, {
       ...vitest,
-      name: 'seeded',
-      weight: 8,
       alone: true,
-      secondsMin: 15,
-      tasks: () => shuffled(seeded, seed),
-    },
-    { ...vitest, name: 'tests', weight: 22, alone: false, secondsMin: 30, tasks: () => shuffled(slow, seed) },
+      tasks: (seconds) =>
+        [fitting(seconds)].flatMap((some) =>
+          some.length > 0 ? [task('files', some, secondsFor(some))] : [],
+        ),
+      omits: (seconds) => [fitting(seconds)].flatMap((some) => files.filter((file) => !some.includes(file))),
+    });
+  };
+  // Tests that have moved out of CI keep their seeds. The sweeps give their worlds new ones.
+  const slow = check
+    .nightFiles(root)
+    .map((file) => task(file, [file], costOf(file), check.isNightFile(file) ? seed : 0));
+  const { property, scripted } = check.seededFiles(root);
+  return [
+    shifted('property', property),
+    shifted('seeded', scripted),
+    stage('tests', { ...vitest, alone: false, tasks: () => shuffled(slow, seed) }),
   ];
 }
 
+/** A machine's tests first run once without a mutant. */
+const mutationSeconds = { baseline: 120, perMutant: 3 } as const;
+
 async function mutation({ seed }: NightOptions): Promise<Stage[]> {
-  const { exportedMachines, workspaceRoot } = await import('@cluster/check');
-  const tasks = (await exportedMachines(workspaceRoot())).map((exported): Task => {
-    const name = `${exported.package}/${exported.machine.id}`;
-    return { name, args: () => ['mutate', name, '--workers', '1', '--seed', String(seed)] };
-  });
+  const { exportedMachines, mutantsOf, workspaceRoot } = await import('@cluster/check');
+  const tasks = (await exportedMachines(workspaceRoot())).map(({ package: owner, machine }): Task => ({
+    name: `${owner}/${machine.id}`,
+    seconds: mutationSeconds.baseline + mutationSeconds.perMutant * mutantsOf(owner, machine).length,
+    args: () => ['mutate', `${owner}/${machine.id}`, '--workers', '1', '--seed', String(seed)],
+  }));
   return [
-    {
-      name: 'mutation',
-      weight: 9,
+    stage('mutation', {
       alone: false,
-      secondsMin: 60,
       tasks: () => shuffled(tasks, seed),
       failures: /^survived: .*/gm,
       progress: /^\d+ of \d+ mutants \w+/gm,
-    },
+    }),
   ];
 }
+
+/** For bundling a world of whole nodes, and for its last seed. */
+const nodesRestSeconds = 45;
 
 async function sim({ seed, seeds, out }: NightOptions): Promise<Stage[]> {
   const { clusterWorld, placementWorld, worldKinds } = await import('@cluster/worlds');
   const { fuzzTargets } = await import('@cluster/fuzz');
-  const sweep = (name: string, count: number, world = name): Task => ({
+  const sweep = (name: string, count: number, { world = name, first = seed, rest = 8 } = {}): Task => ({
     name,
+    seconds: rest + 2,
     args: (share) =>
       [
-        ['sim', world, '--seeds', `${seed}..${seed + Math.ceil(count) - 1}`],
-        [...timeLimit(share), '--trace', join(out, 'failures'), '--json'],
+        ['sim', world, '--seeds', `${first}..${first + Math.ceil(count) - 1}`],
+        [...timeLimit(share, rest), '--trace', join(out, 'failures'), '--json'],
       ].flat(),
-    repeat: (failure) => `pnpm sim ${world} --seeds ${/Seed (\d+)/.exec(failure)?.[1] ?? seed}`,
+    repeat: (failure) => `pnpm sim ${world} --seeds ${/Seed (\d+)/.exec(failure)?.[1] ?? first}`,
   });
-  const sweeps = [
-    // A seed of whole nodes takes seconds, not milliseconds.
-    { ...sweep(clusterWorld.name, seeds / 50), weight: 5 },
-    { ...sweep(placementWorld.name, seeds / 25), weight: 3 },
-    sweep('sql-concurrent', seeds / 100, './tools/fuzz/src/concurrent/world.ts'),
-    ...shuffled(worldKinds, seed).map(({ name }) => sweep(name, seeds)),
+  const sweeps = (tasks: readonly Task[]): Omit<Stage, 'name' | 'period' | 'weight'> => ({
+    alone: false,
+    tasks: () => tasks,
+    failures: /(?<=^FAILED ).*/gm,
+    progress: /(?<=^[\w-]+: )\d+ (?:of \d+ )?seeds.*/gm,
+  });
+  // Each of the two periods has half of the seeds.
+  const half = Math.ceil(seeds / 2);
+  const nodes = (first: number): Task[] =>
+    [clusterWorld, placementWorld].map(({ name }) => sweep(name, half, { first, rest: nodesRestSeconds }));
+  const worlds = [
+    sweep('sql-concurrent', seeds / 100, { world: './tools/fuzz/src/concurrent/world.ts' }),
+    ...worldKinds.map(({ name }) => sweep(name, seeds)),
   ];
-  const models = ['beats', 'slot'].map((name): Task => ({ name, args: () => ['model', name] }));
-  const fuzzers = fuzzTargets.map(({ name }): Task => ({
-    name,
-    args: (share) => ['fuzz', name, '--seed', String(seed), ...timeLimit(share), '--json'],
-    weight: name.startsWith('sql') ? 3 : 1,
-    repeat: (failure) =>
-      `pnpm fuzz ${name} --seed ${seed} --inputs ${Number(/input (\d+)/.exec(failure)?.[1] ?? 0) + 1}`,
-  }));
+  const models = ['beats', 'slot'].map((name): Task => ({ name, seconds: 60, args: () => ['model', name] }));
+  const fuzzers = fuzzTargets.map(({ name }): Task => {
+    // A target's state depends on the inputs before the one that failed.
+    const upTo = (failure: string): string[] => {
+      const inputs = Number(/input (\d+)/.exec(failure)?.[1] ?? 0) + 1;
+      return ['fuzz', name, '--seed', String(seed), '--inputs', String(inputs)];
+    };
+    const weight = name.startsWith('sql') ? 3 : 1;
+    return {
+      name,
+      seconds: 10 * weight,
+      args: (share) => ['fuzz', name, '--seed', String(seed), ...timeLimit(share), '--json'],
+      repeat: (failure) => `pnpm ${upTo(failure).join(' ')}`,
+      replay: (failure) => (failure.startsWith('FUZZ_HANG') ? upTo(failure) : undefined),
+    };
+  });
   return [
-    {
-      name: 'model',
-      weight: 4,
+    stage('fuzz', {
       alone: false,
-      secondsMin: 30,
-      tasks: () => shuffled(models, seed),
-      failures: /^.*invariant violated: .*/gm,
-      progress: /^\d+ states/gm,
-    },
-    {
-      name: 'fuzz',
-      isSelfLimiting: true,
-      weight: 5,
-      alone: false,
-      secondsMin: 15,
       tasks: () => shuffled(fuzzers, seed),
       failures: /^FUZZ_(?:CRASH|HANG).*/gm,
       progress: /\d+ inputs(?=, )/g,
       skipped: /needs \S+, which is not installed/,
-    },
-    {
-      name: 'sim',
-      isSelfLimiting: true,
-      weight: 24,
+    }),
+    stage('sim', sweeps(shuffled(worlds, seed))),
+    stage('nodes', sweeps(nodes(seed))),
+    stage('model', {
       alone: false,
-      secondsMin: 3,
-      tasks: () => sweeps,
-      failures: /(?<=^FAILED ).*/gm,
-      progress: /(?<=^[\w-]+: )\d+ (?:of \d+ )?seeds.*/gm,
-    },
+      tasks: () => shuffled(models, seed),
+      failures: /^.*invariant violated: .*/gm,
+      progress: /^\d+ states/gm,
+    }),
+    stage('more-nodes', sweeps(nodes(seed + half))),
   ];
 }
 
@@ -240,5 +284,6 @@ const stagesOf: Readonly<Record<NightPart, (options: NightOptions) => Stage[] | 
 export async function nightStages(parts: readonly string[], options: NightOptions): Promise<Stage[]> {
   const stages: Stage[] = [];
   for (const part of nightParts) if (parts.includes(part)) stages.push(...(await stagesOf[part](options)));
-  return stages;
+  const order = Object.keys(shares);
+  return stages.toSorted((a, b) => order.indexOf(a.name) - order.indexOf(b.name));
 }

@@ -4,25 +4,25 @@
 export interface Task {
   /** Unique. It also names the log. */
   readonly name: string;
+  /** Its recorded time, or the least that is useful if it stops by itself. It is planned only if that fits. */
+  readonly seconds: number;
   /** @param seconds its share, to which it fits its work if it can. */
   readonly args: (seconds: number) => readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Relative to the other tasks of its stage. Default: 1. */
-  readonly weight?: number;
   /** The command that repeats just one of the failures in its output. */
   readonly repeat?: (failure: string) => string;
+  /** For a failure that the load of another task may have caused: the arguments that replay it. */
+  readonly replay?: (failure: string) => readonly string[] | undefined;
 }
 
 export interface Stage {
   readonly name: string;
-  /** Relative to the other stages. */
+  /** Whether it shares the first hour or the time beyond it. `again` is beyond it too, and continues a stage of the first hour. */
+  readonly period: 'first' | 'beyond' | 'again';
+  /** Relative to the other stages of its period. */
   readonly weight: number;
   /** One task at a time: real processes have real timeouts, which CPU contention would trigger. */
   readonly alone: boolean;
-  /** Its commands fit their work to their share, so one that far exceeds it hangs. */
-  readonly isSelfLimiting?: true;
-  /** The smallest useful share. With less time left, the remaining tasks are omitted. */
-  readonly secondsMin: number;
   /** @param seconds the share of the stage. */
   readonly tasks: (seconds: number) => readonly Task[];
   /** What the tasks leave out in order to fit into that share. */
