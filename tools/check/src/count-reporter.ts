@@ -23,12 +23,13 @@ export function countResults(modules: readonly TestModule[], errors = 0): Counts
   let skipped = 0;
   for (const testModule of modules) {
     let failedHere = 0;
+    const omitsNight = testModule.project.vitest.config.tagsFilter?.includes('!night') === true;
     for (const test of testModule.children.allTests()) {
       const { state } = test.result();
       if (state === 'passed') passed++;
       else if (state === 'failed') failedHere++;
       // The suites of CI leave these out, as they do the night files.
-      else if (!test.tags.includes('night')) skipped++;
+      else if (!omitsNight || !test.tags.includes('night')) skipped++;
     }
     failed += failedHere === 0 && !testModule.ok() ? 1 : failedHere;
   }

@@ -4,7 +4,7 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync, statSync } from 'n
 import { dirname, join } from 'node:path';
 import type { FileResult } from './counts.ts';
 import { gitFiles } from './git-files.ts';
-import { isTestFile } from './test-files.ts';
+import { isFastFile, isTestFile } from './test-files.ts';
 import { seedShiftVariable } from './test-setup/seed-shift.ts';
 
 const hashOf = (...parts: readonly (string | Uint8Array)[]): string =>
@@ -21,7 +21,8 @@ export class PassedFiles {
   }
 
   /**
-   * A test may read any file but another test file, so each of them counts for all tests. `.ci` does not, because `--record` changes it.
+   * A test may read any file but a test file, so each of those counts for all tests. `.ci` does not, because `--record` changes it.
+   * Some fast tests also read the test files of their package.
    * @throws RangeError outside a git checkout.
    */
   static async open(root: string): Promise<PassedFiles> {
@@ -31,7 +32,12 @@ export class PassedFiles {
     const contentOf = (file: string): string => hashOf(file, readFileSync(join(root, file)));
     const others = files.filter((file) => !isTestFile(file)).toSorted();
     const shared = hashOf(process.version, process.env[seedShiftVariable] ?? '', ...others.map(contentOf));
-    const keys = files.filter(isTestFile).map((file) => [file, hashOf(shared, contentOf(file))] as const);
+    const tests = new Map(files.filter(isTestFile).map((file) => [file, contentOf(file)]));
+    const keys = [...tests.keys()].map((file) => {
+      const prefix = isFastFile(file) ? file.replace(/(?<=\/test\/).*/, '') : file;
+      const read = [...tests].filter(([other]) => other.startsWith(prefix)).map(([, content]) => content);
+      return [file, hashOf(shared, file, ...read.toSorted())] as const;
+    });
     return new PassedFiles(join(root, '.cluster/passed-tests'), new Map(keys));
   }
 

@@ -85,17 +85,22 @@ export async function runTests(options: TestOptions = {}): Promise<Counts> {
     ...(suite === 'all' ? [] : ['--tags-filter=!night']),
   ];
   const costs = options.record === true && runsWholeFiles ? new TestCosts(root) : undefined;
-  const ended: { readonly file: string; readonly ms: number }[] = [];
+  const ended: FileResult[] = [];
   const onFile = (result: FileResult): void => {
-    ended.push({ file: result.file, ms: result.ms });
+    ended.push(result);
     passedFiles?.add(result);
     if (result.counts.failed === 0 && result.counts.passed > 0) costs?.record(result.file, result.cost);
   };
   const isBrief = suite === 'regular' && files.length === 0 && runsWholeFiles;
-  if (excluded.length === 0 || remaining.length > 0)
-    counts = addCounts(counts, await runVitest(args, { root, print, isBrief, onFile }));
-  ended.sort((a, b) => b.ms - a.ms);
-  if (durations !== undefined) writeFileSync(durations, `${JSON.stringify(ended, null, 2)}\n`);
+  if (excluded.length === 0 || remaining.length > 0) {
+    const ran = await runVitest(args, { root, print, isBrief, onFile });
+    counts = addCounts(counts, ran);
+    // An error that came after its file had ended may belong to any file.
+    if (ran.failed > ended.reduce((sum, result) => sum + result.counts.failed, 0))
+      for (const result of ended) passedFiles?.add({ ...result, counts: ran });
+  }
+  const slowest = ended.map(({ file, ms }) => ({ file, ms })).toSorted((a, b) => b.ms - a.ms);
+  if (durations !== undefined) writeFileSync(durations, `${JSON.stringify(slowest, null, 2)}\n`);
   print('');
   print(countLine(counts));
   return counts;
@@ -106,6 +111,8 @@ interface VitestOptions {
   readonly print: (line: string) => void;
   /** Prints one line per package, and then only the failures, with the console output of their tests. */
   readonly isBrief: boolean;
+  /** The files may have only tests that are filtered out. */
+  readonly mayRunNothing?: boolean;
   readonly env?: NodeJS.ProcessEnv;
   readonly onFile?: (result: FileResult) => void;
 }
@@ -115,7 +122,7 @@ interface VitestOptions {
  * as long as the tests. A run that exits with an error has at least one failure, counted or not; so has one in which no test ran.
  */
 export async function runVitest(args: readonly string[], options: VitestOptions): Promise<Counts> {
-  const { root, print, isBrief, env = {}, onFile } = options;
+  const { root, print, isBrief, mayRunNothing = false, env = {}, onFile } = options;
   const reporters = [...(isBrief ? ['minimal', reporter('package')] : ['default']), reporter('file')];
   const held: string[] = [];
   const onLine = (line: string): void => {
@@ -130,7 +137,8 @@ export async function runVitest(args: readonly string[], options: VitestOptions)
     { cwd: root, env, onLine },
   );
   const counted = countsIn(output);
-  const counts = counted.failed === 0 && (!ok || counted.passed === 0) ? { ...counted, failed: 1 } : counted;
+  const hasFailed = !ok || (counted.passed === 0 && !mayRunNothing);
+  const counts = counted.failed === 0 && hasFailed ? { ...counted, failed: 1 } : counted;
   if (isBrief && counts.failed > 0) print(held.join('\n').trim());
   return counts;
 }

@@ -20,18 +20,24 @@ export interface VerifyPlan {
   readonly cpuSeconds: number;
 }
 
-/** Which package a file belongs to. `tools/check` tests the manual, and `packages/cli` the deployment files. */
-const ownerOf = (file: string): string | undefined =>
-  file.endsWith('.md') || file.startsWith('docs/')
-    ? 'tools/check'
-    : file.startsWith('deploy/')
-      ? 'packages/cli'
-      : /^(?:packages|tools)\/[^/]+(?=\/)/.exec(file)?.[0];
+const packageOf = (file: string): string | undefined => /^(?:packages|tools)\/[^/]+(?=\/)/.exec(file)?.[0];
+
+/** The packages that test files outside themselves. */
+const testers = [
+  [/\.md$|^docs\//, 'tools/check'],
+  [/^docs\/examples\//, 'tools/e2e'],
+  [/^deploy\//, 'packages/cli'],
+] as const;
 
 /** The directories of the packages whose code has changed. `*` stands for all, after a change of their shared configuration. */
 export function changedPackages(files: readonly string[]): string[] {
   const others = files.filter((file) => !isTestFile(file) && !/^(?:\.ci|\.github|api)\//.test(file));
-  return [...new Set(others.map((file) => ownerOf(file) ?? '*'))];
+  const owners = others.flatMap((file) => {
+    const outside = testers.filter(([pattern]) => pattern.test(file)).map(([, tester]) => tester);
+    const found = [packageOf(file) ?? [], outside].flat();
+    return found.length > 0 ? found : ['*'];
+  });
+  return [...new Set(owners)];
 }
 
 /** The names of a file's directories and its own, without those that every package has. */
@@ -48,8 +54,12 @@ export function planVerify(
   costs: Pick<TestCosts, 'of'>,
 ): VerifyPlan {
   const own = changedPackages(changed);
-  const isIn = (packages: readonly string[], file: string): boolean => packages.includes(ownerOf(file) ?? '');
-  const features = changed.filter((file) => !isTestFile(file)).flatMap(namesOf);
+  const isIn = (packages: readonly string[], file: string): boolean =>
+    packages.includes(packageOf(file) ?? '');
+  const features = [
+    ...changed.filter((file) => !isTestFile(file)).flatMap(namesOf),
+    ...own.map((directory) => directory.replace(/.*\//, '')),
+  ];
   const isOfFeature = (file: string): boolean =>
     namesOf(file).some((name) => features.some((feature) => `-${name}-`.includes(`-${feature}-`)));
   /** The tests of a lower rank run first. */
@@ -64,15 +74,18 @@ export function planVerify(
     .filter(({ rank }) => rank < Infinity)
     .toSorted((a, b) => a.rank - b.rank || costs.of(a.file) - costs.of(b.file));
   const plan = { files: [] as string[], shifted: [] as string[], leftOut: [] as string[], cpuSeconds: 0 };
-  for (const { file, rank } of related) {
-    const cost = costs.of(file) * (rank === 0 ? 2 : 1);
+  const take = (file: string, into: string[]): boolean => {
+    const cost = costs.of(file);
     // One file uses little more than one core.
-    if (plan.cpuSeconds + cost > verifyCpuSeconds || cost > verifyCpuSeconds / 2) plan.leftOut.push(file);
-    else {
-      plan.cpuSeconds += cost;
-      plan.files.push(file);
-      if (rank === 0) plan.shifted.push(file);
-    }
-  }
+    if (plan.cpuSeconds + cost > verifyCpuSeconds || cost > verifyCpuSeconds / 2) return false;
+    plan.cpuSeconds += cost;
+    into.push(file);
+    return true;
+  };
+  const filesOf = (isChanged: boolean): string[] =>
+    related.filter(({ rank }) => (rank === 0) === isChanged).map(({ file }) => file);
+  for (const file of filesOf(true)) if (!take(file, plan.files)) plan.leftOut.push(file);
+  for (const file of plan.files) if (costs.of(file) <= verifyCpuSeconds / 4) take(file, plan.shifted);
+  for (const file of filesOf(false)) if (!take(file, plan.files)) plan.leftOut.push(file);
   return plan;
 }

@@ -12,12 +12,17 @@ import { type Change, changedPackages, planVerify, verifyCpuSeconds } from './ve
 import { workspaceRoot } from './workspace.ts';
 
 export interface VerifyOptions extends Omit<CheckOptions, 'only'> {
-  /** The change is the working tree against its merge base with this commit. Default: `origin/main`. */
+  /** The change is the working tree against its merge base with this commit. Default: `origin/main`, or else `main`. */
   readonly base?: string | undefined;
 }
 
 export interface VerifyReport extends Counts {
   readonly leftOut: readonly string[];
+}
+
+async function defaultBase(root: string): Promise<string> {
+  const remotes = await gitFiles(root, ['branch', '--remotes', '--list', 'origin/main']);
+  return remotes.length > 0 ? 'origin/main' : 'main';
 }
 
 async function changeSince(root: string, base: string): Promise<Change> {
@@ -35,7 +40,8 @@ async function changeSince(root: string, base: string): Promise<Change> {
 
 /** @throws RangeError if git does not know the base. */
 export async function runVerify(options: VerifyOptions = {}): Promise<VerifyReport> {
-  const { root = workspaceRoot(), print = printLine, base = 'origin/main' } = options;
+  const { root = workspaceRoot(), print = printLine } = options;
+  const base = options.base ?? (await defaultBase(root));
   const change = await changeSince(root, base);
   const [tests, costs] = [allTestFiles(root), new TestCosts(root)];
   const { files, shifted, leftOut, cpuSeconds } = planVerify(change, tests, costs);
@@ -43,7 +49,10 @@ export async function runVerify(options: VerifyOptions = {}): Promise<VerifyRepo
   let counts = countsOfSteps(await runCheck({ ...options, root, print }));
   const run = async (chosen: readonly string[], env = {}): Promise<void> => {
     const args = [...chosen, '--tags-filter=!night'];
-    counts = addCounts(counts, await runVitest(args, { root, print, env, isBrief: true }));
+    counts = addCounts(
+      counts,
+      await runVitest(args, { root, print, env, isBrief: true, mayRunNothing: true }),
+    );
   };
   print(`${files.length} test files, for ${Math.round(cpuSeconds)} of ${verifyCpuSeconds} CPU seconds`);
   if (files.length > 0) await run(files);

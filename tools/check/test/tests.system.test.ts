@@ -150,8 +150,14 @@ describe('test', () => {
   it('resumes the release suite with the files that have not passed on the same code', async () => {
     const workspace = plantedWorkspace();
     execFileSync('git', ['init', '-q'], { cwd: workspace.root });
+    const system = (files: Record<string, string>) =>
+      Object.fromEntries(Object.entries(files).map(([name, text]) => [`${name}.system`, text]));
     const resume = async (files: Record<string, string>) => {
-      const { printed, last } = await run(files, { check: false, suite: 'all', resume: true }, workspace);
+      const { printed, last } = await run(
+        system(files),
+        { check: false, suite: 'all', resume: true },
+        workspace,
+      );
       return [[...new Set(printed.match(/(?<=test\/)[a-c](?=\.)/g))].toSorted().join(''), last];
     };
     const stray = `${imports}it('passes', () => void Promise.reject(new Error('stray')));\n`;
@@ -162,6 +168,9 @@ describe('test', () => {
     expect(await resume({})).toEqual(['', '3 passed, 0 failed']);
     workspace.plant('packages/core/src/index.ts', 'export {};\n');
     expect(await resume({})).toEqual(['abc', '3 passed, 0 failed']);
+    const lacking = `${passing}it.skipIf(true)('needs a program', { tags: 'night' }, () => {});\n`;
+    await resume({ a: lacking });
+    expect(await resume({})).toEqual(['a', '3 passed, 0 failed, 1 skipped']);
   });
 
   it.skipIf(process.platform !== 'linux')(

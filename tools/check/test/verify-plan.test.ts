@@ -12,6 +12,7 @@ const costs: Readonly<Record<string, number>> = {
   'packages/sql/test/server.system.test.ts': 1,
   'tools/e2e/test/placement.system.test.ts': 5 * tenth,
   'tools/worlds/test/placement-seeds.system.test.ts': 2 * tenth,
+  'tools/worlds/test/raft-seeds.system.test.ts': 1,
 };
 const plan = (files: string[], affected: string[]) =>
   planVerify({ files, affected }, Object.keys(costs), { of: (file) => costs[file] ?? 0 });
@@ -47,9 +48,23 @@ describe('verify', () => {
     });
   });
 
+  it('runs an expensive changed test file once', () => {
+    const file = 'tools/e2e/test/placement.system.test.ts';
+    expect(plan([file], [])).toMatchObject({ files: [file], shifted: [], leftOut: [] });
+  });
+
+  it('runs the system tests that are named after a changed package', () => {
+    const { files } = plan(['packages/raft/src/core/log.ts'], ['packages/raft', 'tools/worlds']);
+    expect(files).toEqual([
+      'packages/raft/test/election.test.ts',
+      'tools/worlds/test/raft-seeds.system.test.ts',
+    ]);
+  });
+
   it.each([
     ['packages/raft/test/support/bench.ts', ['packages/raft']],
-    ['packages/raft/README.md', ['tools/check']],
+    ['packages/raft/README.md', ['packages/raft', 'tools/check']],
+    ['docs/examples/tenants.ts', ['tools/check', 'tools/e2e']],
     ['deploy/alerts.yaml', ['packages/cli']],
     ['pnpm-lock.yaml', ['*']],
     ['.ci/costs.json', []],

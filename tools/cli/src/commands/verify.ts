@@ -6,7 +6,7 @@ export const verifyCommand: MakeCommand = ({ out, err }, done) =>
     .description(
       'check a change in ten minutes: run all checks and the related tests, and list what did not fit',
     )
-    .argument('[base]', 'the commit to compare the working tree with; default: origin/main')
+    .argument('[base]', 'the commit to compare the working tree with; default: origin/main, or else main')
     .option('--no-cache', 'check unchanged packages too')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .action(async (base: string | undefined, { json, cache }: { json?: boolean; cache: boolean }) => {

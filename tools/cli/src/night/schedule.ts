@@ -117,7 +117,8 @@ async function runTask(
   const args = task.args(share);
   const log = join(out, `${stage.name}-${name.replaceAll('/', '-')}.log`);
   const beganMs = nowMs();
-  const timeoutMs = Math.min(endMs - beganMs, Math.max(overrunMax * share, hangSecondsMin) * 1000);
+  const hangSeconds = Math.max(overrunMax * share, stage.hangSecondsMin ?? hangSecondsMin);
+  const timeoutMs = Math.min(endMs - beganMs, hangSeconds * 1000);
   const failures: string[] = [];
   const exit = timeoutMs > 0 ? run(args, { env, log, timeoutMs, signal }) : Promise.resolve(notStarted);
   const { code, output } = await exit.catch((error: unknown) => {

@@ -8,7 +8,7 @@ export type NightPart = (typeof nightParts)[number];
 
 /**
  * The stages in the order in which they run, with their percentages of the first hour or of the time beyond it. Simulation finds most bugs,
- * and whole nodes can use any amount of time. So they end each period, and get what the others leave.
+ * and whole nodes can use any amount of time. So they end each period, where they use up what is left.
  */
 const shares = {
   property: { period: 'first', weight: 5 },
@@ -182,7 +182,8 @@ async function tests({ seed }: NightOptions): Promise<Stage[]> {
   return [
     shifted('property', property),
     shifted('seeded', scripted),
-    stage('tests', { ...vitest, alone: false, tasks: () => shuffled(slow, seed) }),
+    // A test that mostly waits takes much longer than its CPU time.
+    stage('tests', { ...vitest, alone: false, hangSecondsMin: 1800, tasks: () => shuffled(slow, seed) }),
   ];
 }
 

@@ -23,6 +23,8 @@ export interface Stage {
   readonly weight: number;
   /** One task at a time: real processes have real timeouts, which CPU contention would trigger. */
   readonly alone: boolean;
+  /** No task counts as hanging before this time. Default: three minutes. */
+  readonly hangSecondsMin?: number;
   /** @param seconds the share of the stage. */
   readonly tasks: (seconds: number) => readonly Task[];
   /** What the tasks leave out in order to fit into that share. */
