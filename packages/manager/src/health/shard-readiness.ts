@@ -61,8 +61,11 @@ export function shardReadiness(
   const needed = new Map<string, ReportedReplica['state']>();
   const lost: string[] = [];
   const missing: string[] = [];
-  const lacksData = (group: string): boolean =>
-    !hasData(replicaIn(reports.get(nodeId), group) ?? { state: 'none' }) && !(wasReady && held.has(group));
+  const lacksData = (group: string): boolean => {
+    const own = replicaIn(reports.get(nodeId), group) ?? { state: 'none' };
+    // A failed replica has its data, and one entry can fail all replicas of a shard.
+    return !hasData(own) && own.state !== 'failed' && !(wasReady && held.has(group));
+  };
   let isUncertain = false;
   for (const [group, replicas] of placement.shards) {
     const { voters = [], outgoing = [], staging = [] } = newestOf(replicas) ?? {};

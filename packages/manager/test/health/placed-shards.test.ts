@@ -135,6 +135,12 @@ describe('readiness', () => {
     }
   });
 
+  it('does not wait for a shard whose replicas have all failed', () => {
+    const failed = replica('def', 1, { state: 'failed' });
+    const { lost, missing } = cluster({ d: failed, e: failed, f: failed }).readiness('d');
+    expect([lost, missing]).toEqual([[group], []]);
+  });
+
   it('waits for running hosts that have not reported yet', () => {
     expect(cluster({ d: null }, { missed: 'ef' }).readiness('d').awaited).toEqual(['e', 'f']);
   });
