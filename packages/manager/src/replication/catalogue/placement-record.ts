@@ -18,6 +18,8 @@ import type { PlacementFacts } from './ports.ts';
 
 const retryMs = 20;
 const barrierMs = 2000;
+/** An entry repeats all annotations, and after an upgrade every shard records a floor. */
+const floorBatchMs = 250;
 
 export function factsIn(annotations: Annotations | undefined): PlacementFacts {
   const foundings = decodeFoundings(annotations);
@@ -45,6 +47,9 @@ const tooFewHosts = (
 
 export class PlacementRecord {
   readonly #mainLog: () => FoundingLog | null;
+  /** By group: the requests of the next batch. */
+  #floors = new Map<number, FloorRequest>();
+  #nextBatch: Promise<void> | null = null;
 
   constructor(mainLog: () => FoundingLog | null) {
     this.#mainLog = mainLog;
@@ -81,13 +86,28 @@ export class PlacementRecord {
   }
 
   /** A compare-and-set, so that a fork cannot replace a floor that it has not seen. It has no effect if the comparison fails. */
-  recordFloor({ group, floor, previous }: FloorRequest, deadline: Deadline): Promise<void> {
-    return this.#change(deadline, (annotations) => {
-      const isDue =
-        decodeFoundings(annotations).get(group)?.log === floor.log &&
-        plainEqual(floorsIn(annotations).get(group) ?? null, previous) &&
-        !plainEqual(floor, previous);
-      return isDue ? withFloor(annotations, group, floor) : null;
+  recordFloor(request: FloorRequest, deadline: Deadline): Promise<void> {
+    this.#floors.set(request.group, request);
+    return (this.#nextBatch ??= this.#recordFloors(deadline));
+  }
+
+  async #recordFloors(deadline: Deadline): Promise<void> {
+    const requests = this.#floors;
+    await deadline.sleep(floorBatchMs).finally(() => {
+      this.#floors = new Map();
+      this.#nextBatch = null;
+    });
+    await this.#change(deadline, (annotations) => {
+      const [foundings, floors] = [decodeFoundings(annotations), floorsIn(annotations)];
+      let changed: Annotations | null = null;
+      for (const { group, floor, previous } of requests.values()) {
+        const isDue =
+          foundings.get(group)?.log === floor.log &&
+          plainEqual(floors.get(group) ?? null, previous) &&
+          !plainEqual(floor, previous);
+        if (isDue) changed = withFloor(changed ?? annotations, group, floor);
+      }
+      return changed;
     });
   }
 
