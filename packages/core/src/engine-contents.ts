@@ -24,5 +24,6 @@ export interface EngineContents {
 /** The property of a state machine that has them. A symbol, so that it is not part of the port. */
 export const engineContentsKey: symbol = Symbol.for('cluster.engineContents');
 
+/** Undefined unless the state machine is a storage engine. */
 export const engineContentsOf = (stateMachine: object): EngineContents | undefined =>
   Reflect.get(stateMachine, engineContentsKey) as EngineContents | undefined;

@@ -182,7 +182,7 @@ export const bootstrapMachine = setup({
     verifying: {
       description:
         'A restored sole voter needs no other node to serve, so it first checks that no running cluster takes precedence. Calls wait, for a bounded time.',
-      initial: 'asking',
+      initial: 'polling',
       after: { discoveryTimeout: 'member' },
       on: {
         SURVEYED: [{ guard: 'isOnlyCluster', target: 'member' }, { actions: 'askRivals' }],
@@ -192,11 +192,11 @@ export const bootstrapMachine = setup({
         ],
       },
       states: {
-        asking: {
+        polling: {
           description:
             'Joins its seeds, and exchanges reports with the voters of a different cluster. It asks again, because those may be electing a leader.',
           entry: 'askRivals',
-          after: { pollInterval: { target: 'asking', reenter: true } },
+          after: { pollInterval: { target: 'polling', reenter: true } },
         },
       },
     },

@@ -25,7 +25,7 @@ export type Admission = 'open' | 'growing' | 'held' | 'isolated' | 'fenced';
 export const admissions: Readonly<Record<StateName, Admission | null>> = {
   opening: null,
   discovering: 'isolated',
-  'verifying.asking': 'isolated',
+  'verifying.polling': 'isolated',
   'waiting.searching': 'held',
   'waiting.settling': 'held',
   'waiting.proposing': 'held',

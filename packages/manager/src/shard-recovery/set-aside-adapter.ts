@@ -95,7 +95,7 @@ export class SetAside {
 
   /** The replica must be deleted. A survivor continues with what its engine keeps outside its directory; a backup would overwrite that. */
   async install(replica: HeldReplica, { directory, survivor }: StagedLog & SetAsideEntry): Promise<void> {
-    if (survivor === null) await replica.clear();
+    if (survivor === null) await replica.clear?.();
     return replica.withStorage(async (ports) => {
       if (survivor !== null) await this.#files.directories.copy(`${survivor}/database`, this.#name);
       await this.logIn(directory).copyTo(ports);

@@ -9,6 +9,8 @@ it('the backup of a host without a vote warns if it lacks the records of the con
   const learner = ['n1', 'n2', 'n3', 'n4'].find((name) => !voters.includes(name)) as string;
   await cluster.until('it is a host', () => cluster.at(learner).leadership.status().voters.length === 3);
   await cluster.world.settle(cluster.at(learner).revoke('client/stolen'));
+  // A stale backup needs the shard's log ID, which the main log records shortly after its first election.
+  await cluster.world.pass(1000);
   const backUp = async (name: string) => {
     await cluster.world.settle(cluster.at(name).backup('file', { stale: true }));
     const [file, warnings] = [cluster.backups.get('file'), [] as string[]];

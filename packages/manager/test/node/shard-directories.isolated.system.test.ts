@@ -1,4 +1,5 @@
 // Mounting needs privileges, so the file system's refusals are mocked.
+import type * as Files from 'node:fs/promises';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -7,7 +8,7 @@ import { shardDirectoriesIn } from '../../src/node/shard-directories.ts';
 
 const mountPoints = vi.hoisted(() => new Set<string>());
 vi.mock('node:fs/promises', async (original) => {
-  const real = await original<typeof import('node:fs/promises')>();
+  const real = await original<typeof Files>();
   const refuse = (code: string): Promise<never> => Promise.reject(Object.assign(new Error(code), { code }));
   return {
     ...real,

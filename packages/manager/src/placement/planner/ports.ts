@@ -1,6 +1,5 @@
 /** What the planner needs of its node. */
 import type { CompleteContext } from '../../context.ts';
-import type { Departure } from '../../leave/departure.ts';
 import type { MembershipPort } from '../../membership/ports.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
@@ -14,7 +13,11 @@ export interface PlannerOptions {
   readonly context: CompleteContext;
   readonly replaceAfterMs: number;
   readonly catalogue: CatalogueComponent;
-  readonly departure: Pick<Departure, 'blocked' | 'onBlocked'>;
+  readonly departure: {
+    /** The nodes that are waiting to leave, because too few voters would remain in some Raft group. */
+    readonly blocked: readonly string[];
+    onBlocked(listener: () => void): void;
+  };
   readonly logs: ReadonlyMap<number, CompleteLog>;
   readonly membership: Pick<MembershipPort, 'member' | 'onEvent'>;
   readonly messenger: MessengerComponent;

@@ -27,7 +27,7 @@ export interface HeldReplica {
    */
   delete(options?: { readonly isConfirmed: boolean }): Promise<void>;
   /** Prepares a deleted replica's place for new data. @throws ClusterError `RAFT_ENGINE_NOT_EMPTY` if its engine has data that must be kept. */
-  clear(): Promise<void>;
+  clear?(): Promise<void>;
   /** Closes the replica, and lends its Raft log and snapshots. The log can be recovered once in each call. */
   withStorage<T>(use: (ports: OpenGroup['ports']) => Promise<T>): Promise<T>;
 }
