@@ -43,7 +43,7 @@ export interface TestOptions extends Omit<CheckOptions, 'only'> {
   readonly update?: boolean;
   /** Default: `regular`. `all` is the release suite. */
   readonly suite?: keyof typeof projects;
-  /** Writes the duration of each test file to this JSON file, slowest first. */
+  /** Writes the duration and the CPU time of each test file to this JSON file, slowest first. */
   readonly durations?: string;
   /** Default: true. */
   readonly check?: boolean;
@@ -99,7 +99,9 @@ export async function runTests(options: TestOptions = {}): Promise<Counts> {
     if (ran.failed > ended.reduce((sum, result) => sum + result.counts.failed, 0))
       for (const result of ended) passedFiles?.add({ ...result, counts: ran });
   }
-  const slowest = ended.map(({ file, ms }) => ({ file, ms })).toSorted((a, b) => b.ms - a.ms);
+  const slowest = ended
+    .map(({ file, ms, cost }) => ({ file, ms, cpuSeconds: cost[0] }))
+    .toSorted((a, b) => b.ms - a.ms);
   if (durations !== undefined) writeFileSync(durations, `${JSON.stringify(slowest, null, 2)}\n`);
   print('');
   print(countLine(counts));
