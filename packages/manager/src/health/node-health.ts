@@ -300,9 +300,15 @@ export class HealthReporter {
   }
 
   #shardReadiness(node: MonitoredNode, reports: HealthInput['reports']): ShardReadiness | null {
-    const { placement } = node.reports;
+    const { failures, placement } = node.reports;
     if (placement === null) return null;
-    const input = { nodeId: this.#options.context.nodeId, placement, reports, wasReady: this.#wasReady };
+    const input = {
+      nodeId: this.#options.context.nodeId,
+      failures,
+      placement,
+      reports,
+      wasReady: this.#wasReady,
+    };
     return shardReadiness(input, this.#memoryOf(node).observe(input));
   }
 

@@ -29,6 +29,8 @@ export interface ShardReadinessInput {
   readonly nodeId: string;
   readonly placement: ReportedPlacement;
   readonly reports: ReadonlyMap<string, PeerReport>;
+  /** By group: why this node's replica has failed. */
+  readonly failures?: ReadonlyMap<string, { readonly code: string }>;
   /** Whether this process has been ready before. */
   readonly wasReady: boolean;
 }
@@ -44,7 +46,7 @@ export interface RememberedShards {
 }
 
 export function shardReadiness(
-  { nodeId, placement, reports, wasReady }: ShardReadinessInput,
+  { failures, nodeId, placement, reports, wasReady }: ShardReadinessInput,
   { awaited, held, listing }: RememberedShards,
 ): ShardReadiness {
   const reportOf = (id: string) => {
@@ -61,11 +63,11 @@ export function shardReadiness(
   const needed = new Map<string, ReportedReplica['state']>();
   const lost: string[] = [];
   const missing: string[] = [];
-  const lacksData = (group: string): boolean => {
-    const own = replicaIn(reports.get(nodeId), group) ?? { state: 'none' };
-    // A failed replica has its data, and one entry can fail all replicas of a shard.
-    return !hasData(own) && own.state !== 'failed' && !(wasReady && held.has(group));
-  };
+  const lacksData = (group: string): boolean =>
+    !hasData(replicaIn(reports.get(nodeId), group) ?? { state: 'none' }) &&
+    !(wasReady && held.has(group)) &&
+    // Such a replica has its data, and one entry can fail all replicas of a shard.
+    failures?.get(group)?.code !== 'RAFT_STATE_MACHINE_FAILED';
   let isUncertain = false;
   for (const [group, replicas] of placement.shards) {
     const { voters = [], outgoing = [], staging = [] } = newestOf(replicas) ?? {};

@@ -101,7 +101,7 @@ export function bestSurvivor(
   if (forks.length === 0 || originals.length === 0) return best;
   throw refusal(
     group,
-    `its history has forked, with the original on ${listOf(originals)}, and the fork on ${listOf(forks)}`,
+    `its history has forked, with the fork on ${listOf(forks)}, and replicas that are not known to belong to it on ${listOf(originals)}`,
     'Each may have acknowledged writes that the other lacks. Pass `from` (`--from`) with a node that has only the history to continue.',
   );
 }

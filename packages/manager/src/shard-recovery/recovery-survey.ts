@@ -205,10 +205,16 @@ async function forksAmong(
         { group, history: null },
         call,
       );
+      throwIfAborted(signal);
+      if (reply.type === 'failed')
+        throw refusal(
+          group,
+          `${id} has not reported the history of its replica`,
+          'Retry, or stop that node.',
+        );
       return reply.type === 'response' && reply.value !== null ? [{ id, ...reply.value }] : [];
     }),
   );
-  throwIfAborted(signal);
   const histories = replies.flat();
   return histories.flatMap(({ id, lineage }) =>
     histories.some((other) => relationOf(lineage, other.lineage) === 'fork') ? id : [],

@@ -56,9 +56,9 @@ function cluster(
   return {
     placement,
     margin: Math.min(...sets.map((set) => marginOf(set))),
-    readiness: (nodeId: string, wasReady = false, held: readonly string[] = []) =>
+    readiness: (nodeId: string, wasReady = false, held: readonly string[] = [], code = '') =>
       shardReadiness(
-        { nodeId, placement, reports, wasReady },
+        { nodeId, placement, reports, wasReady, failures: new Map([[group, { code }]]) },
         { held: new Set(held), listing: new Set(), awaited: [] },
       ),
   };
@@ -135,10 +135,13 @@ describe('readiness', () => {
     }
   });
 
-  it('does not wait for a shard whose replicas have all failed', () => {
-    const failed = replica('def', 1, { state: 'failed' });
-    const { lost, missing } = cluster({ d: failed, e: failed, f: failed }).readiness('d');
-    expect([lost, missing]).toEqual([[group], []]);
+  it('waits for a lost shard whose storage has failed, but not for one whose state machine has', () => {
+    const { readiness } = cluster({ d: replica('def', 1, { state: 'failed' }), e: def });
+    expect(readiness('d', false, [], 'RAFT_STORAGE_FAILED').missing).toEqual([group]);
+    expect(readiness('d', false, [], 'RAFT_STATE_MACHINE_FAILED')).toMatchObject({
+      lost: [group],
+      missing: [],
+    });
   });
 
   it('waits for running hosts that have not reported yet', () => {

@@ -27,14 +27,18 @@ const having = (
 async function planOf(
   responses: Record<string, Partial<SurvivorReport> | string>,
   options: ShardRecoveryOptions = {},
-  histories: Record<string, ReplicaHistory> = {},
+  histories: Record<string, ReplicaHistory | 'timeout'> = {},
 ): Promise<ShardRecoveryPlan> {
   const entries = [3, 4].map((group) =>
     transactionRecord.put(`decided-${group}`, { outcome: 'committed', participants: [`shard-${group}`] }),
   );
   const surveyed = new Set<string>();
   const request = async (to: string): Promise<Uint8Array> => {
-    if (surveyed.has(to)) return controlMessages.replicaHistory.response.encode(histories[to] ?? null);
+    if (surveyed.has(to)) {
+      const history = histories[to] ?? null;
+      if (history === 'timeout') throw Object.assign(new Error(history), { code: 'TRANSPORT_TIMEOUT' });
+      return controlMessages.replicaHistory.response.encode(history);
+    }
     surveyed.add(to);
     const given = responses[to] ?? 'TRANSPORT_TIMEOUT';
     if (typeof given === 'string') throw Object.assign(new Error(given), { code: given });
@@ -98,6 +102,7 @@ it('tells a fork that has not been set aside from a replica that is only ahead',
   const [responses, a] = [{ a: having(1, 20), b: having(2, 90) }, historyOf(20, 1)];
   await expect(planOf(responses, {}, { a, b: historyOf(90, 1, 11) })).rejects.toThrow('the fork on b');
   expect((await planOf(responses, {}, { a, b: historyOf(90, 1, 21) })).source.nodeId).toBe('b');
+  await expect(planOf(responses, {}, { a, b: 'timeout' })).rejects.toThrow('b has not reported the history');
 });
 
 it('names the groups that depend on the revoked nodes, and the transactions in doubt', async () => {

@@ -14,7 +14,7 @@ export interface ReplicaDeletionOptions {
   readonly context: Pick<CompleteContext, 'clock' | 'logger' | 'nodeId' | 'tracer'>;
   readonly group: number;
   readonly log: Pick<CompleteLog, 'barrier' | 'lastTerm' | 'status'>;
-  readonly lineage: Pick<ReplicaLineage, 'ended' | 'proofAt' | 'setAsideReason'>;
+  readonly lineage: Pick<ReplicaLineage, 'ended' | 'history' | 'proofAt' | 'setAsideReason'>;
   readonly kept: Pick<KeptReplicas, 'add'>;
   readonly shardHost: Pick<ShardHostComponent, 'exclusively' | 'stateOf'>;
   /** What suggests that this node was removed from the shard, as a value to compare; null if nothing does. */
@@ -49,8 +49,8 @@ export class ReplicaDeletion {
   #operation: Promise<unknown> = Promise.resolve();
   /** When the replica was last closed. One that cannot be opened has no other. */
   #position: ReplicaPosition | null = null;
-  /** Of the replica's own configuration, before it was closed. */
-  #voters: readonly string[] = [];
+  /** Of the replica's own configuration, before it was closed. Null: it has not been seen open. */
+  #voters: readonly string[] | null = null;
   #suspicion: string | null = null;
   #warned: string | null = null;
   #isStopped = false;
@@ -122,17 +122,17 @@ export class ReplicaDeletion {
     if (this.#isStopped) return;
     this.#driver.dispatch(event);
     if (this.#state !== 'idle') return;
-    this.#position = this.#warned = null;
+    this.#position = this.#voters = this.#warned = null;
     this.check();
   }
 
   async #dryRun(): Promise<DeletionEvent> {
-    const { group, isBackingUp, log, suspicion } = this.#options;
+    const { group, isBackingUp, lineage, log, suspicion } = this.#options;
     if (suspicion() === null) return { type: 'DISMISSED' };
     if (isBackingUp()) return { type: 'REFUSED', reason: 'a backup may be reading the replica' };
     const { commitIndex, lastIndex, log: id, term, voters } = log.status();
     // A replica that has failed to reopen shows none.
-    if (voters.length > 0) this.#voters = voters;
+    if (voters.length > 0 || lineage.history !== null) this.#voters = voters;
     const running = { term, commitIndex, lastTerm: log.lastTerm?.() ?? 0 };
     // Until the log ID is committed, only the stored log shows it.
     const replica =
@@ -157,8 +157,8 @@ export class ReplicaDeletion {
     if (verdict === 'ahead') return this.#refused(verdict);
     if (proof === 'unproved') return this.#refused(proof);
     const voters = votersAt(leaderId);
-    if (proof === 'proved' || continuesConfiguration(context.nodeId, this.#voters, voters))
-      return { type: 'CONFIRMED' };
+    const continues = this.#voters !== null && continuesConfiguration(context.nodeId, this.#voters, voters);
+    if (proof === 'proved' || continues) return { type: 'CONFIRMED' };
     // A leader that has not reported its voters yet will do so, and one of 0.8 may be upgraded. Otherwise no more evidence can come.
     return proof === 'assumed' && voters.length > 0 ? { type: 'UNPROVABLE' } : this.#refused('unproved');
   }
