@@ -22,7 +22,8 @@ const shared = {
   // Simulations allocate much short-lived garbage, and the other workers keep the other cores busy. These flags save a quarter of the CPU time.
   execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64', '--single-threaded-gc'],
 };
-const fast = { ...shared, expect: { poll: { timeout: timeouts.testTimeout / 2, interval: 10 } } };
+const poll = { timeout: timeouts.testTimeout / 2 };
+const fast = { ...shared, expect: { poll: { ...poll, interval: 10 } } };
 
 /** The suffix of a test file selects its project: see docs/guides/developing.md. */
 const projects = [
@@ -73,6 +74,7 @@ export default defineConfig(({ mode }) => ({
       : {
           ...timeouts,
           tags,
+          expect: { poll },
           reporters: ['default', tool('count-reporter.ts')],
           // Tests with processes and sockets often wait: on two cores three files at a time keep both busy.
           maxWorkers: Math.max(3, availableParallelism() - 1),
