@@ -19,22 +19,22 @@ function workspace(costs: object, releaseOnly = ''): string {
 it.each([
   [
     'tests that fit, without those that have the night tag',
-    { [first]: [1000, 9000], [second]: [1609] },
+    { [first]: [1000, 9000], [second]: [2059] },
     '',
     [],
   ],
   ['a file that has moved to the release suite', { [first]: [1000] }, second, []],
   [
     'too many system tests',
-    { [first]: [1000], [second]: [1610] },
+    { [first]: [1000], [second]: [2060] },
     '',
-    ['the tests of CI cost 2611 CPU seconds, and the budget is 2610'],
+    ['the tests of CI cost 3061 CPU seconds, and the budget is 3060'],
   ],
   [
     'too many fast tests',
-    { [fast]: [2700], [first]: [1] },
+    { [fast]: [3100], [first]: [1] },
     second,
-    ['the tests of CI cost 2701 CPU seconds, and the budget is 2610'],
+    ['the tests of CI cost 3101 CPU seconds, and the budget is 3060'],
   ],
   ['a system test without a cost', { [first]: [1] }, '', [`${second} has no recorded cost`]],
   [
