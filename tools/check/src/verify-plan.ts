@@ -2,8 +2,8 @@
 import { cpuSecondsIn, type TestCosts } from './test-costs.ts';
 import { isFastFile, isNightFile, isTestFile } from './test-files.ts';
 
-/** Ten minutes, less the checks and the start of vitest. */
-export const verifyCpuSeconds: number = cpuSecondsIn(600 - 170);
+/** Ten minutes, less the checks, and less the time in which vitest transforms and imports the packages. */
+export const verifyCpuSeconds: number = cpuSecondsIn(600 - 140 - 130);
 
 export interface Change {
   readonly files: readonly string[];
