@@ -116,7 +116,7 @@ it.each([
     world.heal();
     await world.pass(10_000);
     for (const node of ['n1', 'n2']) expect(await forksAt(node)).toContain('is set aside');
-    await expect(recover('n1')).rejects.toThrow(/original on n3 .* fork on n[12] .* n[12] /);
+    await expect(recover('n1')).rejects.toThrow(/fork on n[12] .* n[12] .* belong to it on n3 /);
     await recover('n1', options);
     expect(await cluster.queryShard('n1', 3, 'GET a')).toBe(total);
     expect(await forksAt('n1')).toContain('set aside in set-aside/shard-3.1');
