@@ -32,6 +32,7 @@ import {
 import { whileProgressing } from './while-progressing.ts';
 import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
 import type { ShardHostComponent } from '../replication/hosting/ports.ts';
+import { membersOf } from './drain/drain-checks.ts';
 import { Drains } from './drain/drains.ts';
 
 export interface ReconfigurationOptions {
@@ -97,7 +98,7 @@ export class Reconfiguration {
     this.drains = new Drains({
       ...options,
       remove: async (nodeId, deadline) => {
-        await this.#removeMember(nodeId, deadline);
+        await this.#removeMember(nodeId, true, deadline);
         deadline.check('MANAGER_CHANGE_UNFINISHED');
         await options.removals.record(nodeId, options.members.isGone(nodeId));
       },
@@ -241,6 +242,7 @@ export class Reconfiguration {
       context.logger.log('warn', 'removeNode: unknown node', { node: nodeId });
     }
     const isPlaced = replicas.data !== null && this.#options.catalogue.replicas !== null;
+    const isDrained = isPlaced && membersOf(replicas.data.log.status()).includes(nodeId);
     if (isPlaced) await this.#drain(nodeId, deadline);
     const isGone = members.isGone(nodeId);
     const voters = knownVoters.all();
@@ -248,7 +250,10 @@ export class Reconfiguration {
     const votesElsewhere =
       voters.includes(nodeId) && voters.some((id) => id !== nodeId && !members.isGone(id));
     if (!isPlaced && (replicas.data !== null || !isGone || votesElsewhere))
-      await this.#removeMember(nodeId, deadline);
+      await this.#removeMember(nodeId, false, deadline);
+    // `shards.replicas` can take effect after the main group has removed the node, and before the shards have followed.
+    if (context.placement !== undefined && !isDrained && !isGone)
+      await this.drains.awaitMoves(nodeId, deadline);
     if (bar)
       await (revocations ?? controlStoreMissing('removeNode')).change(`node/${nodeId}`, true, deadline);
     await removals.record(nodeId, isGone);
@@ -264,11 +269,16 @@ export class Reconfiguration {
     await this.drains.drain(nodeId, deadline);
   }
 
-  async #removeMember(nodeId: string, deadline: Deadline): Promise<void> {
-    const { knownVoters, members, membership, messenger, quorum, replicas, requireRoster } = this.#options;
-    const roster = requireRoster('removeNode');
+  async #removeMember(nodeId: string, isDrained: boolean, deadline: Deadline): Promise<void> {
+    const { catalogue, context, knownVoters, members, membership, messenger, quorum, replicas } =
+      this.#options;
+    const roster = this.#options.requireRoster('removeNode');
     for (;;) {
       const epoch = await this.#promoteSuccessor(nodeId, deadline);
+      // `shards.replicas` may have taken effect meanwhile. If it does after the read barrier, the epoch changes.
+      const mayBePlaced = !isDrained && context.placement !== undefined;
+      if (mayBePlaced && (await catalogue.confirmed(deadline)).replicas !== null)
+        return this.#drain(nodeId, deadline);
       this.#checkRemoval(nodeId);
       // A sole voter stays eligible, because Raft refuses its removal.
       const isSole = knownVoters.all().every((id) => id === nodeId);

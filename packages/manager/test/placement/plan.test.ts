@@ -11,6 +11,7 @@ const host = (id: string, more: Partial<Host> = {}): Host => ({
   rack: '',
   capacity: 1,
   isUp: true,
+  isMember: true,
   mustLeave: false,
   freeBytes: Infinity,
   refusal: null,

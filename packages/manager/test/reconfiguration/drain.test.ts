@@ -137,3 +137,27 @@ it('a name that no node can have is unknown', async () => {
     'MANAGER_NODE_UNKNOWN',
   );
 });
+
+it.each([
+  ['while the successor is promoted', true],
+  ['when the last member without it is removed', false],
+])(
+  "a removal under 'all' leaves every shard first, although `replicas` takes effect %s",
+  async (_, isSet) => {
+    const config = { voters: { expect: 3 } };
+    const cluster = await PlacedCluster.started(3, { count: 2 }, config);
+    cluster.shards = { count: 2, replicas: 3 };
+    for (const id of ['n2', 'n3']) {
+      await cluster.start(id);
+      await cluster.untilReady('n1', 'n2', 'n3');
+    }
+    await cluster.start('n4', { ...config, join: cluster.seeds('n2') });
+    await cluster.untilReady('n4');
+    if (isSet) await cluster.start('n1');
+    await cluster.world.settle(cluster.at('n2').removeNode('n1'));
+    const { shards = [] } = await statusAt(cluster, 'n2');
+    expect(shards.flatMap(({ hosts }) => hosts.map(({ id }) => id))).not.toContain('n1');
+    for (const id of ['n1', 'n3']) cluster.world.crash(id);
+    for (const group of cluster.groups) expect(await cluster.queryShard('n2', group, 'COUNT')).toBe(0);
+  },
+);

@@ -5,6 +5,8 @@ import { crowdingWith, imbalanceWith, type Site } from '../../replication/target
 /** A member of the main group or of a shard. Each reason is a phrase that names the host. */
 export interface Host extends Site {
   readonly isUp: boolean;
+  /** Whether the main group lists it. */
+  readonly isMember: boolean;
   /** It is draining, or has been outside the main group for `replaceAfterMs`. */
   readonly mustLeave: boolean;
   readonly freeBytes: number;
@@ -138,6 +140,7 @@ export class Layout {
     return cheapest(hosts, (host) => [
       host.mustLeave ? -1 - Number(shard.faults.has(host.id)) : 0,
       Number(preferred.includes(host.id)),
+      Number(host.isMember),
       -crowdingWith(hosts, host),
       -(host.shards.has(shard) ? gainOfRemoving(host) : costOfAdding(host)),
       Number(host.id === shard.leaderId),

@@ -147,6 +147,7 @@ export class Observations {
       rack: tags[tagNames.rack] ?? '',
       capacity: capacityOf(tags),
       isUp,
+      isMember: members.includes(id),
       // After a recovery of the main group, the hosts need time to join it again.
       mustLeave:
         catalogue.draining.includes(id) ||

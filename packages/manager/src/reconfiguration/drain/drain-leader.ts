@@ -26,15 +26,15 @@ export const drainRequestMs = 3000;
 const stepMs = 30_000;
 
 export class DrainLeader {
+  readonly checks: DrainChecks;
   readonly #options: DrainLeaderOptions;
-  readonly #checks: DrainChecks;
   readonly #runs = new Map<string, Run>();
   readonly #cancellations = new Map<string, Promise<void>>();
   #isStopped = false;
 
   constructor(options: DrainLeaderOptions) {
     this.#options = options;
-    this.#checks = new DrainChecks(options);
+    this.checks = new DrainChecks(options);
     options.catalogue.onChange(() => this.#refresh());
     options.replicas.openLog?.onEvent(() => this.#refresh());
     this.#refresh();
@@ -64,7 +64,7 @@ export class DrainLeader {
   describe(draining: readonly string[], otherwise: string): DrainList['drains'] {
     return draining.map((nodeId) => ({
       nodeId,
-      groups: this.#checks.shardsOf(nodeId),
+      groups: this.checks.shardsOf(nodeId),
       waitsFor: this.#runs.get(nodeId)?.reason() ?? otherwise,
     }));
   }
@@ -163,9 +163,7 @@ export class DrainLeader {
     if (this.#term === null) return 'the leader has changed';
     // An earlier leader has removed it, and only the mark is left.
     if (!this.#members.includes(nodeId)) return null;
-    if (type === 'checkReports') return this.#checks.checkReports(nodeId);
-    return type === 'checkDisk'
-      ? this.#checks.checkDisk(nodeId)
-      : this.#checks.confirmShards(nodeId, deadline);
+    if (type === 'checkReports') return this.checks.checkReports(nodeId);
+    return type === 'checkDisk' ? this.checks.checkDisk(nodeId) : this.checks.confirmShards(nodeId, deadline);
   }
 }

@@ -63,6 +63,21 @@ export class Drains {
       });
   }
 
+  /** Resolves once no shard lists a node that has left the main group without a drain. */
+  async awaitMoves(nodeId: string, deadline: Deadline): Promise<void> {
+    for (; ; await deadline.sleep(pollMs)) {
+      const reason = this.#leader.checks.checkReports(nodeId);
+      if (reason === null) return;
+      this.#checkRunning();
+      if (deadline.signal?.aborted === true) throw deadline.error('MANAGER_CHANGE_UNFINISHED');
+      if (deadline.leftMs <= 0)
+        throw managerError('MANAGER_CHANGE_UNFINISHED', `${nodeId} has left the main group, but ${reason}.`, {
+          advice: 'Keep it running, and repeat the call. `cluster shards` shows its moves.',
+          stateChanged: true,
+        });
+    }
+  }
+
   /** @returns whether the node is still a member of the main group. */
   async cancel(nodeId: string, deadline: Deadline): Promise<boolean> {
     for (;;) {
@@ -87,17 +102,21 @@ export class Drains {
     }
   }
 
-  async #request(request: DrainRequest, deadline: Deadline): Promise<DrainList> {
+  #checkRunning(): void {
     const { context, replicas } = this.#options;
+    if (replicas.isStopped)
+      throw managerError('MANAGER_STOPPED', `${context.nodeId} stopped during the membership change.`, {
+        advice: 'The change may still complete. Retry it on another node.',
+        retry: 'safe',
+        stateChanged: true,
+      });
+  }
+
+  async #request(request: DrainRequest, deadline: Deadline): Promise<DrainList> {
     // No member has such a name, and the leader may refuse to decode it.
     if (request !== null && !label.safeParse(request.nodeId).success) return { members: [], drains: [] };
     for (let last: ClusterError | undefined; ; await deadline.sleep(pollMs)) {
-      if (replicas.isStopped)
-        throw managerError('MANAGER_STOPPED', `${context.nodeId} stopped during the membership change.`, {
-          advice: 'The change may still complete. Retry it on another node.',
-          retry: 'safe',
-          stateChanged: true,
-        });
+      this.#checkRunning();
       deadline.check('MANAGER_CHANGE_UNFINISHED', last);
       try {
         return await deadline.limit(this.#ask(request), 'MANAGER_CHANGE_UNFINISHED');
