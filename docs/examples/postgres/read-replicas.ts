@@ -53,6 +53,13 @@ async function write() {
   return { lsn: String(await positionOf(primary.pool)) };
 }
 
+/**
+ * Errors that every server would return: SQLSTATE classes 22 and 42, and 08P01 for a missing parameter. PgBouncer reports a lost server
+ * as 08P01 too, but without the `routine` in which PostgreSQL raised the error.
+ */
+const isStatementError = ({ code = '', routine }: pg.DatabaseError) =>
+  /^(22|42)/.test(code) || (code === '08P01' && routine === 'exec_bind_message');
+
 function read(after: bigint) {
   const candidates = [...servers]
     .filter(([, one]) => one === primary || one.lsn >= after)
@@ -62,11 +69,7 @@ function read(after: bigint) {
       const { rows } = await server(nodeId).pool.query('SELECT count(*)::int AS count FROM visits');
       return { server: nodeId, count: rows[0].count };
     },
-    // SQLSTATE classes 22 and 42, and 08P01 for a missing parameter, are errors in the statement: every server would return them.
-    {
-      candidates,
-      isEndpointError: (error) => !/^(22|42|08P01)/.test((error as pg.DatabaseError).code ?? ''),
-    },
+    { candidates, isEndpointError: (error) => !isStatementError(error as pg.DatabaseError) },
   );
 }
 
