@@ -55,7 +55,7 @@ export type BalancerEvent =
   | HotspotEvent
   /** A mitigation was applied to a hot key. Each kind is reported once while the key stays hot. */
   | { readonly type: 'HotKeyRelieved'; readonly key: string; readonly by: HotKeyRelief }
-  /** A session moved because its endpoint was removed, was ejected or keeps failing. */
+  /** A session moved because its endpoint was removed or ejected. */
   | {
       readonly type: 'SessionMoved';
       readonly nodeId: string;
@@ -177,6 +177,8 @@ export class Balancer {
   readonly #totals = Object.fromEntries(totalNames.map((name) => [name, 0])) as Record<TotalName, number>;
   #queriesRouted = 0;
   #routed: Route | null = null;
+  /** Routes that serve a session away from its endpoint, without moving it. */
+  readonly #detours = new WeakSet<Route>();
   #explanation: Explanation | null = null;
   /** Nodes that hold the data of the query being routed, where they are known. */
   #holders: readonly string[] | undefined;
@@ -321,7 +323,9 @@ export class Balancer {
       (exclude?.includes(pinned) === true ||
         candidates?.includes(pinned) === false ||
         replicas?.includes(pinned) === false);
-    if (!isException) this.#assign(sessionId, pinned, route.nodeId, nowMs);
+    // A strict session stays wherever it is first served.
+    const isDetour = !this.config.affinity.strict && this.#detours.has(route);
+    if (!isException && !isDetour) this.#assign(sessionId, pinned, route.nodeId, nowMs);
     return route;
   }
 
@@ -542,7 +546,9 @@ export class Balancer {
     const isFar = core.tierAt(slot) === 2;
     if (isFar) this.#add('cross_dc_queries');
     if (this.#holders === undefined ? !isFar : this.#holders.includes(nodeId)) this.#add('locality_hits');
-    return new Route(nodeId, reason, this.#close, route, uses, this.#beginStream);
+    const opened = new Route(nodeId, reason, this.#close, route, uses, this.#beginStream);
+    if (core.isDetour) this.#detours.add(opened);
+    return opened;
   }
 
   #add(name: TotalName): void {
@@ -615,7 +621,7 @@ export class Balancer {
   /** Shared by all routes. */
   readonly #close: Close = (outcome, route, uses) => {
     if (this.#bug !== null) return;
-    const { latencyMs } = outcome;
+    const { abortedBy, latencyMs } = outcome;
     // In a parsed response, an absent report may be null.
     const load = outcome.load ?? undefined;
     // Every value but true and false means that the outcome is unknown.
@@ -634,6 +640,7 @@ export class Balancer {
       ok,
       ...(latencyMs === undefined ? {} : { latencyMs }),
       ...(load === undefined ? {} : { load: { ...load } }),
+      ...(ok === null && (abortedBy === 'timeout' || abortedBy === 'caller') ? { abortedBy } : {}),
     });
   };
 

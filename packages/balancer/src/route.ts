@@ -15,6 +15,11 @@ export interface Outcome {
   readonly latencyMs?: number | undefined;
   /** The load that the endpoint reported in its response. */
   readonly load?: LoadReport | undefined;
+  /**
+   * With `ok: null`: the caller's deadline (`timeout`) or the caller itself ended the request. Its time counts as slow, but never ejects
+   * the endpoint. An endpoint with only timeouts is skipped.
+   */
+  readonly abortedBy?: 'timeout' | 'caller' | undefined;
 }
 
 /** Ends the route that a slot had at its n-th use. */

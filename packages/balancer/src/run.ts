@@ -34,7 +34,10 @@ export interface RunOptions extends PickRequest {
    * Default: every error except a `ClusterError` with `fault: 'caller'`.
    */
   readonly isEndpointError?: ((error: unknown) => boolean | Promise<boolean>) | undefined;
-  /** Cancels the call with `BALANCER_ABORTED`, which does not count against the endpoint. */
+  /**
+   * Cancels the call with `BALANCER_ABORTED`, which is not an error of the endpoint. An endpoint that keeps running into
+   * `AbortSignal.timeout()` is skipped, but not ejected.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -115,7 +118,11 @@ export class Runner {
       route.done({ ok: true, load });
       return { ok: true, value };
     } catch (error) {
-      if (signal?.aborted) throw aborted(signal);
+      if (signal?.aborted) {
+        const isTimeout = (signal.reason as Partial<Error> | null)?.name === 'TimeoutError';
+        route.done({ ok: null, load, abortedBy: isTimeout ? 'timeout' : 'caller' });
+        throw aborted(signal);
+      }
       const hasFailed = controller.signal.aborted || (await isEndpointError(error));
       route.done({ ok: !hasFailed, load });
       if (hasFailed && !isStreaming) return { ok: false, error };

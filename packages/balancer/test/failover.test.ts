@@ -61,6 +61,27 @@ describe.each(strategyNames)('with %s', (strategy) => {
     expect((await send(bench, 20, isFar, 'ann')).tried).toEqual(Array(20).fill('far0'));
   });
 
+  it('sessions return to their endpoints after a failover, and new ones do not pile up', () => {
+    const { balancer, clock, events, fail, succeed } = workbench(['a', 'b', 'c', 'd'], { strategy });
+    const homes = (prefix: string, dead: readonly string[] = []): string[] =>
+      named(prefix, 60).map((sessionId) => {
+        const route = balancer.pick({ sessionId });
+        route?.done({ ok: !dead.includes(route.nodeId) });
+        return route?.nodeId ?? '';
+      });
+    const before = homes('old');
+    for (const nodeId of ['a', 'b', 'c']) fail(nodeId, 5);
+    expect(homes('old', ['c']).filter((nodeId) => nodeId === 'd').length).toBeGreaterThan(55);
+    homes('new', ['c']);
+    expect(events.filter((event) => event.type === 'SessionMoved' && event.nodeId === 'c')).toEqual([]);
+    clock.advance(30_000);
+    for (const nodeId of ['a', 'b']) succeed(nodeId);
+    // The sessions alone must find out that `c` has recovered.
+    homes('old');
+    expect(homes('old').filter((_, i) => before[i] === 'c')).toEqual(before.filter((home) => home === 'c'));
+    expect(homes('new').filter((nodeId) => nodeId === 'c').length).toBeGreaterThan(8);
+  });
+
   it('a total outage is spread evenly, and ends with the first endpoint that recovers', async () => {
     const bench = datacenters(1, 3, { strategy });
     for (const { nodeId } of bench.balancer.endpoints()) bench.fail(nodeId, 20);
@@ -112,6 +133,16 @@ describe('at the ejection cap', () => {
     for (const nodeId of inService.candidates) fail(nodeId, nodeId === 'c' ? 5 : 20);
     succeed('c');
     expect(homes()).toEqual(before);
+  });
+
+  it('a session probes its own endpoint, even if it would hash to another', () => {
+    const { balancer, clock, fail } = atCap();
+    const sessionId = named('s', 30).find((id) => balancer.explain({ sessionId: id })?.nodeId === 'd');
+    balancer.pick({ sessionId, candidates: ['c'] })?.done({ ok: true });
+    fail('c', 5);
+    expect(balancer.pick({ sessionId })?.nodeId).toBe('d');
+    clock.advance(5000);
+    expect(balancer.pick({ sessionId, ...inService })).toMatchObject({ nodeId: 'c', reason: 'probe' });
   });
 
   it('a failing endpoint keeps its traffic if that would overload the others', () => {

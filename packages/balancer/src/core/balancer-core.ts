@@ -21,7 +21,7 @@ import type { BalancerConfig, StrategyName } from '../config.ts';
 import type { Endpoint, EndpointInput, EndpointMode, LoadReport } from './endpoint.ts';
 import { type EjectionCause, type EndpointEvent, endpointMachine } from './endpoint.machine.ts';
 import { drainingMode, EndpointTable, healthyMode, isDrained, probingMode } from './endpoint-table.ts';
-import { nextEjection, remainingPool } from './ejection.ts';
+import { canSpare, nextEjection, remainingPool } from './ejection.ts';
 import { type Explanation, explanationLine } from './explanation.ts';
 import type { RouteReason } from './explanation.ts';
 import { Failover } from './failover.ts';
@@ -87,6 +87,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   readonly #failingCandidates = new SlotList();
   /** The endpoint whose error the last pick retries; -1 for a first attempt. */
   #retried = -1;
+  /** Whether the last pick serves its session elsewhere only for now. */
+  #isDetour = false;
   /** The endpoints among which the strategy chooses. */
   #among = this.#healthy;
   /** Why the last endpoint was chosen. */
@@ -178,7 +180,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       case 'OUTCOME':
         return this.#handleOutcome(input, nowMs, out);
       case 'STREAMING':
-        return this.#beginStream(input.route, out);
+        return this.#beginStream(input.route, nowMs, out);
       case 'REPORT':
         return this.#report(input, nowMs, out);
       case 'LATENESS':
@@ -240,6 +242,11 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return this.#reason;
   }
 
+  /** Whether the last pick was a failover that must not pin its session: pins would pile up on the first endpoint to recover. */
+  get isDetour(): boolean {
+    return this.#isDetour;
+  }
+
   /** The slot of the endpoint that an open route leads to; -1 when the route is closed. */
   placeOf(route: number, uses: number): number {
     return this.#routes.endpointOf(route, uses);
@@ -283,6 +290,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#countResponse(slot, usualMs);
     const isUsable = load === undefined || observeLoad(this.#table, slot, load, nowMs, this.#config, true);
     if (this.#failover.observeSuccess(slot, nowMs)) this.#refreshModes();
+    this.#failover.observeResponse(slot, tookMs, nowMs);
     this.#observeLatency(slot, tookMs, nowMs);
     return isUsable;
   }
@@ -328,7 +336,13 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       because:
         out.observer === null
           ? undefined
-          : this.#reasons.of(input, { nodeId, reason, strategy, among: this.#among.count }),
+          : this.#reasons.of(input, {
+              nodeId,
+              reason,
+              strategy,
+              among: this.#among.count,
+              isDetour: this.#isDetour,
+            }),
     });
   }
 
@@ -393,6 +407,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#reason = 'strategy';
     this.#table.preferredMark = 0;
     this.#retried = -1;
+    this.#isDetour = false;
     this.#failingCandidates.clear();
     let pinned = -1;
     if (restrictions.pinned !== undefined) {
@@ -409,6 +424,11 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#among = this.#healthy;
     if (!isFree || this.#probing > 0 || this.#failing > 0 || this.#failover.allFail(this.#healthy)) {
       const decided = this.#narrowByHealth(restrictions, session, pinned, nowMs);
+      if (session !== undefined && (decided !== undecided || this.#among.count > 0)) {
+        const slot = decided === undecided ? homeOf(session, this.#table, this.#among) : decided;
+        this.#isDetour = pinned === -1 ? this.#isFailover(session, slot) : slot !== pinned;
+        return slot;
+      }
       if (decided !== undecided) return decided;
       // If just the failing endpoints were skipped, the subset applies as usual.
       const areAllHealthy =
@@ -447,10 +467,12 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     if (this.#retried !== -1) failover.narrowForRetry(among);
     // A retry probes only if it has nothing to lose.
     if ((halfOpen !== -1 || hasFailing) && (this.#retried === -1 || failover.allFail(among))) {
+      // A session probes its own endpoint, even if it would hash to another one by now.
+      const own = restrictions.pinned === undefined ? undefined : this.#table.slotOf(restrictions.pinned);
       const probe =
-        halfOpen !== -1 && (usesEjected || this.#isHome(halfOpen, session))
+        halfOpen !== -1 && (usesEjected || halfOpen === own || this.#isHome(halfOpen, session))
           ? halfOpen
-          : this.#failingToProbe(session, failsEverywhere, nowMs);
+          : this.#failingToProbe(session, pinned, failsEverywhere, nowMs);
       if (probe !== -1) {
         this.#reason = 'probe';
         return probe;
@@ -464,7 +486,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   }
 
   /** A failing candidate whose probe is due, and which the request could get if it were healthy; -1 for none. */
-  #failingToProbe(session: number | undefined, isPanic: boolean, nowMs: number): number {
+  #failingToProbe(session: number | undefined, pinned: number, isPanic: boolean, nowMs: number): number {
+    if (pinned !== -1 && this.#failover.isProbeDue(pinned, isPanic, nowMs)) return pinned;
     const table = this.#table;
     const hasPreferred = !isPanic && this.#among.slots().some((slot) => table.isPreferred(slot));
     for (const slot of this.#failingCandidates.slots()) {
@@ -474,7 +497,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return -1;
   }
 
-  /** Whether a session would hash to the probed endpoint if that were healthy. No other session may be pinned to it by a probe. */
+  /** Whether a session would hash to the probed endpoint if that were healthy. No other session is used for a probe. */
   #isHome(probe: number, session: number | undefined): boolean {
     if (session === undefined || this.#failover.allFail(this.#among)) return true;
     const candidates = new SlotList();
@@ -482,6 +505,18 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     candidates.add(probe);
     this.#keepPreferred(candidates);
     return homeOf(session, this.#table, candidates) === probe;
+  }
+
+  /** Whether a session without a usable pin gets this endpoint only because others are failing. */
+  #isFailover(session: number, chosen: number): boolean {
+    if (this.#reason === 'panic' || this.#retried !== -1) return true;
+    if (this.#failover.allFail(this.#among)) return true;
+    if (this.#failingCandidates.count === 0) return false;
+    const inService = new SlotList();
+    for (const slot of [...this.#among.slots(), ...this.#failingCandidates.slots(), chosen])
+      inService.add(slot);
+    this.#keepPreferred(inService);
+    return homeOf(session, this.#table, inService) !== chosen;
   }
 
   /** Chooses by what the statement costs at each endpoint, if the A/B test assigns the request to the learned costs. */
@@ -540,9 +575,9 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
 
   /**
    * Sorts the candidates into usable and unhealthy ones.
-   * @returns a candidate that waits for its probe, else -1.
+   * @returns a candidate that waits for its probe, the session's own if possible; else -1.
    */
-  #sortCandidates({ candidates, replicas, preferred, exclude }: Restrictions): number {
+  #sortCandidates({ candidates, replicas, preferred, exclude, pinned }: Restrictions): number {
     this.#picks++;
     this.#usable.clear();
     this.#unhealthy.clear();
@@ -550,13 +585,13 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     const names = candidates ?? replicas;
     let probe = -1;
     if (names === undefined) {
-      for (const slot of this.#table.slots()) probe = this.#consider(slot, exclude, probe);
+      for (const slot of this.#table.slots()) probe = this.#consider(slot, exclude, pinned, probe);
       return probe;
     }
     for (const name of names) {
       const slot = this.#table.slotOf(name);
       if (slot === undefined || (replicas !== undefined && !replicas.includes(name))) continue;
-      probe = this.#consider(slot, exclude, probe);
+      probe = this.#consider(slot, exclude, pinned, probe);
     }
     return probe;
   }
@@ -574,8 +609,13 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     if (this.#table.preferredMark !== 0) slots.prefer((slot) => this.#table.isPreferred(slot));
   }
 
-  /** @returns `probe`; or this endpoint, when it waits for its probe and none before it did. */
-  #consider(slot: number, exclude: readonly string[] | undefined, probe: number): number {
+  /** @returns `probe`; or this endpoint, when it waits for its probe and is the first to, or is `pinned`. */
+  #consider(
+    slot: number,
+    exclude: readonly string[] | undefined,
+    pinned: string | undefined,
+    probe: number,
+  ): number {
     const { seenBy, mode, probe: probes } = this.#table.columns;
     if (seenBy[slot] === this.#picks) return probe;
     if (exclude !== undefined && exclude.includes(this.#table.nameOf(slot))) return probe;
@@ -584,7 +624,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     else if (!isDrained(mode[slot])) this.#unhealthy.add(slot);
     if (this.#failing > 0 && this.#failover.isFailing(slot)) this.#failingCandidates.add(slot);
     const mayProbe = mode[slot] === probingMode && probes[slot] === 0 && this.#table.isPreferred(slot);
-    return probe === -1 && mayProbe ? slot : probe;
+    return mayProbe && (probe === -1 || this.#table.nameOf(slot) === pinned) ? slot : probe;
   }
 
   #setEndpoints(inputs: readonly EndpointInput[], nowMs: number, out: Out): void {
@@ -626,13 +666,20 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#table.best.atMs = -Infinity;
   }
 
-  #handleOutcome({ route: id, ok, latencyMs, load }: Input<'OUTCOME'>, nowMs: number, out: Out): void {
+  #handleOutcome(
+    { route: id, ok, latencyMs, load, abortedBy }: Input<'OUTCOME'>,
+    nowMs: number,
+    out: Out,
+  ): void {
     const route = slotIn(id);
     const slot = this.#routes.endpointOf(route, usesIn(id));
     if (slot === -1) return out.emit({ type: 'ignored', what: 'outcome' });
     const nodeId = this.#table.nameOf(slot);
     const wasProbe = !this.isOrdinary(route, slot);
     const openedAtMs = this.#routes.openedAtMs(route);
+    const tookMs = isLatency(latencyMs) ? latencyMs : nowMs - openedAtMs;
+    // The time of a stream is not a latency.
+    const wasAborted = abortedBy !== undefined && !this.#routes.isStream(route);
     let isUsable = true;
     if (ok === true) {
       // Its latency from before the ejection is out of date.
@@ -642,16 +689,37 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       this.#close(route, slot);
       if (load !== undefined) isUsable = observeLoad(this.#table, slot, load, nowMs, this.#config, true);
       const averageMs = this.#table.columns.latencyMs[slot] as number;
-      if (ok === null && isLatency(latencyMs) && latencyMs > averageMs) {
-        this.#countResponse(slot, cancelledLatencyFactor * latencyMs);
-        this.#observeLatency(slot, cancelledLatencyFactor * latencyMs, nowMs);
+      const isMeasured = abortedBy === undefined ? isLatency(latencyMs) : wasAborted;
+      if (ok === null && isMeasured && tookMs > averageMs) {
+        // Outlier detection does not see it if the caller has ended it: one caller must not eject an endpoint.
+        if (!wasAborted) this.#countResponse(slot, cancelledLatencyFactor * tookMs);
+        this.#observeLatency(slot, cancelledLatencyFactor * tookMs, nowMs);
       }
     }
     out.emit({ type: 'closed', nodeId, inFlight: this.inFlightAt(slot) });
     if (!isUsable) out.emit({ type: 'ignored', what: 'report' });
     if (ok === true && wasProbe) this.#raise(nodeId, { type: 'PROBE_SUCCEEDED' }, nowMs, out);
-    if (ok === false)
-      this.#fail(slot, isLatency(latencyMs) ? latencyMs : nowMs - openedAtMs, wasProbe, nowMs, out);
+    if (ok === false) this.#fail(slot, tookMs, wasProbe, nowMs, out);
+    if (
+      wasAborted &&
+      abortedBy === 'timeout' &&
+      this.#failover.observeTimeout(slot, tookMs, openedAtMs, nowMs)
+    )
+      this.#skipFrozen(slot, wasProbe, nowMs, out);
+  }
+
+  #skipFrozen(slot: number, wasProbe: boolean, nowMs: number, out: Out): void {
+    // A half-open endpoint would otherwise get one probe after another.
+    if (wasProbe && this.#table.columns.mode[slot] !== healthyMode) return this.#failProbe(slot, nowMs, out);
+    if (this.#failover.isFailing(slot) || !canSpare(remainingPool(this.#table, slot, nowMs, this.#config)))
+      return;
+    this.#failover.mark(slot, false, nowMs);
+    this.#refreshModes();
+  }
+
+  #failProbe(slot: number, nowMs: number, out: Out): void {
+    const next = nextEjection(this.#table, slot, nowMs, this.#config.ejection, 'probe');
+    this.#raise(this.#table.nameOf(slot), { type: 'PROBE_FAILED', ...next }, nowMs, out);
   }
 
   #fail(slot: number, tookMs: number, wasProbe: boolean, nowMs: number, out: Out): void {
@@ -661,11 +729,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     errors[slot] = (errors[slot] as number) + 1;
     this.#failover.observeError(slot, nowMs);
     this.#observeLatency(slot, Math.max(tookMs, errorLatencyMs), nowMs, true);
-    if (wasProbe && mode[slot] !== healthyMode) {
-      const nodeId = this.#table.nameOf(slot);
-      const next = nextEjection(this.#table, slot, nowMs, ejection, 'probe');
-      return this.#raise(nodeId, { type: 'PROBE_FAILED', ...next }, nowMs, out);
-    }
+    if (wasProbe && mode[slot] !== healthyMode) return this.#failProbe(slot, nowMs, out);
     if ((errorStreak[slot] as number) >= ejection.consecutiveErrors) this.#eject(slot, 'errors', nowMs, out);
   }
 
@@ -673,8 +737,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     const next = nextEjection(this.#table, slot, nowMs, this.#config.ejection, cause);
     const remaining = remainingPool(this.#table, slot, nowMs, this.#config);
     // The mark lasts only if the ejection is refused. An endpoint keeps its traffic if that would overload the others.
-    if (cause !== 'latency' && (remaining.projectedUtilization ?? 0) <= remaining.utilizationMax)
-      this.#failover.mark(slot, cause === 'errorShare', nowMs);
+    if (cause !== 'latency' && canSpare(remaining)) this.#failover.mark(slot, cause === 'errorShare', nowMs);
     this.#raise(this.#table.nameOf(slot), { type: 'ERRORS_REPEATED', ...next, ...remaining }, nowMs, out);
   }
 
@@ -788,11 +851,12 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     }
   }
 
-  #beginStream(id: number, out: Out): void {
+  #beginStream(id: number, nowMs: number, out: Out): void {
     const route = slotIn(id);
     const slot = this.placeOf(route, usesIn(id));
     if (slot === -1) return;
     this.#routes.markAsStream(route);
+    this.#failover.observeResponse(slot, nowMs - this.#routes.openedAtMs(route), nowMs);
     if (!this.isOrdinary(route, slot))
       out.emit({ type: 'setTimer', timer: `${streamTimer}${id}`, delayMs: streamProbeMs });
   }

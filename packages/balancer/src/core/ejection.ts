@@ -70,3 +70,7 @@ export function remainingPool(
     utilizationMax: ejection.utilizationMax,
   };
 }
+
+/** Whether the remaining endpoints can carry the load, as far as is known. */
+export const canSpare = ({ projectedUtilization, utilizationMax }: RemainingPool): boolean =>
+  (projectedUtilization ?? 0) <= utilizationMax;

@@ -54,6 +54,11 @@ const columnNames = [
   'errorRate',
   'errorAtMs',
   'unretried',
+  /** The average latency of its successful responses alone (0 = unknown), and when the last one arrived. */
+  'responseMs',
+  'respondedAtMs',
+  /** Callers' timeouts since then that count against it (see `Failover`). */
+  'timeoutStreak',
   /** 0 unless it is marked as failing (see `Failover`); then 1 plus the number of its probes. */
   'failing',
   /** While it is failing: when its next probe is due, by time and by picks, and until when an outlier keeps the mark. */

@@ -3,12 +3,15 @@
  * and a pick skips it only while another candidate does clearly better. So dead endpoints get only probes, however many they are, while
  * errors that occur everywhere leave the traffic spread out.
  *
+ * Callers' timeouts mark an endpoint too, but never eject it: the deadline may be too short, or the request too large. A timeout counts
+ * only if the pool usually responds well within that time, and the endpoint has responded to nothing meanwhile.
+ *
  * Deviation: Envoy's panic threshold is a share of healthy hosts, so with nine of ten hosts dead, nine of ten requests fail. Here it is
  * the error rate of the best candidate, which tells dead endpoints from an overloaded pool.
  */
 import type { BalancerConfig } from '../config.ts';
 import { type EndpointTable, healthyMode } from './endpoint-table.ts';
-import { faded } from './observations.ts';
+import { faded, latencyMinMs } from './observations.ts';
 import type { SlotList } from './strategy.ts';
 
 /** The weight of the newest response in an error rate, and the rate that counts as none. */
@@ -22,6 +25,10 @@ const chanceMin = 1e-4;
 const probeBackoff = 4;
 /** A pick that excludes an endpoint within this time of its error is the retry of that request. */
 const retryWithinMs = 1000;
+/** A timeout counts if it is this many times longer than the average response of the fastest endpoint. */
+const timeoutTimesMin = 1.5;
+/** The weight of the newest response in that average. */
+const responseAlpha = 0.1;
 
 /** All its state is in the columns of the table. */
 export class Failover {
@@ -37,7 +44,7 @@ export class Failover {
     return this.#table.columns.failing[slot] !== 0;
   }
 
-  /** Whether each of these endpoints has enough consecutive errors for an ejection. */
+  /** Whether each of these endpoints has enough consecutive errors for an ejection, or as many timeouts. */
   allFail({ list, count }: SlotList): boolean {
     for (let i = 0; i < count; i++) if (!this.#hasStreak(list[i] as number)) return false;
     return true;
@@ -51,11 +58,39 @@ export class Failover {
   }
 
   observeError(slot: number, nowMs: number): void {
-    const { errorRate, errorAtMs, errorStreak, unretried } = this.#table.columns;
+    const { errorStreak, unretried } = this.#table.columns;
     errorStreak[slot] = (errorStreak[slot] as number) + 1;
+    this.#raiseErrorRate(slot, nowMs);
+    unretried[slot] = (unretried[slot] as number) + 1;
+  }
+
+  /** Records that a caller's deadline has ended a request. @returns whether the endpoint seems frozen. */
+  observeTimeout(slot: number, tookMs: number, openedAtMs: number, nowMs: number): boolean {
+    const { respondedAtMs, responseMs, timeoutStreak } = this.#table.columns;
+    if (responseMs[slot] !== 0 && (respondedAtMs[slot] as number) > openedAtMs) return false;
+    let fastestMs = Infinity;
+    for (const other of this.#table.slots()) fastestMs = Math.min(fastestMs, responseMs[other] || Infinity);
+    if (tookMs < timeoutTimesMin * fastestMs) return false;
+    this.#raiseErrorRate(slot, nowMs);
+    timeoutStreak[slot] = (timeoutStreak[slot] as number) + 1;
+    return timeoutStreak[slot] >= this.#config.consecutiveErrors;
+  }
+
+  #raiseErrorRate(slot: number, nowMs: number): void {
+    const { errorRate, errorAtMs, unretried } = this.#table.columns;
     errorRate[slot] = errorAlpha + (1 - errorAlpha) * this.#errorRate(slot, nowMs);
-    unretried[slot] = this.#unretried(slot, nowMs) + 1;
+    unretried[slot] = this.#unretried(slot, nowMs);
     errorAtMs[slot] = nowMs;
+  }
+
+  /** Records a successful response, or the first byte of a stream. */
+  observeResponse(slot: number, tookMs: number, nowMs: number): void {
+    const { respondedAtMs, responseMs, timeoutStreak } = this.#table.columns;
+    const beforeMs = responseMs[slot] as number;
+    const sampleMs = Math.max(latencyMinMs, tookMs);
+    responseMs[slot] = beforeMs === 0 ? sampleMs : beforeMs + responseAlpha * (sampleMs - beforeMs);
+    respondedAtMs[slot] = nowMs;
+    timeoutStreak[slot] = 0;
   }
 
   /** @returns whether it has cleared a mark. */
@@ -99,7 +134,7 @@ export class Failover {
 
   /** Removes the candidates that do clearly worse than the best one. @returns false, and removes none, if the best one mostly fails too. */
   skipFailing(candidates: SlotList, nowMs: number): boolean {
-    const { errorStreak, mode } = this.#table.columns;
+    const { mode } = this.#table.columns;
     let best = 1;
     for (const slot of candidates.slots())
       if (!this.#hasStreak(slot)) best = Math.min(best, this.#errorRate(slot, nowMs));
@@ -107,7 +142,7 @@ export class Failover {
     candidates.prefer((slot) => {
       if (mode[slot] === healthyMode && !this.isFailing(slot)) return true;
       return this.#hasStreak(slot)
-        ? best ** (errorStreak[slot] as number) > chanceMin
+        ? best ** this.#streak(slot) > chanceMin
         : this.#errorRate(slot, nowMs) <= 2 * best;
     });
     return true;
@@ -115,9 +150,8 @@ export class Failover {
 
   /** A request has few retries, so one error is reason enough for them to avoid an endpoint. */
   narrowForRetry(candidates: SlotList): void {
-    const { errorStreak } = this.#table.columns;
     candidates.prefer((slot) => !this.#hasStreak(slot));
-    candidates.prefer((slot) => errorStreak[slot] === 0);
+    candidates.prefer((slot) => this.#streak(slot) === 0);
   }
 
   /**
@@ -148,8 +182,13 @@ export class Failover {
     probeAtMs[slot] = nowMs + Math.min((probes + 1) * this.#config.baseMs, this.#config.maxMs);
   }
 
+  #streak(slot: number): number {
+    const { errorStreak, timeoutStreak } = this.#table.columns;
+    return Math.max(errorStreak[slot] as number, timeoutStreak[slot] as number);
+  }
+
   #hasStreak(slot: number): boolean {
-    return (this.#table.columns.errorStreak[slot] as number) >= this.#config.consecutiveErrors;
+    return this.#streak(slot) >= this.#config.consecutiveErrors;
   }
 
   #allInServiceFail(): boolean {

@@ -44,6 +44,8 @@ export type BalancerInput =
       /** Absent: the time since the pick. */
       readonly latencyMs?: number;
       readonly load?: LoadReport;
+      /** Why the caller ended a request whose outcome is unknown. */
+      readonly abortedBy?: 'timeout' | 'caller';
     }
   /** The response has begun, and the route stays open for as long as it lasts. */
   | { readonly type: 'STREAMING'; readonly route: number }

@@ -9,7 +9,7 @@ const isSensible = (value: number | undefined): value is number =>
 // Longer than any route lives: it was measured in other units, or with a clock that was adjusted.
 const latencyMaxMs = 3_600_000;
 /** Faster than any network: keeps logarithms finite. */
-const latencyMinMs = 0.01;
+export const latencyMinMs = 0.01;
 
 /**
  * The most that one slow response or one error counts for, as a multiple of the average. A single one says little about an endpoint;

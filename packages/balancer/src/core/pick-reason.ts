@@ -12,6 +12,8 @@ export interface PickFacts {
   readonly strategy: string;
   /** The number of endpoints among which the strategy chose. */
   readonly among: number;
+  /** The session keeps its pin. */
+  readonly isDetour: boolean;
 }
 
 const namesMax = 3;
@@ -50,7 +52,8 @@ export class PickReasons {
     const { pinned, newSession, candidates, replicas, exclude, preferred } = restrictions;
     const { nodeId, reason } = pick;
     if (reason === 'panic') return 'panic mode, no endpoint is healthy';
-    if (pinned !== undefined && pinned !== nodeId) return this.#whyNotPinned(pinned, restrictions);
+    if (pinned !== undefined && pinned !== nodeId)
+      return this.#whyNotPinned(pinned, restrictions, pick.isDetour);
     if (reason === 'probe')
       return this.#modeOf(nodeId) === 'failing' ? 'probe of a failing endpoint' : 'probe after an ejection';
     if (pinned !== undefined) return 'session is pinned to this endpoint';
@@ -69,13 +72,13 @@ export class PickReasons {
     return this.#last.text;
   }
 
-  #whyNotPinned(pinned: string, { candidates, replicas, exclude }: Restrictions): string {
+  #whyNotPinned(pinned: string, { candidates, replicas, exclude }: Restrictions, isDetour: boolean): string {
     const isBarred =
       exclude?.includes(pinned) === true ||
       candidates?.includes(pinned) === false ||
       replicas?.includes(pinned) === false;
     return isBarred
       ? `session is pinned to ${pinned}, which this request may not use`
-      : `session moved from ${pinned}, which is ${modeName(this.#modeOf(pinned))}`;
+      : `session ${isDetour ? 'stays pinned to' : 'moved from'} ${pinned}, which is ${modeName(this.#modeOf(pinned))}`;
   }
 }

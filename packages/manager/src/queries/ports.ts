@@ -10,6 +10,8 @@ export interface Route extends Disposable {
     readonly ok: boolean | null;
     readonly latencyMs?: number;
     readonly load?: LoadReport | undefined;
+    /** Set if the caller's deadline or signal has ended the query. */
+    readonly abortedBy?: 'timeout' | 'caller' | undefined;
   }): void;
 }
 

@@ -180,6 +180,31 @@ describe('client reads', () => {
     expect((await readFor(3000))['a']).toBeGreaterThan(0.9);
   });
 
+  it("eject no node for the caller's short timeouts", async () => {
+    const { client, clock, nodes, readFor } = await setUp({ settings: { strategy: 'round-robin' } });
+    for (const node of Object.values(nodes)) node.queryMs = 15;
+    await readFor(1000);
+    const calls = Array.from({ length: 30 }, () => rejection(client.query('SELECT 1', { timeoutMs: 5 })));
+    await clock.advance(20);
+    expect(await Promise.all(calls)).toMatchObject(calls.map(() => ({ code: 'MANAGER_QUERY_TIMEOUT' })));
+    expect(Object.keys(await readFor(200)).toSorted()).toEqual(['a', 'b', 'c']);
+  });
+
+  it('avoid a frozen node if their signals time out', async () => {
+    const settings = { strategy: 'round-robin', hedging: { ratio: 0 } } as const;
+    const { client, clock, nodes, queries } = await setUp({ settings });
+    nodes.a.isFrozen = true;
+    for (let i = 0; i < 60; i++) {
+      const controller = new AbortController();
+      const call = client.query('SELECT 1', { signal: controller.signal }).catch(() => undefined);
+      await clock.advance(20);
+      controller.abort(new DOMException('The operation timed out.', 'TimeoutError'));
+      await call;
+    }
+    // Five timeouts and two probes.
+    expect(queries.filter(({ to }) => to === 'a')).toHaveLength(7);
+  });
+
   it('outlast attemptTimeoutMs on a live node, with one hedge that is cancelled', async () => {
     const { nodes, queries, cancelled, run } = await setUp();
     for (const one of Object.values(nodes)) one.queryMs = 7000;

@@ -21,6 +21,7 @@ export const failoverInvariants = {
   allowed: 'a pick stays among its candidates',
   strict: 'a strict session never moves',
   sticky: 'a session moves only from an endpoint that meets the criteria for ejection',
+  pin: 'a session keeps its pin unless its endpoint is ejected',
   spread: 'errors everywhere do not pile the traffic on one endpoint',
   recovers: 'a recovered endpoint gets traffic again',
 } as const;
@@ -141,6 +142,7 @@ class FailoverRun {
     );
     balancer.onEvent((event) => {
       counters.add(event.type);
+      if (event.type === 'SessionMoved') this.#checkMove(balancer, event.sessionId, event.nodeId, event.to);
       if (event.type === 'Restored') this.#backend(event.nodeId).wasOutlier = false;
       if (event.type === 'Ejected' || event.type === 'EjectionRefused')
         this.#backend(event.nodeId).wasOutlier = true;
@@ -152,7 +154,7 @@ class FailoverRun {
       counters.add(route.reason);
       if (request.exclude === undefined) backend.firstAttempts++;
       else counters.add('retries');
-      this.#checkSession(request, backend);
+      this.#checkSession(request, route, backend);
       this.#checkChoice(request, route, backend);
       const ok = prng.float() >= backend.errorRate;
       clock.setTimer(prng.between(2, 20), () => {
@@ -180,14 +182,25 @@ class FailoverRun {
     return { sessionId: `s${Math.floor(this.#requests++ / 4) + prng.below(40)}` };
   }
 
-  #checkSession({ sessionId, exclude }: PickRequest, chosen: Backend): void {
+  #checkMove(balancer: Balancer, sessionId: string, from: string, to: string): void {
+    if (this.#affinity === 'strict')
+      this.#world.fail(failoverInvariants.strict, `${sessionId} moved to ${to}`);
+    if (balancer.endpoints().find(({ nodeId }) => nodeId === from)?.state === 'healthy')
+      this.#world.fail(failoverInvariants.pin, `${sessionId} moved from ${from}, which is in service`);
+    this.#homes.set(sessionId, this.#backend(to));
+  }
+
+  #checkSession({ sessionId, exclude }: PickRequest, { reason }: Route, chosen: Backend): void {
     if (sessionId === undefined) return;
+    // A session that begins during a failover is not pinned yet.
+    const mayBeDetour = reason !== 'strategy' || this.#backends.some(({ wasOutlier }) => wasOutlier);
+    if (!this.#homes.has(sessionId) && mayBeDetour && this.#affinity !== 'strict') return;
     const home = this.#homes.get(sessionId) ?? chosen;
     const detail = `${sessionId} went from ${home.nodeId} to ${chosen.nodeId}`;
     if (home !== chosen && this.#affinity === 'strict') this.#world.fail(failoverInvariants.strict, detail);
     if (exclude?.includes(home.nodeId) === true) return;
     if (home !== chosen && !home.wasOutlier) this.#world.fail(failoverInvariants.sticky, detail);
-    this.#homes.set(sessionId, chosen);
+    this.#homes.set(sessionId, home);
   }
 
   #checkChoice(

@@ -186,6 +186,8 @@ export class ReadRouter {
     const startMs = clock.nowMs();
     const done = (ok: boolean | null, load: LoadReport | null): void =>
       route.done({ ok, latencyMs: clock.nowMs() - startMs, load: load ?? undefined });
+    // The caller chooses its deadline, so reaching it is neither a success nor an error of the node.
+    const abandon = (abortedBy: 'timeout' | 'caller'): void => route.done({ ok: null, abortedBy });
     const either = deadline.signal && new LazySignal();
     const unfollowCaller = either?.follow(deadline.signal);
     either?.follow(lost);
@@ -213,6 +215,7 @@ export class ReadRouter {
       const { failure, load, columns, rows, rowsAffected, lastInsertRowid, index } = response;
       // Neither a bad statement nor replication lag says anything about the speed of the node.
       if (failure?.code === 'MANAGER_SESSION_REQUIRED') done(null, load);
+      else if (failure?.code === 'MANAGER_QUERY_TIMEOUT' && deadline.leftMs <= 0) abandon('timeout');
       else if (failure?.code !== 'MANAGER_REPLICA_BEHIND')
         done(failure === null || failure.fault === 'caller', load);
       if (failure !== null) throw new ClusterError(failure);
@@ -232,9 +235,14 @@ export class ReadRouter {
       if (lost.aborted) done(null, null);
       else if (error.code === 'MANAGER_REPLICA_BEHIND' || error.code === 'MANAGER_GROUP_UNAVAILABLE')
         route[Symbol.dispose]();
+      else if (deadline.signal?.aborted === true)
+        abandon(
+          (deadline.signal.reason as Partial<Error> | null)?.name === 'TimeoutError' ? 'timeout' : 'caller',
+        );
+      else if (deadline.leftMs <= 0) abandon('timeout');
       else {
         done(error.fault === 'caller', null);
-        if (error.fault !== 'caller' && deadline.leftMs > 0 && isUnreachable(error)) onUnreachable?.(nodeId);
+        if (error.fault !== 'caller' && isUnreachable(error)) onUnreachable?.(nodeId);
       }
       throw error;
     } finally {
