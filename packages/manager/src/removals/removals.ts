@@ -113,6 +113,14 @@ export class Removals {
     return knownNode(nodeId, bootstrap.awaited, membership.member(nodeId));
   }
 
+  /** Gossip forgets a dead voter once it has been replaced, which may precede its removal. Its last handshake still names its storage. */
+  #lastKnown(nodeId: string): KnownNode | null {
+    const id = this.#options.namesakes?.lastAdmitted(nodeId)?.storageId;
+    return (
+      this.known(nodeId) ?? (id == null ? null : { nodeId, storages: [{ id, log: null }], hasUnknown: false })
+    );
+  }
+
   /**
    * Records that an operator has removed a node, with a tombstone for each storage that a live node knows by its name.
    * @param isLost it is gone, so those who know it only by name may stop waiting for it.
@@ -125,7 +133,7 @@ export class Removals {
       storages.push(...(known?.storages ?? []));
       if (known?.hasUnknown === true) byName.push(at);
     };
-    learn(context.nodeId, this.known(nodeId));
+    learn(context.nodeId, this.#lastKnown(nodeId));
     const { logId } = bootstrap;
     await Promise.all(
       members.othersAlive().map(async (peer) => {

@@ -38,6 +38,21 @@ it('the removed machine stops, and its successor keeps the vote', async () => {
   await expectVote(machines, 'c2');
 });
 
+it('a machine that was replaced automatically before its removal stops too', async () => {
+  const config = { voters: { expect: 3, replaceAfterMs: 2000 } };
+  const machines = await Machines.start([], config);
+  const { seeds, world } = machines;
+  await machines.start('g', { ...config, join: seeds });
+  world.crash('c');
+  await world.pass(30_000);
+  expect(machines.listed('c', 'a', 'b', 'g')).toEqual([]);
+  await world.settle(machines.at('a').removeNode('c'));
+  await machines.start('c2', { ...config, join: seeds });
+  await world.settle(machines.at('a').addNode({ id: 'c' }));
+  await expectRefused(machines);
+  expect(machines.listed('c', 'a')).toEqual([machines.addressOf('c2')]);
+});
+
 it('a successor that is not a member yet keeps running', async () => {
   const machines = await replace(await Machines.start(), false);
   await expectRefused(machines);
