@@ -95,12 +95,27 @@ describe('a node', () => {
   });
 });
 
-it.each([0, 1])('a return after a calm period is not flapping, after %i earlier returns', (returns) => {
+const wavering = (): Partition => {
   const rig = suspected();
-  if (returns > 0) rig.send(changed(2, 1, 1));
-  expect(rig.send({ ...changed(1, 0, 1), followsCalm: true })).toEqual([]);
-  expect(rig.state).toBe('rostered.suspected.settling');
-});
+  rig.send(changed(2, 1, 1));
+  return rig;
+};
+
+describe.each(Object.entries({ suspected, wavering, upheld }))(
+  'a scheduled decision of a node that is %s',
+  (_name, make) => {
+    it.each([
+      [34_000, [34_000, 46_250]],
+      [null, [7000, 12_250]],
+    ])('is due before the deadline for flapping, with dueInMs %s', (dueInMs, timers) => {
+      const rig = make();
+      expect(rig.send({ type: 'DECISION_SCHEDULED', dueInMs })).toEqual([]);
+      expect(rig.state).toBe('rostered.suspected.settling');
+      expect(rig.timers.toSorted((a, b) => a - b)).toEqual(timers);
+      expect(rig.elapseAfter(dueInMs ?? 7000)).toEqual(['weigh']);
+    });
+  },
+);
 
 describe.each(Object.entries(rostered))('a node that is %s', (_name, make) => {
   it('stands down when it is off the roster, and waits to be on it again', () => {

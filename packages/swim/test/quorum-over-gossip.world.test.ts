@@ -15,7 +15,7 @@ import { describe, expect, it } from 'vitest';
 
 const port = 7946;
 const outlastMs = 5500;
-/** keep-majority with up to five members: the detection bound, then a stability window of the same length. */
+/** keep-majority with up to five members: the detection bound, then a timer of the same length. */
 const decidedMs = 2 * 34_000;
 
 /** Lets pending promises settle without advancing simulated time. */
@@ -131,8 +131,9 @@ describe('keep-majority over gossip', () => {
     await members.runFor(decidedMs);
     expect(members.holders).toEqual(['n1', 'n2', 'n5']);
     expect(members.states()).toEqual(['upheld', 'upheld', 'downed', 'downed', 'upheld']);
-    // With most seeds the owners are told twice what they may take over.
-    expect([...new Set(members.acts)].toSorted()).toEqual([
+    // Each member is taken over when its own timer expires, and later calls name it again.
+    const latest = new Map(members.acts.map((act) => [act.split(' ')[0], act]));
+    expect([...latest.values()].toSorted()).toEqual([
       'n1 takes n3,n4',
       'n2 takes n3,n4',
       'n3 down minority',

@@ -46,7 +46,7 @@ const shape = z.strictObject({
     .meta({
       unit: 'ms',
       advice:
-        'Default by roster size: 7 s for 5, 10 s for 10, 30 s for 1000 members. With keep-majority, at least the failure detection bound: 34 s for 5 members with the default gossip timings.',
+        'Default by roster size: 7 s for 5, 10 s for 10, 30 s for 1000 members. By default, keep-majority instead waits for each missing member for the failure detection bound: 34 s for 5 members.',
     }),
   unstableRatio: decimal(0.1, 10, 0.75).describe(
     'If members keep flapping for the stability window plus this share of it, the node stands down.',
@@ -115,12 +115,9 @@ export interface PartitionTimings {
   readonly shrinkAfterMs: number;
 }
 
-/**
- * @param members number of members on the roster, or in the view of gossip if there is no roster.
- * @param detectionMs keep-majority: the detection bound. No grant or lease expires there, so a minority holds quorum for that long.
- */
-export function timingsFor(config: QuorumConfig, members: number, detectionMs = 0): PartitionTimings {
-  const stableMs = config.stabilityMs ?? Math.max(stabilityWindowMs(members), detectionMs);
+/** @param members number of members on the roster, or in the view of gossip if there is no roster. */
+export function timingsFor(config: QuorumConfig, members: number): PartitionTimings {
+  const stableMs = config.stabilityMs ?? stabilityWindowMs(members);
   const { minorityDelayMs, leaseTimeoutMs, shrinkAfterMs } = config;
   return {
     stableMs,

@@ -21,9 +21,9 @@ export type PartitionEvent =
       readonly missing: number;
       readonly lost: number;
       readonly returned: number;
-      /** The previous change is too long ago for this one to count as flapping, although the stability window is still open. */
-      readonly followsCalm?: boolean;
     }
+  /** keep-majority: the first of the missing members' own timers expires after this time, which replaces the stability window. Null: no timer runs. */
+  | { readonly type: 'DECISION_SCHEDULED'; readonly dueInMs: number | null }
   | {
       readonly type: 'JUDGED';
       /** Only some members reach this node, so it stands down first, whatever the strategy says of the others. */
@@ -45,9 +45,15 @@ const standDown = (reason: StandDownReason) => ({ type: 'standDown', params: { r
 
 /** How this node reacts to a partition. */
 export const partitionMachine = setup({
-  types: { events: {} as PartitionEvent, context: {} as PartitionTimings },
+  types: {
+    events: {} as PartitionEvent,
+    context: {} as PartitionTimings & { readonly dueInMs?: number | null },
+  },
   actions: {
     noteTimings: assign(({ context, event }) => (event.type === 'ROSTERED' ? event.timings : context)),
+    noteSchedule: assign(({ event }) =>
+      event.type === 'DECISION_SCHEDULED' ? { dueInMs: event.dueInMs } : {},
+    ),
     reportPartition: effect(),
     reportHealed: effect(),
     /** Computes the verdict and sends it back as JUDGED. */
@@ -64,7 +70,6 @@ export const partitionMachine = setup({
     somebodyIsMissing: ({ event }) => event.type === 'SIDE_CHANGED' && event.missing > 0,
     moreAreLost: ({ event }) => event.type === 'SIDE_CHANGED' && event.lost > 0,
     nobodyIsBack: ({ event }) => event.type === 'SIDE_CHANGED' && event.returned === 0,
-    followsCalm: ({ event }) => event.type === 'SIDE_CHANGED' && event.followsCalm === true,
     isExpendable: ({ event }) => event.type === 'JUDGED' && event.expendable,
     isQuorate: ({ event }) => event.type === 'JUDGED' && event.quorate,
     majorityNeedsLease: ({ event }) => event.type === 'JUDGED' && event.needsLease && event.majority,
@@ -72,8 +77,9 @@ export const partitionMachine = setup({
     isRostered: ({ event }) => event.type === 'REJOIN' && event.rostered,
   },
   delays: {
-    stabilityWindow: ({ context }) => context.stableMs,
-    unstableDeadline: ({ context }) => context.unstableMs,
+    stabilityWindow: ({ context }) => context.dueInMs ?? context.stableMs,
+    // A scheduled decision always comes first: flapping cannot postpone it, so it is no reason to stand down.
+    unstableDeadline: ({ context }) => (context.dueInMs ?? 0) + context.unstableMs,
     minorityDelay: ({ context }) => context.minorityDelayMs,
     leaseTimeout: ({ context }) => context.leaseTimeoutMs,
     shrinkWindow: ({ context }) => context.shrinkAfterMs,
@@ -128,11 +134,12 @@ export const partitionMachine = setup({
         suspected: {
           id: 'partitionSuspected',
           description:
-            'Members are missing. Nothing is decided or taken over until reachability has not changed for the stability window.',
+            'Members are missing. Nothing is decided or taken over until reachability has not changed for the stability window, or until a scheduled decision is due.',
           initial: 'settling',
           after: {
             unstableDeadline: { target: '#partitionDowned', actions: standDown('unstable') },
           },
+          on: { DECISION_SCHEDULED: { target: 'suspected', reenter: true, actions: 'noteSchedule' } },
           states: {
             settling: {
               description:
@@ -142,19 +149,17 @@ export const partitionMachine = setup({
                 SIDE_CHANGED: [
                   { guard: 'nobodyIsMissing', target: '#partitionWhole', actions: 'reportHealed' },
                   { guard: 'nobodyIsBack', target: '#partitionSuspected', reenter: true },
-                  { guard: 'followsCalm', target: '#partitionSuspected', reenter: true },
                   { target: 'wavering' },
                 ],
               },
             },
             wavering: {
               description:
-                'Some members came back while others were missing. Each change restarts the window, but the deadline only after a calm period.',
+                'Some members came back while others were missing. Each change restarts the window, but not the deadline.',
               after: { stabilityWindow: '#partitionDeciding' },
               on: {
                 SIDE_CHANGED: [
                   { guard: 'nobodyIsMissing', target: '#partitionWhole', actions: 'reportHealed' },
-                  { guard: 'followsCalm', target: '#partitionSuspected', reenter: true },
                   { target: 'wavering', reenter: true },
                 ],
               },
@@ -203,6 +208,7 @@ export const partitionMachine = setup({
               { guard: 'moreAreLost', target: 'suspected' },
               // Some members are back, and others are still missing: no reason to decide again.
             ],
+            DECISION_SCHEDULED: { target: 'suspected', actions: 'noteSchedule' },
           },
         },
       },

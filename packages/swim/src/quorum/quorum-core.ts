@@ -37,6 +37,7 @@ import {
   majorityOf,
   type QuorumRule,
 } from './strategy.ts';
+import { firstDueInMs, resumed, timersFor } from './takeover-timers.ts';
 
 type Out = Sink<QuorumEffect>;
 type Of<T extends QuorumInput['type']> = Extract<QuorumInput, { type: T }>;
@@ -59,6 +60,8 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
   readonly #config: QuorumConfig;
   readonly #rule: QuorumRule;
   readonly #evidence: Evidence;
+  /** Whether each missing member has its own timer, instead of one stability window for all. */
+  readonly #timesEachMember: boolean;
   readonly #grants: Grants;
   readonly #machine: MachineInstance<typeof partitionMachine, QuorumEffect>;
   #state: QuorumState = emptyState();
@@ -67,6 +70,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     this.#config = config;
     this.#rule = ruleOf(config);
     this.#evidence = evidenceOf(config.strategy);
+    this.#timesEachMember = this.#evidence === 'view' && config.stabilityMs === undefined;
     this.#grants = new Grants(config);
     this.#machine = new MachineInstance('partition', stepper, (action, nowMs, out) =>
       this.#perform(action, nowMs, out),
@@ -116,6 +120,13 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
   /** Time since this node last held quorum; 0 while it does. */
   withoutQuorumMs(nowMs: number): number {
     return this.holdsQuorum(nowMs) ? 0 : nowMs - this.#state.heldAtMs;
+  }
+
+  /** keep-majority: how many members count once this view applies. Those that were taken over do not, until they are back. */
+  countedWith({ known, alive }: Of<'VIEW'>): number {
+    const { roster, givenUp } = this.#state;
+    return new Set([...alive, ...[...known, ...roster.members].filter((name) => !givenUp.includes(name))])
+      .size;
   }
 
   /** What a trace shows at every step. */
@@ -209,26 +220,34 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
   }
 
   #setView(view: Of<'VIEW'>, nowMs: number, out: Out): void {
-    const { alive, left = noNames, detectionMs } = view;
+    const { alive, left = noNames, detectionMs = 0 } = view;
     const state = this.#state;
     state.viewAlive = alive;
     if (this.#evidence !== 'view') return;
+    state.detectionMs = detectionMs;
     // A missing member counts until the partition is decided. Otherwise, with a `reapAfterMs` below the stability window, each side
     // would forget the other and stay active.
-    const reaped = this.#machine.in('rostered.suspected')
-      ? state.missing.filter((name) => !view.known.includes(name) && !left.includes(name))
-      : noNames;
+    const reaped = this.#undecided().filter((name) => !view.known.includes(name) && !left.includes(name));
     state.deferredView = reaped.length > 0 ? view : null;
     const known = [...view.known, ...reaped];
     state.givenUp = state.givenUp.filter((name) => known.includes(name) && !alive.includes(name));
     if (sameNames(known, state.roster.members)) return;
     state.roster = { epoch: state.roster.epoch + 1, members: known };
-    this.#notifyRostered(nowMs, out, detectionMs);
+    this.#notifyRostered(nowMs, out);
   }
 
-  #notifyRostered(nowMs: number, out: Out, detectionMs?: number): void {
+  /** keep-majority: the missing members that a decision is pending for. */
+  #undecided(): readonly string[] {
+    const { missing, givenUp } = this.#state;
+    const isSuspected = this.#machine.in('rostered.suspected');
+    if (!this.#timesEachMember) return isSuspected ? missing : noNames;
+    const isPending = isSuspected || this.#machine.in('rostered.upheld');
+    return isPending ? missing.filter((name) => !givenUp.includes(name)) : noNames;
+  }
+
+  #notifyRostered(nowMs: number, out: Out): void {
     const { roster } = this.#state;
-    const timings = timingsFor(this.#config, roster.members.length, detectionMs);
+    const timings = timingsFor(this.#config, roster.members.length);
     if (this.#isRostered()) this.#machine.send({ type: 'ROSTERED', timings }, nowMs, out);
     else this.#machine.send({ type: 'UNROSTERED' }, nowMs, out);
   }
@@ -291,24 +310,16 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     if (state.deferredView !== null) this.#setView(state.deferredView, nowMs, out);
     const before = state.missing;
     this.#updateSide(nowMs);
-    if (!sameNames(before, state.missing)) {
+    const hasChanged = !sameNames(before, state.missing);
+    if (hasChanged) {
       const missing = state.missing.length;
       const lost = state.missing.filter((name) => !before.includes(name)).length;
       const returned = before.length + lost - missing;
-      // The derived window of keep-majority can last minutes. Unrelated reboots within it must not stand the whole pool down.
-      const followsCalm =
-        this.#evidence === 'view' &&
-        this.#config.stabilityMs === undefined &&
-        this.#machine.in('rostered.suspected') &&
-        nowMs - state.changedAtMs > stabilityWindowMs(state.roster.members.length);
-      state.changedAtMs = nowMs;
-      this.#machine.send(
-        { type: 'SIDE_CHANGED', missing, lost, returned, ...(followsCalm && { followsCalm }) },
-        nowMs,
-        out,
-      );
+      this.#machine.send({ type: 'SIDE_CHANGED', missing, lost, returned }, nowMs, out);
     }
     const holds = this.holdsQuorum(nowMs);
+    const isRegained = holds && !state.held;
+    if (this.#timesEachMember) this.#updateTakeoverTimers(isRegained, nowMs);
     if (holds) state.heldAtMs = nowMs;
     if (holds !== state.held) {
       state.held = holds;
@@ -316,11 +327,30 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     }
     if (holds && this.#machine.in('rostered.entering') && !state.isExpendable)
       this.#machine.send({ type: 'QUORUM_REGAINED', missing: state.missing.length }, nowMs, out);
+    if (this.#timesEachMember) this.#scheduleDecision(hasChanged || isRegained, nowMs, out);
     if (this.#evidence === 'grants' && this.#machine.in('rostered.upheld')) {
       const { excluding, roster } = state;
       if (!sameNames(excluding, state.taken) && this.#grants.holds(this.#rule, roster, excluding, nowMs))
         this.#takeOver(excluding, nowMs, out);
     }
+  }
+
+  #updateTakeoverTimers(isRegained: boolean, nowMs: number): void {
+    const state = this.#state;
+    const windowMs = stabilityWindowMs(state.roster.members.length);
+    const counted = state.missing.filter((name) => !state.givenUp.includes(name));
+    const timers = timersFor(state.takeoverTimers, counted, nowMs, Math.max(windowMs, state.detectionMs));
+    state.takeoverTimers = isRegained ? resumed(timers, state.heldAtMs, nowMs, windowMs) : timers;
+  }
+
+  /** Tells the machine when the first timer expires: after each change, and after a decision that has left timers running. */
+  #scheduleDecision(hasChanged: boolean, nowMs: number, out: Out): void {
+    const timers = this.#state.takeoverTimers;
+    const isNeeded = this.#machine.in('rostered.upheld')
+      ? timers.length > 0
+      : hasChanged && this.#machine.in('rostered.suspected');
+    if (isNeeded)
+      this.#machine.send({ type: 'DECISION_SCHEDULED', dueInMs: firstDueInMs(timers, nowMs) }, nowMs, out);
   }
 
   #updateSide(nowMs: number): void {
@@ -385,7 +415,8 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
   #fenceMissing(nowMs: number, out: Out): void {
     const state = this.#state;
     if (this.#evidence === 'view') {
-      const names = state.missing;
+      const running = state.takeoverTimers.filter(({ dueAtMs }) => dueAtMs > nowMs).map(({ name }) => name);
+      const names = state.missing.filter((name) => !running.includes(name));
       if (names.length === 0) return;
       state.givenUp = [...new Set([...state.givenUp, ...names])];
       return out.emit({ type: 'takeOver', names: names.toSorted(), epoch: null });

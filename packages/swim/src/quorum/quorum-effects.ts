@@ -18,7 +18,7 @@ export type QuorumInput =
       readonly alive: readonly string[];
       /** keep-majority: members on record that have left. */
       readonly left?: readonly string[];
-      /** keep-majority: the detection bound for a pool of this size. */
+      /** keep-majority: the detection bound for the members that still count. */
       readonly detectionMs?: number;
     }
   | { readonly type: 'MESSAGE'; readonly from: string; readonly message: QuorumMessage }

@@ -183,9 +183,10 @@ export class QuorumEngine {
     const names = (list: typeof members): string[] => list.map(({ name }) => name);
     const view = { type: 'VIEW', known: names(known), alive: names(alive) } as const;
     if (evidenceOf(this.#config.strategy) !== 'view') return this.#dispatch(view);
+    const size = this.#core.countedWith(view);
     const detectionMs =
-      this.#ports.membership?.detectionBoundMs?.(known.length) ??
-      detectionBoundMs(parseSwimConfig({ name: this.#config.name }), known.length);
+      this.#ports.membership?.detectionBoundMs?.(size) ??
+      detectionBoundMs(parseSwimConfig({ name: this.#config.name }), size);
     const left = names(members.filter(({ state }) => state === 'Left'));
     // After `forget()`, only the event shows that the member was removed on purpose.
     if (event?.type === 'Left') left.push(event.member?.name);

@@ -23,8 +23,8 @@ export interface MembershipView {
   members(): readonly Pick<Member, 'name' | 'state'>[];
   onEvent(listener: () => void): () => void;
   /**
-   * The longest time that a minority of a pool of this size needs to declare the majority dead. keep-majority derives its default
-   * `stabilityMs` from it. Default: the bound for the default gossip timings.
+   * The longest time that a minority of a pool of this size needs to declare the majority dead. Without `stabilityMs`,
+   * keep-majority waits this long for each missing member. Default: the bound for the default gossip timings.
    */
   detectionBoundMs?(members: number): number;
 }

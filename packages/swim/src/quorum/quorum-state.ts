@@ -1,6 +1,7 @@
 /** The state of the quorum core, besides its grants and its machine. */
 import type { QuorumInput } from './quorum-effects.ts';
 import type { Roster } from './roster.ts';
+import type { TakeoverTimer } from './takeover-timers.ts';
 
 export const noNames: readonly string[] = [];
 
@@ -22,8 +23,10 @@ export const emptyState = () => ({
   givenUp: noNames,
   /** keep-majority: the latest view, while the roster still has members that gossip has reaped. */
   deferredView: null as Extract<QuorumInput, { type: 'VIEW' }> | null,
-  /** When `missing` last changed. */
-  changedAtMs: -Infinity,
+  /** keep-majority: the detection bound that came with the latest view. */
+  detectionMs: 0,
+  /** keep-majority without `stabilityMs`: the missing members that still count. */
+  takeoverTimers: [] as readonly TakeoverTimer[],
   held: false,
   heldAtMs: -Infinity,
   partitionOpen: false,

@@ -30,7 +30,7 @@ export interface SplitMutant {
 
 export const splitMutants = {
   detectionIgnored: {
-    name: 'the stability window ignores the detection bound',
+    name: 'the takeover ignores the detection bound',
     strategy: 'keep-majority',
     bound: { detectionBoundMs: () => 0 },
   },
@@ -40,7 +40,7 @@ export const splitMutants = {
     bound: {},
   },
   neverDecides: {
-    name: 'the stability window lasts a day',
+    name: 'the takeover waits for a day',
     strategy: 'keep-majority',
     bound: { detectionBoundMs: () => 86_400_000 },
   },
