@@ -49,6 +49,8 @@ interface Checkpoint {
 }
 
 const heartbeatTimer = 'beat';
+/** Only causes an assessment. */
+const leaseExpiryTimer = 'leaseExpiry';
 const discardEffects: Out = { observer: null, emit: () => undefined };
 const stepper = new Stepper(partitionMachine);
 const nameOf = (life: string): string => life.slice(0, life.indexOf('/'));
@@ -325,6 +327,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
       state.held = holds;
       this.#report(holds ? 'QuorumRegained' : 'QuorumLost', out);
     }
+    if (holds && this.#evidence === 'lease') this.#watchLeaseExpiry(nowMs, out);
     if (holds && this.#machine.in('rostered.entering') && !state.isExpendable)
       this.#machine.send({ type: 'QUORUM_REGAINED', missing: state.missing.length }, nowMs, out);
     if (this.#timesEachMember) this.#scheduleDecision(hasChanged || isRegained, nowMs, out);
@@ -333,6 +336,13 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
       if (!sameNames(excluding, state.taken) && this.#grants.holds(this.#rule, roster, excluding, nowMs))
         this.#takeOver(excluding, nowMs, out);
     }
+  }
+
+  /** Owners release their resources at `QuorumLost`. The next heartbeat may be too late for it: after the other side's takeover. */
+  #watchLeaseExpiry(nowMs: number, out: Out): void {
+    const { quorumTtlMs, beatPeriodMs } = this.#config;
+    const delayMs = Math.ceil(quorumTtlMs - (nowMs - this.#state.leaseAskedAtMs));
+    if (delayMs <= beatPeriodMs) out.emit({ type: 'setTimer', timer: leaseExpiryTimer, delayMs });
   }
 
   #updateTakeoverTimers(isRegained: boolean, nowMs: number): void {
@@ -380,6 +390,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     const state = this.#state;
     switch (action.type) {
       case 'noteTimings':
+      case 'noteSchedule':
         return;
       case 'reportPartition':
         if (!state.partitionOpen) this.#report('PartitionDetected', out);
