@@ -285,6 +285,8 @@ export class Runtime {
       this.#components = completeComponents(opened);
       this.node = this.#wire(this.#components);
       this.#startFeatures(this.node);
+      // A component can fail while later ones are still opening.
+      if (this.lifecycle.failure !== null) throw this.lifecycle.failure;
       this.#components.markStarted();
     } catch (error) {
       await this.#close();

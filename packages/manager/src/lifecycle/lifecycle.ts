@@ -201,11 +201,8 @@ export class Lifecycle {
     const caller = this.#waiting[command].slice(-1);
     try {
       const value = await work();
-      // A component can fail while later ones are still opening.
-      const failure = done === 'OPENED' && this.state === 'starting' ? this.#failure : null;
       this.#driver.dispatch({ type: done });
-      if (failure !== null) this.#failed('COMPONENT_FAILED', failure);
-      this.#settle(command, failure, value, caller);
+      this.#settle(command, null, value, caller);
     } catch (error) {
       const failure = asClusterError(error);
       if (failed === 'OPEN_FAILED') this.#failure ??= failure;

@@ -252,7 +252,7 @@ export class Reconfiguration {
     if (!isPlaced && (replicas.data !== null || !isGone || votesElsewhere))
       await this.#removeMember(nodeId, false, deadline);
     // `shards.replicas` can take effect after the main group has removed the node, and before the shards have followed.
-    if (context.placement !== undefined && !isDrained && !isGone)
+    if (context.placement !== undefined && !isDrained && !(isPlaced && bar) && members.isOtherAlive(nodeId))
       await this.drains.awaitMoves(nodeId, deadline);
     if (bar)
       await (revocations ?? controlStoreMissing('removeNode')).change(`node/${nodeId}`, true, deadline);
@@ -270,14 +270,12 @@ export class Reconfiguration {
   }
 
   async #removeMember(nodeId: string, isDrained: boolean, deadline: Deadline): Promise<void> {
-    const { catalogue, context, knownVoters, members, membership, messenger, quorum, replicas } =
-      this.#options;
+    const { context, knownVoters, members, membership, messenger, quorum, replicas } = this.#options;
     const roster = this.#options.requireRoster('removeNode');
     for (;;) {
       const epoch = await this.#promoteSuccessor(nodeId, deadline);
       // `shards.replicas` may have taken effect meanwhile. If it does after the read barrier, the epoch changes.
-      const mayBePlaced = !isDrained && context.placement !== undefined;
-      if (mayBePlaced && (await catalogue.confirmed(deadline)).replicas !== null)
+      if (!isDrained && context.placement !== undefined && (await this.drains.isPlaced(deadline)))
         return this.#drain(nodeId, deadline);
       this.#checkRemoval(nodeId);
       // A sole voter stays eligible, because Raft refuses its removal.

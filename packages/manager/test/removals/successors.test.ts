@@ -38,6 +38,13 @@ it('the removed machine stops, and its successor keeps the vote', async () => {
   await expectVote(machines, 'c2');
 });
 
+it('a removed machine that is refused while it opens its log fails to start', async () => {
+  const machines = await replace(await Machines.start());
+  Object.assign(machines.world.diskOf('c').options, { accessMs: 50, syncMs: 50 });
+  await expect(machines.start('c')).rejects.toMatchObject({ code: 'MANAGER_NAME_LOST' });
+  expect(machines.at('c').state).toBe('failed');
+});
+
 it('a machine that was replaced automatically before its removal stops too', async () => {
   const config = { voters: { expect: 3, replaceAfterMs: 2000 } };
   const machines = await Machines.start([], config);

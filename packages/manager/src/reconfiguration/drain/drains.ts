@@ -63,6 +63,17 @@ export class Drains {
       });
   }
 
+  /** Whether a number of replicas is in effect, after a read barrier. It fails with the codes of a membership change. */
+  async isPlaced(deadline: Deadline): Promise<boolean> {
+    try {
+      return (await this.#options.catalogue.confirmed(deadline)).replicas !== null;
+    } catch (error) {
+      this.#checkRunning();
+      deadline.check('MANAGER_CHANGE_UNFINISHED', asClusterError(error));
+      throw error;
+    }
+  }
+
   /** Resolves once no shard lists a node that has left the main group without a drain. */
   async awaitMoves(nodeId: string, deadline: Deadline): Promise<void> {
     for (; ; await deadline.sleep(pollMs)) {
