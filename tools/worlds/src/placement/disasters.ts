@@ -251,6 +251,7 @@ const recoverMain: Action = async (fleet, workload) => {
   for (const host of nodes)
     if (members.includes(host)) await recover(fleet, host, '--voters', survivor.name);
     else host.wipe();
+  fleet.recoveredHosts = members;
   for (const host of nodes) host.start();
   workload.hasTransfers = true;
 };

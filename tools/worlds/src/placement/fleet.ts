@@ -27,6 +27,8 @@ export class Fleet extends Deployment {
   readonly shortOfSpace = new Set<Machine>();
   /** Its list of `voters` omits it, so it has no Raft log. */
   gateway: Machine | null = null;
+  /** They stay in every `join` list. A recovered directory remembers no peers, so the first host to start would have no seed. */
+  recoveredHosts: readonly Machine[] = [];
 
   constructor(world: World, mix: Mix) {
     super(world, mix);
@@ -84,7 +86,9 @@ export class Fleet extends Deployment {
     const options = super.processOptions(machine);
     // No host has a gateway as its seed, so one that starts first needs those that are still down.
     const seeds =
-      machine === gateway ? [...this.machines.values()].filter((one) => one !== gateway) : this.hosts;
+      machine === gateway
+        ? [...this.machines.values()].filter((one) => one !== gateway)
+        : [...new Set([...this.hosts, ...this.recoveredHosts])];
     const isPlacing = replicas !== 'all' && machine !== gateway && !this.oldHosts.has(machine);
     return {
       ...options,
