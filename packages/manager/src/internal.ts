@@ -15,6 +15,7 @@ export {
   type LeaderBalancerOptions,
   leaderBalanceTimeoutsMs,
 } from './leadership/leader-balance/leader-balancer.ts';
+export { LeaderContact } from './replication/leader-contact.ts';
 export { PortableManager } from './manager.ts';
 export { MessageCodec, messageCodecHash, type MessageCodecOptions } from './messaging/codec.ts';
 export type { BalancerComponent, Endpoint, PickRequest } from './queries/ports.ts';

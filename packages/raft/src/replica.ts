@@ -103,6 +103,7 @@ export class RaftReplica {
   /** Called with the index of each snapshot that the state machine begins to take. */
   readonly #pinListeners = new Set<(index: number) => void>();
   readonly #progressListeners = new CallbackList();
+  readonly #messageListeners: (() => void)[] = [];
   readonly #calls: Calls;
   readonly #stateMachine: StateMachineCaller;
   readonly #throttle: ApplyThrottle | null;
@@ -519,6 +520,11 @@ export class RaftReplica {
     return () => void this.#progressListeners.delete(link);
   }
 
+  /** Calls the listener after each message from a peer, which may have advanced `core.contactMs`. Its errors are logged. */
+  onMessageHandled(listener: () => void): void {
+    this.#messageListeners.push(listener);
+  }
+
   /** Whether the replica has started, and has neither stopped nor failed. */
   get isRunning(): boolean {
     return this.#phase === 'running';
@@ -688,6 +694,7 @@ export class RaftReplica {
     if ('problem' in decoded) this.#dispatch({ type: 'MALFORMED', from, reason: decoded.problem });
     else this.#dispatch({ type: 'MESSAGE', from, message: decoded.message, label: decoded.label });
     this.#linkMonitor?.heard(from);
+    for (const listener of this.#messageListeners) callUser(this.logger, 'message listener', listener);
   }
 
   #transmit({ to, message, label }: Extract<RaftEffect, { type: 'send' }>): void {

@@ -1,5 +1,5 @@
 /** The `sim` command. */
-import type { SimulationFailure } from '@cluster/sim';
+import type { OwnWorld, SimulationFailure } from '@cluster/sim';
 import { runOwnSeeds } from './own-worlds.ts';
 import { runSeeds, type SeedsReport } from './run-seeds.ts';
 import type { SimKind } from './sim-kind.ts';
@@ -7,10 +7,10 @@ import { planSim, type RunSimOptions, type SimPlan } from './sim-plan.ts';
 import { tellReports, type WorldReport } from './sim-report.ts';
 import { addCounts } from './world-kind.ts';
 
-/** Every so many seeds of `manager`, `long-writes.ts` runs as well. It takes much longer, and the lab does not load it. */
-const longWritesEvery = 50;
-/** Its part of a time limit. */
-const longWritesShare = 0.25;
+/** Every so many seeds of `manager`, `long-writes.ts` and `stale-reads.ts` run as well. They take much longer, and the lab does not load them. */
+const wholeNodesEvery = 50;
+/** Their part of a time limit. */
+const wholeNodesShare = 0.25;
 
 /**
  * @param names worlds to run; none = all.
@@ -32,25 +32,34 @@ export async function runSim(
     const tell = (message: string): void => err(`${failurePrefix}${kind.name}: ${message}\n`);
     const onFailure = (_seed: number, failure: SimulationFailure): void =>
       tell(`${failure.message}; shrinking the fault script`);
-    const hasLongWrites = kind.name === 'manager' && kind.bug === undefined;
-    const seconds = (plan.seconds ?? Infinity) * (hasLongWrites ? 1 - longWritesShare : 1);
+    const hasWholeNodes = kind.name === 'manager' && kind.bug === undefined;
+    const seconds = (plan.seconds ?? Infinity) * (hasWholeNodes ? 1 - wholeNodesShare : 1);
     const report =
       'runSeeds' in kind
         ? await kind.runSeeds(range, { failures, traces, seconds, onSeed, onFailure: tell, bug: kind.bug })
         : runSeeds(kind, range, { failures, traces, seconds, onSeed, onFailure });
-    reports.push({ name: kind.name, report: hasLongWrites ? await withLongWrites(report, plan) : report });
+    reports.push({ name: kind.name, report: hasWholeNodes ? await withWholeNodes(report, plan) : report });
   }
   return tellReports(reports, plan);
 }
 
-async function withLongWrites(report: SeedsReport, plan: SimPlan): Promise<SeedsReport> {
+async function withWholeNodes(report: SeedsReport, plan: SimPlan): Promise<SeedsReport> {
   const { longWrites } = await import('./manager/long-writes.ts');
-  const seconds = (plan.seconds ?? Infinity) * longWritesShare;
+  const { staleReads } = await import('./manager/stale-reads.ts');
+  return withWorld(await withWorld(report, longWrites, plan), staleReads, plan);
+}
+
+async function withWorld(
+  report: SeedsReport,
+  world: OwnWorld & { readonly name: string },
+  plan: SimPlan,
+): Promise<SeedsReport> {
+  const seconds = ((plan.seconds ?? Infinity) * wholeNodesShare) / 2;
   const { steps, coverage, violations } = await runOwnSeeds(
-    longWrites,
+    world,
     { ...plan, seconds },
     undefined,
-    longWritesEvery,
+    wholeNodesEvery,
   );
   const all = { ...report.coverage };
   addCounts(all, coverage);

@@ -100,6 +100,7 @@ export class ReplaceableLog {
       hasUnappliedCommands: (options) => this.#current?.hasUnappliedCommands(options) ?? false,
       stayAwake: () => this.#current?.stayAwake(),
       restMs: () => this.#current?.restMs() ?? 0,
+      silenceMs: () => this.#current?.silenceMs?.() ?? 0,
       applied: (fromIndex) => current().applied(fromIndex),
       backup: async (options) => current().backup(options),
       transferLeadership: async (to, options) => current().transferLeadership(to, options),

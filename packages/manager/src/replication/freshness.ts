@@ -3,12 +3,10 @@
  *
  * After a start or a disconnection, a replica cannot tell its replication lag from its own log. So it requests a read
  * index from the leader (a barrier), and counts as behind until it has applied that index. It then stays fresh while it
- * has a leader and applies what it knows to be committed. If either is missing for longer than `maxStalenessMs`, it is
- * behind again, and requests a new barrier once there is a leader.
+ * is in contact with the leader (see `leader-contact.ts`) and applies what it knows to be committed. If either is missing
+ * for longer than `maxStalenessMs`, it is behind again, and requests a new barrier once there is a leader.
  *
  * While all replicas apply a long entry, none lags behind another: see `progress/long-writes.ts`.
- *
- * Limit: a process that was suspended trusts its old leader until its next election timeout.
  */
 import { type Clock, ClusterError, type TimerHandle } from '@cluster/core';
 import type { CompleteLog, LogPosition } from './ports.ts';
@@ -60,15 +58,11 @@ export class Freshness {
     if (shard?.isUnverified === true) return false;
     if (maxStalenessMs === 0) return true;
     const position = log.position();
-    // Only a voter notices a disconnection, by its election timeout.
-    if (position.standing !== 'voter')
-      return (
-        position.standing === 'learner' &&
-        (this.#isRecent(this.#provenMs) || this.#isRecent(longWrites?.upToDateMs))
-      );
-    return (
-      !this.#isLeaderLongGone && (this.#appliesInTime(position) || this.#isRecent(longWrites?.upToDateMs))
-    );
+    const isVoter = position.standing === 'voter';
+    if (isVoter ? this.#isLeaderLongGone : position.standing !== 'learner') return false;
+    // A learner does not count for commits, so it may hear from the leader and yet lack entries.
+    const keepsUp = isVoter ? this.#appliesInTime(position) : this.#isRecent(this.#provenMs);
+    return (keepsUp && (log.silenceMs?.() ?? 0) <= maxStalenessMs) || this.#isRecent(longWrites?.upToDateMs);
   }
 
   #isRecent(atMs = -Infinity): boolean {

@@ -223,6 +223,8 @@ export type LogPort = Required<LogComponent> & {
 /** What the features use: `complete-components.ts` fills in the optional members, and those of the status. */
 export interface CompleteLog extends LogPort {
   readonly isComplete: true;
+  /** The time since the last contact with the leader or, on the leader, with a majority: `leader-contact.ts`. */
+  silenceMs?(): number;
   /** The term of the entry at `lastIndex`. */
   lastTerm?(): number;
   /** Unlike `barrier`, it commits an entry. Resolves to its index once that is applied here. */

@@ -1,6 +1,7 @@
 import { toPromise } from '@cluster/core';
 import type { Raft, RaftEvent, RaftStatus } from '@cluster/raft';
 import type { ReplicaHistory } from '../messaging/lineage-schemas.ts';
+import type { LeaderContact } from './leader-contact.ts';
 import type { CompleteLog, CompleteStatus, LogChange } from './ports.ts';
 import { pump } from '../base/forward-events.ts';
 
@@ -16,7 +17,12 @@ export function historyOf({ replica }: Raft): () => ReplicaHistory {
   };
 }
 
-export function logComponent(raft: Raft, onError: (error: unknown) => void): CompleteLog {
+/** @param contact for a group whose reads have a staleness bound. */
+export function logComponent(
+  raft: Raft,
+  onError: (error: unknown) => void,
+  contact?: LeaderContact,
+): CompleteLog {
   const listeners: ((change: LogChange) => void)[] = [];
   const changeCalls = { begun: 0, ended: 0 };
   let hasFailed = false;
@@ -51,7 +57,8 @@ export function logComponent(raft: Raft, onError: (error: unknown) => void): Com
     },
     sessionOwner: (clientId) => raft.sessionOwner(clientId),
     // Uses a read index, which adds no entry to the log.
-    barrier: (options) => raft.read(options),
+    barrier: (options) => contact?.proveBy(raft.read(options)) ?? raft.read(options),
+    silenceMs: () => contact?.silenceMs() ?? 0,
     status: () => statusOf(raft.status(), raft.replica.config.electionTimeoutMinMs, changeCalls),
     position: () => {
       const { appliedIndex, commitIndex, configuration, isLeftOut } = raft.replica.core;

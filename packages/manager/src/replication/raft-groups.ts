@@ -1,5 +1,5 @@
 /** Opens the Raft groups of a node. All of them share its connections. */
-import type { Clock, Disk, Logger, MetricsRegistry, Outcome, Tracer } from '@cluster/core';
+import type { Disk, Logger, MetricsRegistry, Outcome, Tracer } from '@cluster/core';
 import { withStandardNames } from '@cluster/core/support';
 import {
   type DiskWatch,
@@ -27,6 +27,7 @@ import type { GroupFoundings } from './founding/group-foundings.ts';
 import type { ShardDirectories } from './hosting/ports.ts';
 import type { LeadershipTransfers } from './leadership-transfers.ts';
 import { deleteLogsIn, holdsLogIn } from './log-directories.ts';
+import { LeaderContact } from './leader-contact.ts';
 import { historyOf, logComponent } from './raft-adapter.ts';
 import type { ShardTarget } from './targets/shard-target.ts';
 import type { ShardTargets } from './targets/shard-targets.ts';
@@ -97,7 +98,7 @@ export interface LogsOptions {
   readonly tracer: Tracer | undefined;
   /** Group 0 is the main group. All others are shards. */
   readonly machines: readonly ReplicatedMachine[];
-  readonly ports: { readonly clock: Clock; readonly seed: () => number };
+  readonly ports: Pick<RaftPorts, 'clock' | 'wallClock'> & { readonly seed: () => number };
   readonly folder: Pick<NodeFolder, 'disk' | 'openLogs'>;
   readonly foundings: GroupFoundings;
   readonly transfers: LeadershipTransfers;
@@ -212,7 +213,7 @@ export class Logs {
 
   /** Opens the main log; null on a node without a log. */
   async openMain(stateMachine: StateMachine): Promise<CompleteLog | null> {
-    const { config, logger, onError } = this.#options;
+    const { config, logger } = this.#options;
     if (this.#voters === null) return null;
     if (config.dataDir === undefined)
       // A single node has this by default, for development. In a cluster it is a risk: a restarted voter has forgotten its votes.
@@ -221,12 +222,11 @@ export class Logs {
         'the Raft log is in memory only and is lost on restart: set dataDir to make it durable',
       );
     const ports = { channel: this.channelOf(mainGroup), stateMachine };
-    return logComponent(
+    return this.#dataLog(
       await this.#start(raftGroups.data.folder, this.#dataSettings(mainGroup), ports, this.#wal, {
         ofEmptyLog: this.#voters,
         derived: this.#voters,
       }),
-      onError,
     );
   }
 
@@ -314,7 +314,7 @@ export class Logs {
         ...(isCounted && { ofStoredLog: [] }),
       },
     );
-    const plain = logComponent(raft, this.#options.onError);
+    const plain = this.#dataLog(raft);
     const log = lineages?.attach(group, plain, historyOf(raft)) ?? plain;
     const target = isCounted ? this.#options.targets?.add(group, log) : undefined;
     const following = this.follow(data, log, group, target);
@@ -323,6 +323,16 @@ export class Logs {
       return log.stop();
     };
     return { ...log, stop };
+  }
+
+  #dataLog(raft: Raft): CompleteLog {
+    const { config, onError, ports } = this.#options;
+    if (config.maxStalenessMs === 0) return logComponent(raft, onError);
+    // A replica that lags by less than the bound must be able to apply the read index in time.
+    const timeoutMs = Math.max(config.maxStalenessMs, raft.replica.config.proposalTimeoutMs);
+    const read = (): Promise<number> => raft.read({ timeoutMs });
+    const { clock, wallClock } = ports;
+    return logComponent(raft, onError, new LeaderContact({ clock, wallClock, replica: raft.replica, read }));
   }
 
   #derivedVoters(data: CompleteLog): readonly string[] {

@@ -57,6 +57,8 @@ export class MessageHandler {
   // When a leader was last heard from or a vote was granted. The election timeout counts from here.
   #timerBaseMs = 0;
   #rejections = 0;
+  /** When the last complete message of a leader was handled. No decision depends on it, so checkpoints omit it. */
+  leaderHeardMs = -Infinity;
 
   /** @param raise sends an event to the role machine. */
   constructor(parts: HandlerParts, raise: (event: RoleEvent, nowMs: number, out: Out) => void) {
@@ -279,6 +281,7 @@ export class MessageHandler {
     if (shared.role !== 'follower' && shared.role !== 'learner')
       this.#raise({ type: 'LEADER_HEARD' }, nowMs, out);
     shared.leaderId = from;
+    this.leaderHeardMs = nowMs;
     this.#hearLeader(nowMs);
     // A replica that is about to jump must acknowledge nothing that the jump drops. The leader sends the entries again.
     // One that fails to compact rejects the entries after the jump, so that it is sent a snapshot.

@@ -167,6 +167,15 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     const isLeader = this.#parts.shared.isLeader;
     return isLeader ? this.#parts.replication.contacts(nowMs) : { followers: [], majorityHeardMs: null };
   }
+  /** When this node last heard from a leader or, as the leader, from a majority. Infinity for a sole voter that leads. */
+  get contactMs(): number {
+    const { shared, replication, messageHandler } = this.#parts;
+    return shared.isLeader ? replication.quorumHeardMs : messageHandler.leaderHeardMs;
+  }
+  /** Whether this node has suspended its heartbeats, or expects none. */
+  get isQuiescent(): boolean {
+    return this.#parts.quiescence.suspendsHeartbeats || this.#parts.quiescence.isFollowing;
+  }
   get lastIndex(): number {
     return this.#parts.shared.log.lastIndex;
   }

@@ -337,6 +337,14 @@ export class Replication {
     };
   }
 
+  /** When a majority was last heard from. Unlike in `contacts`, quiescence excuses no silence. Infinity for a sole voter. */
+  get quorumHeardMs(): number {
+    const { config, membership } = this.#shared;
+    return jointCommittedIndex(membership.quorum, (voter) =>
+      voter === config.nodeId ? Infinity : (this.#peers.get(voter)?.contactMs ?? -Infinity),
+    );
+  }
+
   /** Whether a majority of the voters, this node included, was heard from within an election timeout. */
   quorumIsInContact(nowMs: number): boolean {
     const { config, membership } = this.#shared;

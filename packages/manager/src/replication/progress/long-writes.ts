@@ -210,7 +210,12 @@ export class LongWrites {
     const others: readonly ReceivedReport[] = [...reports.values()];
     const sinceMs = Math.min(clock.nowMs(), ...others.map(({ atMs }) => atMs));
     const newest = Math.max(0, ...others.map((report) => report.visibleIndex));
-    if (newest <= visibleIndex) this.upToDateMs = sinceMs;
+    if (newest <= visibleIndex) {
+      const polledMs = (id: string | null): number =>
+        id === nodeId ? clock.nowMs() : (reports.get(id ?? '')?.polledMs ?? -Infinity);
+      const majorityMs = voters.map(polledMs).toSorted((a, b) => b - a)[Math.floor(voters.length / 2)];
+      this.upToDateMs = Math.max(this.upToDateMs, Math.min(polledMs(leaderId), majorityMs ?? -Infinity));
+    }
     if (newest <= visibleIndex || newest < index) this.keptUpMs = Math.max(this.keptUpMs, sinceMs);
   }
 

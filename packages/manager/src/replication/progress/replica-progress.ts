@@ -45,7 +45,11 @@ export interface ReplicaProgressOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-export type ReceivedReport = ProgressReport & { readonly atMs: number };
+export type ReceivedReport = ProgressReport & {
+  readonly atMs: number;
+  /** The report is no older than this, even if it was buffered during a stall: when the last answered poll of that member began. */
+  readonly polledMs: number;
+};
 type LongWork = Pick<ProgressReport, 'applying' | 'hasLongTransaction'>;
 /** Gets a read index for the reads that began before its poll; null: there is none. */
 type PollListener = (readIndex: number | null) => void;
@@ -138,8 +142,12 @@ export class ReplicaProgress {
     return { group: shard.group, visibleIndex: visibleIndex ?? 0, bound, ...this.own };
   }
 
-  received(from: string, report: ProgressReport): void {
-    this.#reports.set(from, { ...report, atMs: this.#options.clock.nowMs() });
+  received(
+    from: string,
+    report: ProgressReport,
+    polledMs = this.#reports.get(from)?.polledMs ?? -Infinity,
+  ): void {
+    this.#reports.set(from, { ...report, atMs: this.#options.clock.nowMs(), polledMs });
     this.watch();
   }
 
@@ -246,6 +254,7 @@ export class ReplicaProgress {
   #query(members: readonly string[]): void {
     const { nodeId, exchange } = this.#options;
     const own = this.report();
+    const polledMs = this.#polledMs;
     this.#hasAnnounced = isLong(own);
     const reported = (id: string, bound: ReadBound | null): void =>
       this.#driver.dispatch({ type: 'REPORTED', nodeId: id, bound });
@@ -253,7 +262,7 @@ export class ReplicaProgress {
     for (const id of members.filter((one) => one !== nodeId))
       exchange(id, own).then(
         (report) => {
-          this.received(id, report);
+          this.received(id, report, polledMs);
           return reported(id, report.bound);
         },
         () => reported(id, null),
