@@ -8,6 +8,7 @@ import {
   deflateCapability,
   stopCapability,
 } from './peer/lifecycle/identity.ts';
+import { drainTimeoutMsMax } from './peer/lifecycle/connection.machine.ts';
 
 const kibi = 1024;
 const mebi = 1024 * kibi;
@@ -265,7 +266,7 @@ const defineSchema = () =>
         .boolean()
         .optional()
         .describe('Deprecated and ignored. The transport does not change garbage collection.'),
-      drainTimeoutMs: ms(2000, 0, 600_000).describe(
+      drainTimeoutMs: ms(2000, 0, drainTimeoutMsMax).describe(
         'How long stop() waits for handlers and acknowledgements.',
       ),
     })

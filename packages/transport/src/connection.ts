@@ -50,6 +50,8 @@ export interface ConnectedPeer {
   /** Changes with each use of the connection. */
   readonly activity: number;
   readonly isBusy: boolean;
+  /** It has announced its shutdown. */
+  readonly isLeaving: boolean;
   /** Whether a part of a large message of this priority has arrived, and the rest has not. */
   isAssembling(priority: number): boolean;
   receive(connection: Connection, frame: IncomingFrame): boolean;

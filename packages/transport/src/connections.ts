@@ -411,10 +411,13 @@ export class Connections {
     if (connection.records >= 256 + Math.floor(renewAfterRecords * 1.25)) return 'EXHAUSTED';
     if (connection.stalledMs(nowMs) >= writeTimeoutMs) return 'STALLED';
     if (connection.isPinged) return null;
+    const isQuiet = nowMs - connection.lastHeardMs >= this.#silentMsMax(connection);
+    // A peer that drains closes the connection itself, and accepts no other.
+    if (peer.isLeaving) return isQuiet ? 'QUIET' : null;
     const unusedMs = connection.unusedMs(nowMs, peer.activity, peer.isBusy);
     if (this.#isBetweenNodes(connection) && idleCloseMs > 0 && unusedMs >= idleCloseMs) return 'UNUSED';
     // Checked before the age: if no new connection can be made, the peer may be dead.
-    if (nowMs - connection.lastHeardMs >= this.#silentMsMax(connection)) return 'QUIET';
+    if (isQuiet) return 'QUIET';
     if (connection.dialled !== null && connection.records >= renewAfterRecords) return 'AGED';
     const { renewAtMs } = connection;
     if (renewAtMs === null || nowMs < renewAtMs) return null;

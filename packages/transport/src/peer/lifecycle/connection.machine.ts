@@ -55,6 +55,9 @@ export interface ConnectionTimings {
   readonly lingerMs: number;
 }
 
+/** The greatest `drainTimeoutMs` that a peer can have. */
+export const drainTimeoutMsMax = 600_000;
+
 /** Goes to `target` when the peer is accepted, and else refuses it. */
 const whenAccepted = <T extends string>(target: T) =>
   [
@@ -109,6 +112,7 @@ export const connectionMachine = setup({
     handshakeTimeout: ({ context }) => context.handshakeTimeoutMs,
     pingTimeout: ({ context }) => context.pingTimeoutMs,
     drainTimeout: ({ context }) => context.drainTimeoutMs,
+    peerDrainTimeout: ({ context }) => drainTimeoutMsMax + context.pingTimeoutMs,
     linger: ({ context }) => context.lingerMs,
   },
 }).createMachine({
@@ -175,7 +179,7 @@ export const connectionMachine = setup({
         RETIRED: 'retired',
         EXHAUSTED: endsWith('refusing', keysExhausted),
         STALLED: endsWith('closed', writeStalled),
-        GOAWAY: 'draining',
+        GOAWAY: 'peerDraining',
         SHUTDOWN: { target: 'draining', actions: 'sendGoaway' },
       },
       states: {
@@ -197,9 +201,41 @@ export const connectionMachine = setup({
         },
       },
     },
+    peerDraining: {
+      description:
+        'The peer has sent GOAWAY. Calls in flight finish, and no new call starts. The peer times the drain and closes the socket.',
+      entry: 'drain',
+      initial: 'live',
+      after: {
+        peerDrainTimeout: endsWith('closed', drainTimedOut),
+      },
+      on: {
+        BROKEN: 'closed',
+        REFUSED: 'closed',
+        CLOSED: 'closed',
+        SUPERSEDED: 'closed',
+        EXHAUSTED: endsWith('closed', keysExhausted),
+        STALLED: endsWith('closed', writeStalled),
+        SHUTDOWN: { target: 'draining', actions: 'sendGoaway' },
+      },
+      states: {
+        live: {
+          description: 'Data was received within the keepalive interval.',
+          on: { QUIET: 'probing' },
+        },
+        probing: {
+          description: 'A keepalive ping was sent, because the peer may have died during its drain.',
+          entry: 'sendPing',
+          after: {
+            pingTimeout: endsWith('#closed', peerSilent),
+          },
+          on: { HEARD: 'live' },
+        },
+      },
+    },
     draining: {
       description:
-        'One side has sent GOAWAY. Calls in flight finish, no new call starts, and then the socket closes.',
+        'This side has sent GOAWAY. Calls in flight finish within drainTimeoutMs, no new call starts, and then the socket closes.',
       entry: 'drain',
       after: {
         drainTimeout: endsWith('closed', drainTimedOut),

@@ -147,7 +147,8 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       }
       case 'CLOSED':
         connection.redial = input.redial;
-        connection.refusal ??= machine.in('draining') ? peerLeft : input.refusal;
+        connection.refusal ??=
+          machine.in('draining') || machine.in('peerDraining') ? peerLeft : input.refusal;
         return { type: 'CLOSED' };
       case 'DIAL_FAILED':
       case 'REFUSED':
