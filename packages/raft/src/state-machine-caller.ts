@@ -41,6 +41,8 @@ export interface StateMachineCallerOptions {
   readonly stateMachine: StateMachine | SimpleStateMachine;
   readonly groupId: number;
   readonly clock: Clock;
+  /** Times slow calls without the stalls of this process. Default: `clock`. */
+  readonly stalls?: RaftPorts['stalls'];
   readonly markShared?: RaftPorts['markShared'];
   /** Whether this replica is the only member of its Raft group. Default: false. */
   readonly isSoleMember?: () => boolean;
@@ -59,6 +61,8 @@ export class StateMachineCaller implements StateMachine {
   #inFlight: { readonly call: string | ApplyBatch } | null = null;
   #timer: TimerHandle | null = null;
   #hasWarnedOfReplay = false;
+  /** `restore()` has returned a promise that is still pending, so it is slow, and has not forgotten its callback. */
+  #isRestoreWorking = false;
   /** The results that were already released at the start or in the last install. The state machine may have nothing to overwrite. */
   #hidden: Sequences = new Map();
 
@@ -118,7 +122,14 @@ export class StateMachineCaller implements StateMachine {
   }
 
   restore: StateMachine['restore'] = (done) =>
-    this.#call('restore()', (answer) => callRestore(this.#stateMachine, answer), problemInState, done);
+    this.#call('restore()', (answer) => this.#restore(answer), problemInState, done);
+
+  #restore(done: Done<AppliedState>): unknown {
+    const returned = callRestore(this.#stateMachine, done);
+    if (!isPromise(returned)) return returned;
+    this.#isRestoreWorking = true;
+    return Promise.resolve(returned).finally(() => (this.#isRestoreWorking = false));
+  }
 
   apply: StateMachine['apply'] = (shared, done) => {
     const batch = this.#forStateMachine(this.#withoutHidden(shared));
@@ -244,7 +255,8 @@ export class StateMachineCaller implements StateMachine {
   /** One timer serves all calls, so that a call costs none. */
   #watch(): TimerHandle {
     const watched = this.#inFlight;
-    return this.#options.clock.setTimer(longMs, () => {
+    const { clock, stalls = clock } = this.#options;
+    return stalls.setTimer(longMs, () => {
       this.#timer = null;
       if (this.#inFlight === null) return;
       if (this.#inFlight !== watched) this.#timer = this.#watch();
@@ -252,7 +264,10 @@ export class StateMachineCaller implements StateMachine {
         this.#options.log(
           'warn',
           `state machine call has not completed after ${formatDuration(longMs, 's')}: no further entries are applied until it does`,
-          { call: nameOf(watched.call), ...(watched.call === 'restore()' && { hint: restoreHint }) },
+          {
+            call: nameOf(watched.call),
+            ...(watched.call === 'restore()' && !this.#isRestoreWorking && { hint: restoreHint }),
+          },
         );
     });
   }

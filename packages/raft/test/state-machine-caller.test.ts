@@ -1,4 +1,5 @@
 /** Bugs in the objects that an application supplies: each gets an error message that points to it. */
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { type LogStorage, MemoryLogStorage, type StateMachine } from '../src/index.ts';
 import { StateMachineCaller } from '../src/state-machine-caller.ts';
@@ -105,6 +106,19 @@ describe('a state machine', () => {
     expect(lines[0]).toContain('apply() of entry 52');
     group.crash('a');
     expect(group.clock.pending).toBe(0);
+  });
+
+  it.each<readonly [string, () => unknown, boolean]>([
+    ['has returned', () => undefined, true],
+    ['has resolved', async () => undefined, true],
+    ['is still working', () => new Promise(() => undefined), false],
+  ])('is reminded of `done` only if that may help: its restore() %s', async (_name, work, isReminded) => {
+    const [clock, { lines, logger }] = [new ManualClock(), logged()];
+    const stateMachine: StateMachine = { restore: (_done) => work(), apply: (_batch, _done) => undefined };
+    new StateMachineCaller({ stateMachine, groupId: 0, clock, log: logger.log }).restore(() => undefined);
+    await setImmediate();
+    clock.advance(2000);
+    expect(lines.map((line) => line.includes('must call `done`'))).toEqual([isReminded]);
   });
 
   it.each<readonly [string, StateMachine['restore']]>([

@@ -404,8 +404,12 @@ export class SqliteDatabase implements Database {
 
   readonly stateMachine: StateMachine = {
     plainCommands: true,
-    restore: (done) =>
+    // oxlint-disable-next-line typescript/no-misused-promises -- a pending promise tells the replica that `done` is not forgotten
+    restore: (done) => {
+      let opened = (): void => undefined;
+      const opening = new Promise<void>((resolve) => (opened = resolve));
       this.#writer.call('restore', [], (outcome) => {
+        opened();
         if (!outcome.ok) return done(outcome);
         const { comparison, hasComputedIndexes, ...restored } = outcome.value;
         this.#staleIndexes.opened(hasComputedIndexes);
@@ -414,7 +418,9 @@ export class SqliteDatabase implements Database {
         this.#depth.schemaChanged();
         this.#dryRuns?.removeCopies();
         done({ ok: true, value: restored });
-      }),
+      });
+      return opening;
+    },
     apply: (batch, done) =>
       withApplyRetry<Applied>(
         {

@@ -53,10 +53,7 @@ export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> im
 
   /** Opens the engine. The replica calls it. */
   readonly restore: StateMachine['restore'] = (done) =>
-    void complete(
-      () => this.#enqueue(() => this.#open((replica) => replica.restore(this.#onCorruption))),
-      done,
-    );
+    complete(() => this.#enqueue(() => this.#open((replica) => replica.restore(this.#onCorruption))), done);
 
   /** Applies a batch. The replica calls it. */
   readonly apply: StateMachine['apply'] = (batch, done) =>
