@@ -204,8 +204,11 @@ export interface RaftPorts {
   readonly wallClock?: WallClock | undefined;
   /** With it, each leader records an epoch in the log's annotations, so that forked histories can be told apart. */
   readonly epochClock?: WallClock | undefined;
-  /** Sets the election timeout and the leader's quorum check. A `StallMeter` extends them by the stalls of this process. Default: `clock`. */
-  readonly stalls?: Pick<Clock, 'setTimer'> | undefined;
+  /**
+   * Sets the election timeout and the leader's quorum check. That of `openLogFolder` extends them by the stalls of this process. It is
+   * ignored if it names another `clock` than the replica's. Default: `clock`.
+   */
+  readonly stalls?: (Pick<Clock, 'setTimer'> & { readonly clock?: Clock }) | undefined;
   readonly logger?: AnyLogger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;

@@ -133,6 +133,7 @@ export class RaftReplica {
     const { channel, clock, stateMachine, storage, wallClock } = ports ?? {};
     calls.check('Raft.start', { channel, clock, stateMachine, storage });
     this.#ports = ports;
+    const stalls = (ports.stalls?.clock ?? clock) === clock ? ports.stalls : undefined;
     this.#storage = guardedLog(storage);
     this.#send = guardedSend(channel, { log: (level, message, more) => this.#log(level, message, more) });
     this.#afterTurn = ports.afterTurn ?? ((run) => run());
@@ -143,6 +144,7 @@ export class RaftReplica {
       stateMachine,
       groupId: this.config.groupId,
       clock,
+      stalls,
       markShared: ports.markShared,
       isSoleMember: () => hasSoleMember(this.core.configuration),
       log: (level, message, more) => this.#log(level, message, more),
@@ -194,7 +196,7 @@ export class RaftReplica {
       name: `raft:${this.config.groupId}`,
       core: this.core,
       clock: ports.clock,
-      clockOf: (timer) => (failureTimers.test(timer) ? ports.stalls : undefined),
+      clockOf: (timer) => (failureTimers.test(timer) ? stalls : undefined),
       execute: (effect) => this.#execute(effect),
       onBug: (error) => this.#stopWith(errors.bugFound(this.config.groupId, error)),
       tracer: ports.tracer,

@@ -1,6 +1,7 @@
 /** Locks a data directory, and opens its write-ahead log and its snapshots. */
 import { type Metrics, toPromise } from '@cluster/core';
 import { fileDisk, lockFolder, markShared, systemClock, systemWallClock } from '@cluster/core/node';
+import { StallMeter } from '@cluster/core/support';
 import type { DiskWatch } from '../disk-retry.ts';
 import { dataNotTaken } from '../errors.ts';
 import type { WalConfigInput } from '../generated/options.ts';
@@ -29,7 +30,7 @@ export interface LogFolder {
       'afterPoll' | 'afterTurn' | 'clock' | 'markShared' | 'snapshots' | 'storage' | 'wallClock'
     >
   > &
-    Pick<RaftPorts, 'snapshotLimiter'>;
+    Pick<RaftPorts, 'snapshotLimiter' | 'stalls'>;
   /** Closes the files, and releases the data directory. The replicas must have stopped. */
   readonly close: () => Promise<void>;
 }
@@ -73,6 +74,7 @@ export async function openDataDirectory({
     afterPoll,
     markShared,
     snapshotLimiter: new SnapshotRateLimiter(systemClock),
+    stalls: stallTimers(),
   };
   const close = async (): Promise<void> => {
     try {
@@ -83,6 +85,15 @@ export async function openDataDirectory({
     }
   };
   return { ports: { ...system, storage, snapshots }, close };
+}
+
+/** How often stalls are polled for. A shorter interval would wake a quiescent process more often. */
+const stallPollMs = 250;
+
+/** One meter serves all groups of a directory. Its timer runs only while one of their timeouts does. */
+function stallTimers(): NonNullable<RaftPorts['stalls']> {
+  const meter = new StallMeter(systemClock, () => stallPollMs);
+  return { clock: systemClock, setTimer: (delayMs, fire) => meter.setTimer(delayMs, fire) };
 }
 
 // The first callback runs before anything more is received, the second one after that.
