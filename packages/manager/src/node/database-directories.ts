@@ -2,25 +2,33 @@
  * Binds each database directory to one Raft group. A database stores only its applied index, so it would apply the log of any group on top
  * of its rows. The marker is in the directory, so that it moves with the data.
  */
-import { readdir, readFile, rm } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { describeError, type Logger } from '@cluster/core';
+import { type ClusterError, describeError, type Logger } from '@cluster/core';
 import { fileDisk, makeFolder } from '@cluster/core/node';
 import { encodeJson } from '@cluster/core/support';
 import * as z from 'zod';
+import { reservedNameOf, type SharedNameContents, SharedNameFile } from '../base/shared-name-file.ts';
 import { replaceStateFile } from '../base/state-file.ts';
-import { managerError } from '../errors.ts';
+import { codeOf, managerError } from '../errors.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import type { DatabaseDirectories } from '../replication/raft-groups.ts';
 
 const databasesFile = 'databases.json';
 const databasesSchema = z.record(z.string(), z.string());
-const markerSchema = z.object({ group: z.int().min(0) });
+const markerSchema = z.strictObject({ group: z.int().min(0) });
 
 /** Custom databases may have their `logDir` side by side in one directory. */
 const markerOf = (logDir: string): string =>
   basename(logDir) === 'log' ? resolve(logDir, '..', 'group.json') : `${resolve(logDir)}.group.json`;
+
+const markerFile = (marker: string): SharedNameFile<number> =>
+  new SharedNameFile(
+    fileDisk(dirname(marker)),
+    basename(marker),
+    (json) => markerSchema.safeParse(json).data?.group ?? null,
+  );
 
 const describeGroup = (group: number): string =>
   group === mainGroup ? 'the main database' : `the shard with Raft group ${group}`;
@@ -40,14 +48,24 @@ export async function checkDatabaseDirectories(
 ): Promise<DatabaseDirectories> {
   const recorded = await databaseDirectoriesOf(dataDir);
   const claims = Array.from(logDirs, ([group, logDir]) => ({ group, marker: markerOf(logDir) }));
+  const hasShards = claims.some(({ group }) => group !== mainGroup);
   const empty: typeof claims = [];
   const unmarked: typeof claims = [];
   for (const { group, marker } of claims) {
     const directory = dirname(marker);
-    const marked = await groupIn(marker);
+    const { value: marked, occupant } = await readMarker(marker);
     const isShared = claims.filter((other) => dirname(other.marker) === directory).length > 1;
     // Releases 0.5 to 0.7 wrote no marker, but recorded where each group was at their last start.
     const former = [...recorded].flatMap(([id, path]) => (path === directory ? id : []));
+    // The file may be a corrupt marker, and nothing else tells whose data has moved here.
+    if (
+      marked === null &&
+      occupant === 'unreadable' &&
+      hasShards &&
+      recorded.has(group) &&
+      former.length === 0
+    )
+      throw unreadableMarker(marker, 'it is corrupt or not accessible');
     const owner =
       marked ??
       (former.includes(group) || (isShared && former.some((id) => logDirs.has(id)))
@@ -56,7 +74,7 @@ export async function checkDatabaseDirectories(
     if (!(await holdsData(marker))) empty.push({ group, marker });
     else if (owner !== group)
       throw managerError('MANAGER_DATA_FOREIGN', describeMismatch(directory, owner, group), {
-        advice: `Give each database the group and the directory that it had, which ${marked === null ? join(dataDir, databasesFile) : marker} records. No data has changed. If that setting was wrong from this node's first start, empty all its directories instead.`,
+        advice: `Give each database the group and the directory that it had, which ${marked === null ? join(dataDir, databasesFile) : occupant === 'ours' ? marker : join(directory, reservedNameOf(basename(marker)))} records. No data has changed. If that setting was wrong from this node's first start, empty all its directories instead.`,
       });
     if (marked !== group && claims.filter((other) => other.marker === marker).length === 1)
       unmarked.push({ group, marker });
@@ -68,11 +86,11 @@ export async function checkDatabaseDirectories(
       logger.log('warn', message, { error: describeError(error) });
   const mark = ({ group, marker }: (typeof claims)[number]): Promise<void> =>
     promisify(makeFolder)(dirname(marker))
-      .then(() => replaceStateFile(fileDisk(dirname(marker)), basename(marker), encodeJson({ group })))
+      .then(() => markerFile(marker).replace(encodeJson({ group }), hasShards))
       .catch(warn('cannot record the Raft group in a database directory'));
   const bind = async (group: number): Promise<void> => {
     const own = claims.find((one) => one.group === group);
-    const marked = own && (await groupIn(own.marker));
+    const marked = own && (await readMarker(own.marker)).value;
     if (own === undefined || marked === group) return;
     if (marked == null || !(await holdsData(own.marker))) return mark(own);
     throw managerError('MANAGER_DATA_FOREIGN', describeMismatch(dirname(own.marker), marked, group), {
@@ -88,7 +106,7 @@ export async function checkDatabaseDirectories(
     ).catch(warn('cannot record the database directories: `cluster recover` will need --databases'));
   };
   const unclaim = async (unused: typeof claims): Promise<void> => {
-    for (const { marker } of unused) await rm(marker, { force: true });
+    for (const { marker } of unused) await markerFile(marker).remove();
     const all = [...(await databaseDirectoriesOf(dataDir))];
     await writeDirectories(
       dataDir,
@@ -108,28 +126,34 @@ export async function checkDatabaseDirectories(
   };
 }
 
-async function groupIn(marker: string): Promise<number | null> {
-  try {
-    return markerSchema.parse(JSON.parse(await readFile(marker, 'utf8'))).group;
-  } catch (cause) {
-    const { code = 'it is corrupt' } = cause as NodeJS.ErrnoException;
-    if (code === 'ENOENT' || code === 'ENOTDIR') return null;
-    throw managerError(
-      'MANAGER_DATA_UNREADABLE',
-      `Cannot read the Raft group of a database from ${marker} (${code}).`,
-      {
-        cause,
-        advice:
-          'Check the permissions. If the file is corrupt, make sure that the database has its former group, and delete the file.',
-      },
-    );
-  }
-}
-
-const holdsData = async (marker: string): Promise<boolean> =>
-  (await readdir(dirname(marker)).catch(() => [])).some(
-    (name) => name !== basename(marker) && name !== 'lost+found',
+const unreadableMarker = (marker: string, reason: string, cause?: unknown): ClusterError =>
+  managerError(
+    'MANAGER_DATA_UNREADABLE',
+    `Cannot read the Raft group of a database from ${marker} (${reason}).`,
+    {
+      cause,
+      advice:
+        'Check the permissions. If the file is corrupt, make sure that the database has its former group, and delete the file.',
+    },
   );
+
+const readMarker = (marker: string): Promise<SharedNameContents<number>> =>
+  markerFile(marker)
+    .read()
+    .catch((cause: unknown) => {
+      throw unreadableMarker(marker, String(codeOf(cause)), cause);
+    });
+
+async function holdsData(marker: string): Promise<boolean> {
+  const name = basename(marker);
+  const others = (await readdir(dirname(marker)).catch((): string[] => [])).filter(
+    (one) => one !== reservedNameOf(name) && one !== 'lost+found',
+  );
+  return (
+    others.some((one) => one !== name) ||
+    (others.length > 0 && (await readMarker(marker)).occupant !== 'ours')
+  );
+}
 
 /** For `cluster recover`, which also recovers retired shards. The paths are relative, so that a volume can move. */
 async function recordDirectories(

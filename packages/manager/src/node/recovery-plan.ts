@@ -17,6 +17,7 @@ import {
   catalogueSeed,
   decodeStoredCatalogue,
   formerCatalogueSeed,
+  mayHoldCatalogueSeed,
   readCatalogueFile,
 } from '../replication/catalogue/catalogue-file.ts';
 import { type CatalogueRecord, noShards, type ShardInfo } from '../replication/catalogue/catalogue.ts';
@@ -149,12 +150,13 @@ async function planPlaced(
 async function survivingCatalogue(dataDirs: readonly string[]): Promise<CatalogueRecord> {
   const files = await Promise.all(dataDirs.map((dataDir) => readCatalogueFile(fileDisk(dataDir))));
   // A restored directory has only the seed until its first start.
-  const seed = files.every((file) => file === null)
-    ? await readSurvivingLog(dataDirs, catalogueSeedPlace)
-    : null;
-  const stored = [...files, seed?.commands[0]?.command].flatMap(
-    (bytes) => decodeStoredCatalogue(bytes) ?? [],
-  );
+  const hasSeed = await Promise.all(dataDirs.map((dataDir) => mayHoldCatalogueSeed(fileDisk(dataDir))));
+  const restored = dataDirs.filter((_, at) => hasSeed[at]);
+  const seed =
+    restored.length > 0 && files.every((file) => file === null)
+      ? await readSurvivingLog(restored, catalogueSeedPlace)
+      : null;
+  const stored = [...files, decodeStoredCatalogue(seed?.commands[0]?.command)].filter((one) => one !== null);
   const records = stored
     .toSorted((a, b) => Number(b.isConfirmed) - Number(a.isConfirmed))
     .map(({ catalogue }) => catalogue);

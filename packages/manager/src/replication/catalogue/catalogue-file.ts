@@ -13,14 +13,15 @@ import {
 } from '@cluster/core';
 import { decodeJson, encodeJson } from '@cluster/core/support';
 import * as z from 'zod';
-import { readStateFile, replaceStateFile } from '../../base/state-file.ts';
-import { managerError } from '../../errors.ts';
+import { SharedNameFile } from '../../base/shared-name-file.ts';
+import { readStateFile } from '../../base/state-file.ts';
+import { codeOf, managerError } from '../../errors.ts';
 import { catalogueRecordSchema } from '../../messaging/catalogue-schemas.ts';
 import { catalogueSeedPlace, type GroupSeed, raftGroups } from '../durable-state.ts';
-import { deleteLogsIn, holdsLogIn } from '../log-directories.ts';
+import { deleteLogsIn, holdsLogIn, namesIn } from '../log-directories.ts';
 import type { NodeFolder } from '../raft-groups.ts';
 import { countConflict, describeSetting, nameConflict, replicasConflict } from './catalogue-plan.ts';
-import { allShardsOf, type Catalogue, type CatalogueRecord, shardIn } from './catalogue.ts';
+import { allShardsOf, type Catalogue, type CatalogueRecord, isShardGroup, shardIn } from './catalogue.ts';
 
 const fileName = 'shards.json';
 const contentsSchema = z.object({
@@ -45,34 +46,54 @@ export function decodeStoredCatalogue(bytes: Uint8Array | null | undefined): Sto
   }
 }
 
-export const readCatalogueFile = (disk: Disk): Promise<Uint8Array | null> => readStateFile(disk, fileName);
+const fileOn = (disk: Disk): SharedNameFile<StoredCatalogue> =>
+  new SharedNameFile(disk, fileName, (json) => contentsSchema.safeParse(json).data ?? null);
+
+export const readCatalogueFile = async (disk: Disk): Promise<StoredCatalogue | null> =>
+  (await fileOn(disk).read()).value;
+
+/** Every release starts the command of a seed with this, within the first bytes of its log. */
+const seedSignature = '{"catalogue":{"count":';
+const seedHeadBytes = 16_384;
+
+function encodeSeed({ catalogue: { count, ...rest }, ...flags }: StoredCatalogue): GroupSeed {
+  return { ...catalogueSeedPlace, commands: [encodeJson({ catalogue: { count, ...rest }, ...flags })] };
+}
+
+/** A program may have a Raft log of its own in that directory. Opening it would lock it, and repair it. */
+export async function mayHoldCatalogueSeed(disk: Disk): Promise<boolean> {
+  const directory = `${catalogueSeedPlace.folder}/wal`;
+  const [first] = await namesIn(disk, directory);
+  if (first === undefined) return false;
+  const head = await readStateFile(disk, `${directory}/${first}`, seedHeadBytes).catch((error: unknown) => {
+    if (['DISK_NOT_FOUND', 'DISK_PERMISSION', 'DISK_WRONG_KIND'].includes(String(codeOf(error)))) return null;
+    throw error;
+  });
+  return head !== null && new TextDecoder().decode(head).includes(seedSignature);
+}
 
 /** What a restored or recovered cluster with this catalogue starts with. */
-export const catalogueSeed = (catalogue: CatalogueRecord): GroupSeed => ({
-  ...catalogueSeedPlace,
-  commands: [encodeJson({ catalogue, isConfirmed: allShardsOf(catalogue).length > 0 })],
-});
+export const catalogueSeed = (catalogue: CatalogueRecord): GroupSeed =>
+  encodeSeed({ catalogue, isConfirmed: allShardsOf(catalogue).length > 0 });
 
 /** What a host starts with that has to join a recovered main group. */
-export const formerCatalogueSeed = (catalogue: CatalogueRecord): GroupSeed => ({
-  ...catalogueSeedPlace,
-  commands: [encodeJson({ catalogue, isConfirmed: false, isFormer: true })],
-});
+export const formerCatalogueSeed = (catalogue: CatalogueRecord): GroupSeed =>
+  encodeSeed({ catalogue, isConfirmed: false, isFormer: true });
 
 async function importSeed(directory: NodeFolder): Promise<void> {
   const { disk } = directory;
   const { folder, groupId } = catalogueSeedPlace;
-  if (!(await holdsLogIn(disk, folder))) return;
-  if ((await readCatalogueFile(disk)) === null) {
-    const { ports, close } = await directory.openLogs(folder, undefined);
-    try {
-      const { entries } = await toPromise<{ readonly entries: readonly { readonly command: Uint8Array }[] }>(
-        (done) => ports.storage.recover(groupId, done),
-      );
-      if (entries[0] !== undefined) await replaceStateFile(disk, fileName, entries[0].command);
-    } finally {
-      await close();
-    }
+  if (!(await mayHoldCatalogueSeed(disk))) return;
+  const { ports, close } = await directory.openLogs(folder, undefined);
+  try {
+    const { entries } = await toPromise<{ readonly entries: readonly { readonly command: Uint8Array }[] }>(
+      (done) => ports.storage.recover(groupId, done),
+    );
+    const seed = entries[0]?.command;
+    if (seed === undefined || decodeStoredCatalogue(seed) === null) return;
+    if ((await readCatalogueFile(disk)) === null) await fileOn(disk).replace(seed);
+  } finally {
+    await close();
   }
   await deleteLogsIn(disk, [folder]);
 }
@@ -85,7 +106,7 @@ async function storedShards(directory: NodeFolder): Promise<readonly number[]> {
     storage.storedGroups ? storage.storedGroups(done) : done({ ok: true, value: [] }),
   ).catch(() => []);
   await close();
-  return groups;
+  return groups.filter(isShardGroup);
 }
 
 export class CatalogueFile {
@@ -111,8 +132,9 @@ export class CatalogueFile {
     await importSeed(directory);
     const { disk } = directory;
     const file = new CatalogueFile(disk, declared, logger);
-    const bytes = await readCatalogueFile(disk);
-    const stored = decodeStoredCatalogue(bytes);
+    const { value: stored, occupant } = await fileOn(disk).read();
+    // Counted shards must not look like an array because their file is corrupt, or the program has replaced it.
+    const isMissing = stored === null && (occupant === 'none' || declared.count === null);
     let conflict: string | null = null;
     if (stored?.isFormer === true) file.former = stored.catalogue;
     else if (stored?.isConfirmed === true && (await holdsLogIn(disk, raftGroups.data.folder)))
@@ -130,18 +152,22 @@ export class CatalogueFile {
           : (countConflict(declared, record) ??
             replicasConflict(declared, record) ??
             nameConflict(declared, record));
-    } else if (bytes === null && (await holdsLogIn(disk, raftGroups.shards.folder))) {
+    } else if (isMissing && (await holdsLogIn(disk, raftGroups.shards.folder))) {
       // The file is written before the logs of the shards, so these are from a release before 0.8.
       if (declared.count !== null)
         conflict = `has ${describeSetting(declared)}, but its data directory holds an array of shards`;
       else
-        file.unlisted = (await storedShards(directory)).filter(
-          (group) => shardIn(declared.shards, group) === undefined,
-        );
-    } else if ((bytes !== null || declared.shards.length > 0) && !plainEqual(stored, file.#unconfirmed))
+        file.unlisted = (
+          await storedShards(directory).catch((error: unknown) => {
+            // In a program without shards, that may be a running Raft log of its own.
+            if (declared.shards.length === 0 && codeOf(error) === 'RAFT_DATA_LOCKED') return [];
+            throw error;
+          })
+        ).filter((group) => shardIn(declared.shards, group) === undefined);
+    } else if ((stored !== null || declared.shards.length > 0) && !plainEqual(stored, file.#unconfirmed))
       await file.#write(file.#unconfirmed).catch((error: unknown) => {
         // A missing file stands for an array, so such a node still starts on a full disk.
-        if (declared.count !== null || bytes !== null) throw error;
+        if (declared.count !== null || stored !== null) throw error;
       });
     if (conflict !== null) throw shardsMismatch('This node', conflict);
     for (const { group, name } of declared.shards) {
@@ -186,7 +212,7 @@ export class CatalogueFile {
   }
 
   #write(contents: StoredCatalogue): Promise<void> {
-    const write = this.#written.then(() => replaceStateFile(this.#disk, fileName, encodeJson(contents)));
+    const write = this.#written.then(() => fileOn(this.#disk).replace(encodeJson(contents)));
     this.#written = write.catch(() => undefined);
     return write;
   }
