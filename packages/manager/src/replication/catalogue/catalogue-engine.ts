@@ -144,7 +144,7 @@ export class CatalogueEngine {
           const report = responses.get(id);
           return report ? [[id, report] as const] : [];
         });
-        const survey = { recorded, founded, voters, reports: new Map(reports) };
+        const survey = { recorded, founded, voters, own: declared.shards, reports: new Map(reports) };
         const isComplete = responses.size === members.length;
         isDone = isComplete || isEnough?.(survey) === true;
         if (isDone) done({ ...survey, ...(isComplete && rollout) });

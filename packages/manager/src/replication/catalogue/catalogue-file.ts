@@ -20,8 +20,21 @@ import { catalogueRecordSchema } from '../../messaging/catalogue-schemas.ts';
 import { catalogueSeedPlace, type GroupSeed, raftGroups } from '../durable-state.ts';
 import { deleteLogsIn, holdsLogIn, namesIn } from '../log-directories.ts';
 import type { NodeFolder } from '../raft-groups.ts';
-import { countConflict, describeSetting, nameConflict, replicasConflict } from './catalogue-plan.ts';
-import { allShardsOf, type Catalogue, type CatalogueRecord, isShardGroup, shardIn } from './catalogue.ts';
+import {
+  countConflict,
+  describeSetting,
+  nameConflict,
+  replicasConflict,
+  withOwnNames,
+} from './catalogue-plan.ts';
+import {
+  allShardsOf,
+  type Catalogue,
+  type CatalogueRecord,
+  isShardGroup,
+  mayBeUnnamed,
+  shardIn,
+} from './catalogue.ts';
 
 const fileName = 'shards.json';
 const contentsSchema = z.object({
@@ -116,6 +129,13 @@ export class CatalogueFile {
   confirmed: CatalogueRecord | null = null;
   /** The catalogue before the loss or recovery of the main log, until this node has joined the main group again. */
   former: CatalogueRecord | null = null;
+  /**
+   * How the settings contradict stored names that may stand for unknown ones. A learner of 0.8 stored those while its voters were older,
+   * so only the main log can tell whether they count.
+   */
+  unprovenConflict: string | null = null;
+  /** `confirmed` with the names that are in the file. */
+  #stored: CatalogueRecord | null = null;
   readonly #disk: Disk;
   readonly #logger: Logger;
   readonly #unconfirmed: StoredCatalogue;
@@ -137,9 +157,11 @@ export class CatalogueFile {
     const isMissing = stored === null && (occupant === 'none' || declared.count === null);
     let conflict: string | null = null;
     if (stored?.isFormer === true) file.former = stored.catalogue;
-    else if (stored?.isConfirmed === true && (await holdsLogIn(disk, raftGroups.data.folder)))
-      file.confirmed = stored.catalogue;
-    else if (stored?.catalogue.foundings?.length && (await holdsLogIn(disk, raftGroups.shards.folder))) {
+    else if (stored?.isConfirmed === true && (await holdsLogIn(disk, raftGroups.data.folder))) {
+      file.#stored = stored.catalogue;
+      file.confirmed = withOwnNames(stored.catalogue, declared);
+      file.unprovenConflict = nameConflict(declared, stored.catalogue);
+    } else if (stored?.catalogue.foundings?.length && (await holdsLogIn(disk, raftGroups.shards.folder))) {
       // Placed shards outlive the main log. The next start would find a blank one, and no sign of its loss.
       file.former = stored.catalogue;
       await file.#write({ catalogue: file.former, isConfirmed: false, isFormer: true });
@@ -171,7 +193,7 @@ export class CatalogueFile {
       });
     if (conflict !== null) throw shardsMismatch('This node', conflict);
     for (const { group, name } of declared.shards) {
-      const former = shardIn(file.confirmed?.shards ?? [], group)?.name ?? name;
+      const former = shardIn(file.#stored?.shards ?? [], group)?.name ?? name;
       if (former === name) continue;
       if (directory.databases?.replaced.includes(group) === true)
         throw managerError(
@@ -179,10 +201,11 @@ export class CatalogueFile {
           `This node lists shard ${name} with a new directory as group ${group}, which holds the data of shard ${former}.`,
           { advice: 'Give a new shard an unused group. To rename a shard, keep its directory, or move it.' },
         );
-      logger.log(
-        'warn',
-        `group ${group} is renamed from ${former} to ${name}, and keeps its data: a new shard needs a new group`,
-      );
+      if (!mayBeUnnamed({ group, name: former }))
+        logger.log(
+          'warn',
+          `group ${group} is renamed from ${former} to ${name}, and keeps its data: a new shard needs a new group`,
+        );
     }
     return file;
   }
@@ -193,8 +216,8 @@ export class CatalogueFile {
   }
 
   store(catalogue: CatalogueRecord): void {
-    if (allShardsOf(catalogue).length === 0 || plainEqual(catalogue, this.confirmed)) return;
-    this.confirmed = catalogue;
+    if (allShardsOf(catalogue).length === 0 || plainEqual(catalogue, this.#stored)) return;
+    this.confirmed = this.#stored = catalogue;
     this.former = null;
     this.#write({ catalogue, isConfirmed: true }).catch((error: unknown) =>
       this.#logger.log(
@@ -207,7 +230,7 @@ export class CatalogueFile {
 
   async clear(): Promise<void> {
     if (this.confirmed === null) return;
-    this.confirmed = null;
+    this.confirmed = this.#stored = null;
     await this.#write(this.#unconfirmed);
   }
 

@@ -6,6 +6,7 @@ import {
   type CatalogueRecord,
   countedRecord,
   describeShards,
+  mayBeUnnamed,
   noShards,
   numberedShard,
   shardIn,
@@ -23,6 +24,8 @@ export interface SettingsSurvey {
   /** The Raft groups of the shards that have a founding in the main log. */
   readonly founded: readonly number[];
   readonly voters: readonly string[];
+  /** This node's setting. It names the shards that no voter names, because releases before 0.8 report only the groups. */
+  readonly own?: readonly ShardInfo[];
   /** By voter. One that did not respond is missing. */
   readonly reports: ReadonlyMap<string, SettingsReport>;
   /** Present if this node's setting has a number of replicas that is not in effect yet. */
@@ -93,16 +96,16 @@ export function shardsInUse(survey: SettingsSurvey): CatalogueRecord {
     const before = shardIn(known, group);
     const exists = before !== undefined || started.has(group) || isMajority(survey, hosts.length);
     if (!exists) continue;
-    const names = namesOf(survey, group);
-    const unknown = numberedShard(group).name;
-    const name =
-      majorityValue(survey, names) ??
-      (before?.name === unknown ? undefined : before?.name) ??
-      names[0] ??
-      unknown;
     const isRetired =
       hosts.length === 0 &&
       (silentVoters(survey).length === 0 || shardIn(previous.retired, group) !== undefined);
+    const names = namesOf(survey, group);
+    const name =
+      majorityValue(survey, names) ??
+      (before === undefined || mayBeUnnamed(before) ? undefined : before.name) ??
+      names[0] ??
+      (isRetired ? undefined : shardIn(survey.own ?? [], group)?.name) ??
+      numberedShard(group).name;
     (isRetired ? retired : shards).push({ group, name });
   }
   return { count: null, shards, retired };
@@ -162,13 +165,22 @@ export function nameConflict(declared: Catalogue, record: CatalogueRecord): stri
     const current = shardIn(known, group);
     if (current === undefined || current.name === name) continue;
     // The name of a shard that was dropped before 0.8 is not known.
-    if (record.retired.includes(current) && current.name !== numberedShard(group).name)
+    if (record.retired.includes(current) && !mayBeUnnamed(current))
       return `lists shard ${name} as group ${group}, which holds the data of the retired shard ${current.name}`;
     const owner = record.shards.find((shard) => shard.name === name);
     if (owner !== undefined)
       return `lists shard ${name} as group ${group}, but the cluster has ${describeShards([current, owner])}`;
   }
   return null;
+}
+
+/** Replaces the names that may stand for unknown ones with those of this node's setting. */
+export function withOwnNames(record: CatalogueRecord, declared: Catalogue): CatalogueRecord {
+  if (record.count !== null) return record;
+  const shards = record.shards.map((shard) =>
+    mayBeUnnamed(shard) ? (shardIn(declared.shards, shard.group) ?? shard) : shard,
+  );
+  return { ...record, shards };
 }
 
 /** A main group that is new, or was recovered from an outdated survivor, would take a shard's current replicas for those of another generation. */

@@ -47,6 +47,9 @@ export const noShards: CatalogueRecord = { count: null, shards: [], retired: [] 
 /** A counted shard, or one whose name is not known. */
 export const numberedShard = (group: number): ShardInfo => ({ group, name: `shard-${group}` });
 
+/** Whether the name of a listed shard may only stand for an unknown one. A program may also have chosen it. */
+export const mayBeUnnamed = ({ group, name }: ShardInfo): boolean => name === numberedShard(group).name;
+
 /** The shards of `shards: { count }`. */
 export const countedShards = (count: number): ShardInfo[] =>
   Array.from({ length: count }, (_, at) => numberedShard(firstShardGroup + at));

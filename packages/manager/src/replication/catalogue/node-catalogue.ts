@@ -10,7 +10,7 @@ import type { MessengerComponent } from '../../messaging/ports.ts';
 import type { GroupFoundings } from '../founding/group-foundings.ts';
 import { whyUnfounded } from '../founding/placed-plan.ts';
 import type { MainLogView } from '../founding/ports.ts';
-import { type Annotations, floorsIn, foundedShards } from './catalogue-annotations.ts';
+import { type Annotations, catalogueIn, floorsIn, foundedShards } from './catalogue-annotations.ts';
 import { CatalogueEngine } from './catalogue-engine.ts';
 import { type CatalogueFile, shardsMismatch } from './catalogue-file.ts';
 import {
@@ -125,7 +125,9 @@ export class NodeCatalogue implements CatalogueComponent {
     );
   }
 
+  /** @throws ClusterError `MANAGER_SHARDS_MISMATCH` */
   start(peers: CataloguePeers): void {
+    this.#checkStoredNames();
     this.#peers = peers;
     peers.knownVoters.onAdvertised(() => this.#view === null && this.#reset());
     if (this.#options.file.unlisted.length > 0) this.#engine.request();
@@ -469,6 +471,17 @@ export class NodeCatalogue implements CatalogueComponent {
       retired,
       ...(replicas !== null && { replicas }),
     };
+  }
+
+  /** The main log has the names that the voters have reported. Without them, only a voter has stored real ones. */
+  #checkStoredNames(): void {
+    const { declared, file, nodeId } = this.#options;
+    const view = this.#view;
+    if (file.unprovenConflict === null || view === null) return;
+    const recorded = catalogueIn(view.annotations);
+    const ofVoter = view.voters.includes(nodeId) ? file.unprovenConflict : null;
+    const conflict = recorded === null ? ofVoter : nameConflict(declared, recorded);
+    if (conflict !== null) throw (this.#failure = shardsMismatch('This node', conflict));
   }
 
   get #facts(): CommittedFacts {
