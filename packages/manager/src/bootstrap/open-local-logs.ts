@@ -102,8 +102,7 @@ export async function openLocalLogs(
       const initial = { alone: [nodeId], waiting: [], configured: listed }[as];
       hasJoined = initial.length === 0;
       await shardHost.discard();
-      await catalogue.discard();
-      await deleteLogs(disk, hasJoined, hasVoterList);
+      await catalogue.discard(() => deleteLogs(disk, hasJoined, hasVoterList));
       logs.startOver(initial, term);
       return open();
     },

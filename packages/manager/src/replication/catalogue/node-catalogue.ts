@@ -82,6 +82,7 @@ export class NodeCatalogue implements CatalogueComponent {
   #adoptions = 0;
   #areNamesChecked = false;
   #failedFetches = 0;
+  #discarded: Promise<void> = Promise.resolve();
   #wasReady = false;
   #wasReadyAsMember = false;
   #voters: readonly string[] = [];
@@ -144,12 +145,13 @@ export class NodeCatalogue implements CatalogueComponent {
     for (const wake of this.#waiting) wake();
   }
 
-  /** Call it before bootstrap deletes the Raft logs. */
-  async discard(): Promise<void> {
-    const cleared = this.#options.file.clear();
+  /** Forgets the catalogue, and then lets bootstrap delete the Raft logs. */
+  async discard(deleteLogs: () => Promise<void>): Promise<void> {
+    const discarded = this.#options.file.clear().then(deleteLogs);
+    this.#discarded = discarded.catch(() => undefined);
     this.#areNamesChecked = false;
     this.#reset();
-    await cleared;
+    await discarded;
   }
 
   get known(): Catalogue | null {
@@ -646,6 +648,8 @@ export class NodeCatalogue implements CatalogueComponent {
   }
 
   async #fetch(): Promise<Catalogue | null> {
+    // A mismatch ends the process. A log that is left would then contradict the corrected settings.
+    await this.#discarded;
     const { messenger } = this.#options;
     const connected = this.#otherVoters.filter((id) => messenger.isConnected(id));
     const voters = connected.length > 0 ? connected : this.#otherVoters;
