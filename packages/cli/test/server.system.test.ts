@@ -94,13 +94,20 @@ it.each<[object, string]>([
   [{ tokens: { a: 'hush', b: 'hush' } }, 'the same token'],
   [{ tokens: { tool: 'hush' }, sharedPragmas: ['hush'] }, 'sharedPragmas'],
   [{ tls: { cert: 'missing.pem' } }, 'tls'],
-  [{ tls: { cert: 'missing.pem', key: 'missing.pem' } }, 'missing.pem'],
+  [{ tls: { cert: '-----BEGIN x', key: '-----BEGIN hush' } }, 'certificate'],
 ])('`config` rejects the sql settings %j, and prints no token', async (sql, message) => {
   writeFileSync(at('sql.json'), JSON.stringify({ sql: { bind: '127.0.0.1:0', ...sql } }));
   const { code, err } = await cluster(['config', '--config', at('sql.json')]);
   expect(code).not.toBe(0);
   expect(err).toContain(message);
   expect(err).not.toContain('hush');
+});
+
+it('`config` only warns about missing certificate files', async () => {
+  const sql = { bind: '127.0.0.1:0', tls: { cert: 'missing.pem', key: 'missing.pem' } };
+  writeFileSync(at('sql.json'), JSON.stringify({ sql }));
+  const { code, err } = await cluster(['config', '--config', at('sql.json')]);
+  expect([code, err]).toEqual([0, expect.stringMatching(/^Warning: .*missing\.pem/)]);
 });
 
 it('`config` accepts a token with shared PRAGMAs', async () => {

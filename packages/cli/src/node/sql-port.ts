@@ -63,15 +63,26 @@ export async function openSqlPort(
   return serveSql(manager, options).catch((cause: unknown) => cannotServe(options, cause));
 }
 
-/** Rejects the settings that a node would, without opening the port. */
-export async function checkSqlSettings(sql: ServeSqlOptions | undefined): Promise<void> {
-  if (sql === undefined) return;
+/**
+ * Rejects the values that a node would, without opening the port.
+ * @returns a warning if the certificate files cannot be used; null otherwise. A build machine need not have them.
+ */
+export async function checkSqlSettings(sql: ServeSqlOptions | undefined): Promise<string | null> {
+  if (sql === undefined) return null;
   const { checkServerOptions } = await import('@cluster/sql/server');
   // Without `sql.bind`, flags of the node may add the address and complete the certificate.
   const others = { ...sql };
   delete others.tls;
   const options = (await sqlPortOptions(sql, true)) ?? others;
-  await checkServerOptions(options).catch((cause: unknown) => cannotServe(options, cause));
+  try {
+    await checkServerOptions(options);
+    return null;
+  } catch (cause) {
+    const isInvalid = ClusterError.is(cause) && cause.code === 'SQL_ARGUMENT_INVALID';
+    const { cert = '', key = '' } = options.tls ?? {};
+    if (isInvalid || [cert, key].every((pem) => pem.includes('-----BEGIN '))) cannotServe(options, cause);
+    return `The files of sql.tls cannot be used on this machine: ${describeError(cause)}.`;
+  }
 }
 
 function cannotServe(options: ServeSqlOptions, cause: unknown): never {

@@ -18,7 +18,7 @@ const sqlSchema = {
 };
 
 /** Shows the settings of a node and where they come from. */
-export const configCommand: MakeCommand = ({ out }, done) =>
+export const configCommand: MakeCommand = ({ err, out }, done) =>
   new Command('config')
     .description('show the non-default settings that `node` would use, and the source of each')
     .option('--config <file>', 'JSON config file')
@@ -45,7 +45,8 @@ export const configCommand: MakeCommand = ({ out }, done) =>
         logger: silentLogger,
       });
       parseManagerConfig(splitShards(given, true).others);
-      await checkSqlSettings(sql);
+      const warning = await checkSqlSettings(sql);
+      if (warning !== null) err(`Warning: ${warning}\n`);
       const rows = (await givenSettings(sources)).map(({ key, value, from }) => ({
         key,
         value: redacted(key, value),
