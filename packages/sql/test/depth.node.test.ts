@@ -48,6 +48,8 @@ it.each(
     'literal rows': () => insert((at) => `(-${at}, 'it''s (', x'00', NULL)`),
     'rows of a dump': () =>
       insert((at) => (at % 3 === 0 ? "(replace('a', 'b', char(10)), CAST(1 AS TEXT))" : '(1, 2)')),
+    'casts to a type of several words': () =>
+      insert((at) => (at % 3 === 2 ? '(CAST(1 AS DOUBLE PRECISION))' : '(1)')),
     'rows with subqueries': () => insert((at) => `((SELECT x FROM t WHERE x = ${at} AND 1), random())`),
     'a list in a union': () => `${insert(() => '(1)')} UNION SELECT 2`,
     'an IN list': () => `SELECT 1 WHERE 1 IN (${times(15_000, (at) => `-${at}`)})`,
@@ -87,6 +89,16 @@ it('an insert of literal rows is not parsed, unless it may hide a chain', () => 
   for (const end of [`; ${chain(1)}`, ` RETURNING (${chain(1)})`, ' UNION ALL VALUES (1)', ', (random())'])
     expect(skips(rows + end)).toBe(false);
   expect(skips(`INSERT INTO t ${chain(1)} UNION VALUES (1)`)).toBe(false);
+});
+
+it('constant rows are applied in any number, and a long mix with other rows has to be split', async () => {
+  const replica = await started();
+  const mixed = (row: string): string => insert((at) => (at % 3 === 2 ? row : '(NULL)'));
+  for (const row of ['(CAST(1 AS UNSIGNED BIG INT))', '(1 IS DISTINCT FROM 2)'])
+    await submit(replica, mixed(row));
+  expect(await replica.rows('SELECT count(*) FROM t')).toEqual([[30_001]]);
+  for (const row of ['(CURRENT_TIMESTAMP)', '(CAST(1 AS DOUBLE PRECISION) + random())'])
+    await expect(submit(replica, mixed(row))).rejects.toThrow(/nested too deeply .* split it/);
 });
 
 it('renaming a table back and forth does not multiply its definitions', () => {

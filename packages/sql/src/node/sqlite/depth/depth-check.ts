@@ -41,7 +41,7 @@ export function checkStatement(outline: Outline, graph = new SchemaGraph()): voi
   if (excess === null) return;
   for (const [object, depth] of graph.tooDeep)
     if (outline.names.has(keyOf(object))) throw storedTooDeep(object, depth);
-  throw new DepthError(`the statement is ${excess}`);
+  throw new DepthError(`the statement is ${excess}: split it into smaller statements`);
 }
 
 export class DepthCheck {

@@ -53,6 +53,8 @@ class Group {
   scope: Scope | null;
   /** The list that it has, or in one of whose rows it is. */
   values: ValuesList | null;
+  /** After the `AS` of a `CAST` in a row. The name of a type may have several words. */
+  isInTypeName = false;
   isInFrom = false;
   isInWith = false;
   isList = false;
@@ -201,7 +203,9 @@ class QueryReader {
     const isName = (roles.get(word) ?? 'infix') === 'infix';
     if (group.isInWith && isName && this.#last !== 'as' && this.#last !== 'not') group.itemName = lexer.name;
     if (this.#last === 'as') group.materializes = word === 'materialized';
-    if (lexer.kind === 'word' && this.#last !== 'as' && this.#last !== 'collate') group.values?.read(word);
+    if (lexer.kind === 'word' && !group.isInTypeName && this.#last !== 'as' && this.#last !== 'collate')
+      group.values?.read(word);
+    group.isInTypeName ||= word === 'as' && group.kind === 'call' && !group.isQuery;
   }
 
   /** Records what decides whether SQLite moves expressions into or out of the current query. */

@@ -5,7 +5,7 @@
 import { functionsOfQueries } from '../../../functions.ts';
 
 const keywords = new Set(
-  'and as between case cast collate else end escape false in is isnull not notnull null or then true when'.split(
+  'and as between case cast collate distinct else end escape false from in is isnull not notnull null or then true when'.split(
     ' ',
   ),
 );
