@@ -60,3 +60,24 @@ describe('a caller with a drain timeout of 2 s', () => {
     expect(isStopped).toBe(true);
   });
 });
+
+it.each([0, 1000])('a handler that stops its own transport still responds, after %i ms', (workMs) => {
+  const world = new EngineWorld();
+  const [caller, server] = [world.boot('caller'), world.boot('server')];
+  const seen: string[] = [];
+  server.engine.handle(type, (_bytes, _context, answer) => {
+    server.engine.close(() => void seen.push('stopped'));
+    const respond = (): void => answer({ ok: true, value: number(1) });
+    if (workMs === 0) respond();
+    else world.clock.setTimer(workMs, respond);
+  });
+  caller.engine.call(
+    'server',
+    type,
+    number(0),
+    {},
+    (outcome) => void seen.push(outcome.ok ? 'ok' : outcome.error.code),
+  );
+  world.run(workMs + 200);
+  expect(seen).toEqual(['ok', 'stopped']);
+});

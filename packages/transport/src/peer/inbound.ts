@@ -107,6 +107,8 @@ export class InboundMessages {
   #lastOneWay: InboundMessage | null = null;
   /** The handler of the last message, if that was one-way, and the next of its kind needs no check of its own. */
   #lastHandler: Registration<EngineHandler> | null = null;
+  /** The handler of a request has not returned yet. It may stop the transport, which must then wait for its response. */
+  #isCalling = false;
 
   constructor(local: LocalNode, session: PeerSession, load: HandlerLoad) {
     this.#local = local;
@@ -116,7 +118,7 @@ export class InboundMessages {
 
   /** Requests whose caller still waits. */
   get size(): number {
-    return this.#requests.size;
+    return this.#requests.size + Number(this.#isCalling);
   }
 
   /**
@@ -159,7 +161,9 @@ export class InboundMessages {
       message.traceparent = readTrace(body);
       body = body.subarray(traceBytes);
     }
+    this.#isCalling = isRequest;
     run(taken.handler, body, message);
+    this.#isCalling = false;
     if (taken.borrows) this.#local.payloads.give(payload);
     if (!message.isFinished) this.#trackRunning(message, cost);
     else {
