@@ -22,6 +22,7 @@ import {
 } from '@cluster/core';
 import {
   abortable,
+  addCallerFrames,
   argumentError,
   askUser,
   guardedLogger,
@@ -297,7 +298,11 @@ export class Balancer {
   async run<T>(send: (attempt: Attempt) => T | PromiseLike<T>, options: RunOptions = {}): Promise<T> {
     calls.check('run', { send }, options);
     if (this.#isStopped) throw balancerStopped();
-    return this.#runner.run(send, options);
+    try {
+      return await this.#runner.run(send, options);
+    } catch (error) {
+      throw addCallerFrames(error);
+    }
   }
 
   /**

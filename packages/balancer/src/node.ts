@@ -16,6 +16,9 @@ export interface StartBalancerOptions extends BalancerConfigInput, TelemetryOpti
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Called for every request. `run` adds the caller's frames itself. */
+const except = ['pick', 'run', 'countServed'];
+
 /**
  * Starts a balancer.
  * @param ports a logger, metrics or a replica map.
@@ -31,7 +34,7 @@ export async function startBalancer(
   const { clock = systemClock, seed = systemRandom.u32(), logger, tracer } = all;
   const source = { nodeId: config.nodeId, code: 'BALANCER_CONFIG_INVALID', logger, tracer };
   return startWithSignal(
-    { signal, abortedCode: 'BALANCER_ABORTED', invalidCode: 'BALANCER_ARGUMENT_INVALID', logger },
+    { signal, abortedCode: 'BALANCER_ABORTED', invalidCode: 'BALANCER_ARGUMENT_INVALID', logger, except },
     () =>
       withRecording({ trace, inspect }, source, (recording) => {
         const balancer = new Balancer(config, { ...all, clock, seed, ...recordedPorts(recording) });

@@ -1,6 +1,7 @@
 import { onAbort } from './abort.ts';
 import type { AnyLogger } from './any-logger.ts';
 import { argumentError, isSignal } from './arguments.ts';
+import { addCallerFrames, withCallerFrames } from './caller-frames.ts';
 import { ClusterError } from './errors.ts';
 import { callUser } from './user-callback.ts';
 
@@ -13,22 +14,25 @@ export interface StartSignal {
   readonly invalidCode: string;
   /** Receives the error of a `stop()` that the signal triggered. */
   readonly logger?: AnyLogger | undefined;
+  /** Methods of the result that `withCallerFrames` skips. */
+  readonly except?: readonly string[] | undefined;
 }
 
 /**
  * Implements `options.signal` for a `start<Name>()` function. An abort before or during `start` rejects the call, and leaves nothing
  * running. A later abort calls `stop()` on the result. `stop()` removes the abort listener, so a long-lived signal retains nothing.
+ * The errors of the start and of the result's methods get the caller's frames.
  *
  * @param start is always awaited. It should pass the signal to any step that can block for long.
  */
 export async function startWithSignal<T extends { stop(...args: never[]): unknown }>(
-  { signal, abortedCode, invalidCode, logger }: StartSignal,
+  { signal, abortedCode, invalidCode, logger, except }: StartSignal,
   start: () => T | Promise<T>,
 ): Promise<T> {
-  if (signal === undefined) return start();
-  if (!isSignal(signal)) throw argumentError(invalidCode, 'options.signal must be an AbortSignal', signal);
+  if (signal !== undefined && !isSignal(signal))
+    throw argumentError(invalidCode, 'options.signal must be an AbortSignal', signal);
   const throwIfAborted = (): void => {
-    if (!signal.aborted) return;
+    if (signal?.aborted !== true) return;
     throw new ClusterError({
       code: abortedCode,
       fault: 'caller',
@@ -40,11 +44,12 @@ export async function startWithSignal<T extends { stop(...args: never[]): unknow
   throwIfAborted();
   let started: T;
   try {
-    started = await start();
+    started = withCallerFrames(await start(), { except });
   } catch (error) {
     throwIfAborted();
-    throw error;
+    throw addCallerFrames(error);
   }
+  if (signal === undefined) return started;
   if (signal.aborted) {
     await started.stop();
     throwIfAborted();

@@ -10,7 +10,7 @@
  * renewal costs it only its position in the queue, and an idle process ends its lease.
  */
 import { type AnyLogger, type Clock, describeError, type Done, type WallClock } from '@cluster/core';
-import { guardedLogger } from '@cluster/core/support';
+import { guardedLogger, withCallerFrames } from '@cluster/core/support';
 import { formatVersion } from './coordination.ts';
 import { Leases } from './locks/leases.ts';
 import { randomId } from './locks/node-jobs.ts';
@@ -105,6 +105,7 @@ export class StandaloneLeases extends Leases {
       records.stop();
       controlStore.stop(() => undefined);
     };
+    withCallerFrames(this);
   }
 
   override stop(): void {

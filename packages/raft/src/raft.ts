@@ -9,7 +9,7 @@ import {
   toPromise,
   withReason,
 } from '@cluster/core';
-import { onAbort } from '@cluster/core/support';
+import { onAbort, toCallPromise } from '@cluster/core/support';
 import { type AppliedCommands, AppliedLog } from './applied-commands.ts';
 import { calls } from './arguments.ts';
 import type { RaftConfigInput } from './generated/options.ts';
@@ -104,7 +104,7 @@ export class Raft {
   propose(command: Uint8Array, options: ProposeOptions & WaitOptions = noOptions): Promise<ProposalResult> {
     // The common call has a fast path, because there may be 100,000 a second.
     if (options === noOptions && command instanceof Uint8Array)
-      return toPromise((done) => this.#replica.propose(command, options, done));
+      return toCallPromise(this, (done) => this.#replica.propose(command, options, done));
     return this.#call(calls.mistake('propose', { command }, options), options, (done) =>
       this.#replica.propose(command, options, done),
     );
@@ -292,7 +292,7 @@ export class Raft {
     const { signal } = options;
     if (signal?.aborted)
       return Promise.reject(withReason(aborted(this.#replica.config.groupId, 'safe'), signal));
-    return toPromise<T>((done) => {
+    return toCallPromise<T>(this, (done) => {
       if (signal === undefined) return void start(done);
       let giveUp = (): void => undefined;
       const stopWaiting = onAbort(signal, () => giveUp());

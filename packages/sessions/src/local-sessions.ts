@@ -1,5 +1,5 @@
 import type { AnyLogger, Clock, WallClock } from '@cluster/core';
-import { guardedLogger } from '@cluster/core/support';
+import { guardedLogger, withCallerFrames } from '@cluster/core/support';
 import { localCoordination } from '@cluster/leases';
 import { sessionsConfigSchema } from './config.ts';
 import { SessionEngine } from './engine.ts';
@@ -46,5 +46,5 @@ export function localSessions({
     engine.stop();
     coordination.stop();
   };
-  return { sessions, stop };
+  return { sessions: withCallerFrames(sessions), stop };
 }

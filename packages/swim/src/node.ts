@@ -16,6 +16,7 @@ import {
   startWithSignal,
   toAddress,
   TimerLag,
+  withCallerFrames,
 } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { SwimConfigInput } from './generated/options.ts';
@@ -97,12 +98,16 @@ export async function startDatacenter(
 ): Promise<Datacenter> {
   const { lan, wan } = parseDatacenterConfig(config);
   const { logger } = extras;
-  return startWithSignal({ ...signalCodes, signal, logger: extras.lan?.logger ?? logger }, () =>
-    Datacenter.start(config, {
-      lan: swimPorts(lan, { logger, ...extras.lan }),
-      wan: swimPorts(wan, { logger, ...extras.wan }),
-    }),
+  const datacenter = await startWithSignal(
+    { ...signalCodes, signal, logger: extras.lan?.logger ?? logger },
+    () =>
+      Datacenter.start(config, {
+        lan: swimPorts(lan, { logger, ...extras.lan }),
+        wan: swimPorts(wan, { logger, ...extras.wan }),
+      }),
   );
+  for (const pool of [datacenter.lan, datacenter.wan]) withCallerFrames(pool);
+  return datacenter;
 }
 
 /**

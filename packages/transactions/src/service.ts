@@ -1,6 +1,7 @@
 /** `manager.transactions`: promises, deadlines and retries on top of the engines. */
 import { type CallOptions, type Clock, type ClusterError, toPromise } from '@cluster/core';
 import {
+  addCallerFrames,
   argumentCheck,
   argumentError,
   asClusterError,
@@ -332,8 +333,12 @@ class OpenTransaction implements Transaction {
         this.#parts.engine.work(participant, this.id, { sql, params }, leftMs, done),
       );
     };
-    const result = await this.#around(() => this.#enqueue(work), text);
-    return { ...result, nodeId: this.#parts.nodeId, index: null };
+    try {
+      const result = await this.#around(() => this.#enqueue(work), text);
+      return { ...result, nodeId: this.#parts.nodeId, index: null };
+    } catch (error) {
+      throw addCallerFrames(error);
+    }
   }
 
   async commit(options: CallOptions = {}): Promise<void> {
@@ -359,7 +364,7 @@ class OpenTransaction implements Transaction {
       });
     } catch (error) {
       engine.abort(this.id, 'it could not be committed');
-      throw error;
+      throw addCallerFrames(error);
     } finally {
       this.#onCommit();
       this.#release();

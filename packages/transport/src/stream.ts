@@ -8,7 +8,7 @@ import {
   toPromise,
   withReason,
 } from '@cluster/core';
-import { formatDuration, onAbort } from '@cluster/core/support';
+import { addCallerFrames, formatDuration, onAbort } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { Priority } from './peer/outgoing.ts';
 import type { ByteStream, StreamHandlers } from './peer/byte-stream.ts';
@@ -275,7 +275,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
         this.#of.consume(bytes.length);
         return bytes;
       }
-      if (this.#error !== null) throw this.#error;
+      if (this.#error !== null) throw addCallerFrames(this.#error);
       if (this.#isCut) throw streamNotRead(this.peer);
       if (this.#ended) {
         this.#hasReadToEnd = true;
@@ -284,7 +284,11 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
       this.#woken ??= new Promise((resolve) => {
         this.#wakeReaders = resolve;
       });
-      await this.#within(this.#woken, options);
+      try {
+        await this.#within(this.#woken, options);
+      } catch (error) {
+        throw addCallerFrames(error);
+      }
     }
   }
 

@@ -13,7 +13,7 @@ import {
   toPromise,
   withReason,
 } from '@cluster/core';
-import { guardedLogger, isPromise, onAbort } from '@cluster/core/support';
+import { guardedLogger, isPromise, onAbort, toCallPromise } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { TransportConfigInput } from './generated/options.ts';
 import { type Cancellable, TransportEngine } from './transport-engine.ts';
@@ -347,8 +347,8 @@ export class Transport {
     to: string,
     start: (done: Done<T>) => Cancellable | null,
   ): Promise<T> {
-    if (signal === undefined) return toPromise(start);
-    return toPromise((done) => {
+    if (signal === undefined) return toCallPromise(this, start);
+    return toCallPromise(this, (done) => {
       if (signal.aborted) done({ ok: false, error: withReason(aborted(to, false), signal) });
       else this.#abortable(signal, start, done);
     });

@@ -4,7 +4,7 @@ import { setMaxListeners } from 'node:events';
 import { parseBalancerConfig } from '@cluster/balancer';
 import { type AnyLogger, type Address, type ClusterError, MetricsRegistry } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
-import { guardedLogger } from '@cluster/core/support';
+import { guardedLogger, withCallerFrames } from '@cluster/core/support';
 import { startTransport } from '@cluster/transport/node';
 import { MemberDirectory } from '../membership/directory.ts';
 import { messengerComponent } from '../messaging/transport-adapter.ts';
@@ -202,6 +202,8 @@ export class ClusterClient extends PortableClient {
       },
     });
     client.#renewal = renewal;
+    withCallerFrames(client, { except: ['assertOpen'] });
+    withCallerFrames(client.sessions);
     await client.connected(firstNode, options);
     return client;
   }

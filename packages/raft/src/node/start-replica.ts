@@ -58,7 +58,8 @@ export function startReplica(
     }
   };
   const codes = { abortedCode: 'RAFT_ABORTED', invalidCode: 'RAFT_ARGUMENT_INVALID' };
-  return startWithSignal({ signal, ...codes, logger }, () =>
+  const except = ['propose', 'proposeExactlyOnce', 'read'];
+  return startWithSignal({ signal, ...codes, logger, except }, () =>
     withRecording({ trace, inspect }, source, start),
   );
 }

@@ -65,7 +65,8 @@ export async function startTransport(
   const { logger, tracer } = all;
   const source = { nodeId: config.nodeId, code: 'TRANSPORT_CONFIG_INVALID', logger, tracer };
   const codes = { abortedCode: 'TRANSPORT_ABORTED', invalidCode: 'TRANSPORT_ARGUMENT_INVALID' };
-  return startWithSignal({ signal, logger, ...codes }, async () => {
+  const except = ['request', 'send', 'post', 'isReady'];
+  return startWithSignal({ signal, logger, ...codes, except }, async () => {
     const tls = settings.tls === 'development' ? await developmentCredentials(config) : settings.tls;
     return withRecording({ trace, inspect }, source, (recording) =>
       open(input, config, tls, { ...all, directory, recording }),

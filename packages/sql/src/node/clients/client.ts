@@ -2,6 +2,7 @@
  * The database as an in-process `Client` of `@libsql/client`, for ORMs and other code that takes one. The types mirror that package, which
  * need not be installed.
  */
+import { addCallerFrames } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
 import { calls } from '../../arguments.ts';
 import type { SqlSuccess } from '../../results.ts';
@@ -138,7 +139,11 @@ class InProcessClient implements LibsqlClient {
 
   async transaction(mode: LibsqlTransactionMode = 'write'): Promise<LibsqlTransaction> {
     const connection = await this.#connect();
-    await connection.execute({ sql: `BEGIN ${beginModeOf(mode)}`, params: [] });
+    try {
+      await connection.execute({ sql: `BEGIN ${beginModeOf(mode)}`, params: [] });
+    } catch (error) {
+      throw addCallerFrames(error, SqliteError);
+    }
     connection.requiresTransaction = true;
     return new InProcessTransaction(connection, this.#options.intMode);
   }
@@ -165,6 +170,8 @@ class InProcessClient implements LibsqlClient {
     const before = connection.state.counters;
     try {
       return await work(connection);
+    } catch (error) {
+      throw addCallerFrames(error, SqliteError);
     } finally {
       if (connection.state.counters !== before) this.#counters = connection.state.counters;
       await connection.close();
@@ -228,6 +235,8 @@ class InProcessTransaction implements LibsqlTransaction {
   async #use<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
     try {
       return await work(this.#connection);
+    } catch (error) {
+      throw addCallerFrames(error, SqliteError);
     } finally {
       this.closed ||= this.#connection.isAutocommit;
     }
