@@ -1,6 +1,6 @@
 /** Validates the arguments of manager and client calls before they have any effect. */
 import { CallChecks, rules, type ValueRule, waitRules } from '@cluster/core/support';
-import { shardKeyRule } from '@cluster/transactions/database';
+import { ownShardOptionRule, shardKeyRule } from '@cluster/transactions/database';
 import { routingStrategies, splitAddress } from './config.ts';
 import { messageKinds } from './messaging/messages.ts';
 
@@ -42,7 +42,7 @@ const shortText: ValueRule = {
   expected: 'a string of 1 to 256 characters',
 };
 const group = rules.whole(0);
-const shard = { group, shardKey: shardKeyRule };
+const shard = { group, shardKey: ownShardOptionRule };
 const sending = {
   ...waitRules,
   ...shard,
@@ -145,7 +145,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     openSession: { ...waitRules, ...shard },
     barrier: { ...waitRules, ...shard },
     shards: waitRules,
-    shardOf: { ...waitRules, ...shard, name: rules.name },
+    shardOf: { ...waitRules, group, shardKey: shardKeyRule, name: rules.name },
     paths: waitRules,
     status: waitRules,
     backup: { signal: rules.signal, stale: rules.flag },
@@ -182,11 +182,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
       queryTimeoutMs: rules.timeoutMs,
       attemptTimeoutMs: rules.timeoutMs,
       logger: rules.any,
-      shardKey: {
-        accepts: () => false,
-        expected: 'omitted: pass it to each call',
-        ignoresSimilar: () => true,
-      },
+      shardKey: ownShardOptionRule,
     },
     'client.query': { ...querying, local: rules.flag },
     'client.rows': streaming,

@@ -16,7 +16,14 @@ import {
   type SqlValue,
   Transactions,
 } from '@cluster/transactions';
-import { hasShardKey, withCapturedParams, withNumbers, withRowsAs } from '@cluster/transactions/database';
+import {
+  hasShardKey,
+  shardOptionChecks,
+  shardOptionIn,
+  withCapturedParams,
+  withNumbers,
+  withRowsAs,
+} from '@cluster/transactions/database';
 import { calls, certificateName } from './arguments.ts';
 import type { AllMetrics } from './base/metrics.ts';
 import type { ChangeOptions } from './changes/change-feed.ts';
@@ -50,7 +57,7 @@ import type {
   RouteOptions,
 } from './queries/options.ts';
 import type { Route } from './queries/ports.ts';
-import { SiblingOptions } from './sibling-options.ts';
+import { notForBroadcast, SiblingOptions } from './sibling-options.ts';
 import type { SqlStreams } from './transactions/sql-streams.ts';
 import { endingPromptly } from './queries/reads/row-iterator.ts';
 import type { RowsOptions } from './queries/reads/row-streams.ts';
@@ -127,11 +134,13 @@ export class PortableManager implements AsyncDisposable {
     this.#siblingOptions = new SiblingOptions(environment.logger);
     this.#shards = new ShardResolver({
       clock: environment.clock,
+      logger: environment.logger,
       queryTimeoutMs: environment.config.queryTimeoutMs,
       catalogue: (call) => this.#readable(call).components.catalogue,
       configured: environment.shards ?? [],
       whyUnfounded: (group) => runtime.node?.components.catalogue.whyUnfounded(group),
     });
+    shardOptionChecks.set(this, this.#shards.ignoresShardOption);
     this.#spans = environment.tracing && new CallSpans(environment.tracing);
     this.#lifecycle = runtime.lifecycle;
     this.database = environment.database;
@@ -140,6 +149,7 @@ export class PortableManager implements AsyncDisposable {
       (call) => ({
         ...(runtime.running(call).transactions ?? controlStoreMissing(call)).parts,
         shardOf: (selector, options) => this.#shards.resolve(call, selector, options),
+        ignoresShardOption: this.#shards.ignoresShardOption,
       }),
       () => runtime.own.transactionEnded(),
       (work, sql) =>
@@ -466,6 +476,9 @@ export class PortableManager implements AsyncDisposable {
     if (message.kind === 'Query') this.#siblingOptions.check('broadcastMessage', options);
     const { membership, messenger } = this.#runtime.running('broadcastMessage').components;
     throwIfAborted(options.signal);
+    const option = message.kind === 'Query' ? shardOptionIn(options) : null;
+    if (option !== null && !(await this.#shards.ignoresShardOption(option, options)))
+      throw notForBroadcast(option);
     const others = membership.members().filter(({ id, state }) => id !== this.nodeId && state !== 'Left');
     const [reachable, dead]: [string[], string[]] = [[], []];
     // A connected node is alive, whatever gossip says.
@@ -506,7 +519,7 @@ export class PortableManager implements AsyncDisposable {
         this.#siblingOptions.check('propose', options);
       }
       const { writes } = this.#runtime.running('propose').queries;
-      if (this.#environment.tracing === undefined && !('shardKey' in options) && !options.group)
+      if (this.#environment.tracing === undefined && shardOptionIn(options) === null && !options.group)
         return writes.propose(command, options, this.#proposeRejected);
       return this.#traced(
         () => callSpan('propose'),
@@ -604,7 +617,7 @@ export class PortableManager implements AsyncDisposable {
       calls.check('rows', { sql: text }, options);
       this.#siblingOptions.check('rows', options);
       const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
-      const call = 'shardKey' in options ? await this.#shards.withGroup('rows', options) : options;
+      const call = shardOptionIn(options) === null ? options : await this.#shards.withGroup('rows', options);
       const rows = this.#runtime.running('rows').queries.reads.rows(sql, params, call);
       const { tracing } = this.#environment;
       yield* tracing === undefined ? rows : inSpan(tracing, statementSpan(text, tracing.queryText), rows);

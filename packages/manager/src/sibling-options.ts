@@ -27,8 +27,11 @@ interface Given {
   readonly shardKey?: unknown;
 }
 
-const unsupported = (call: Call, option: keyof Given, advice: string): Error =>
+const unsupported = (call: Call, option: string, advice: string): Error =>
   managerError('MANAGER_ARGUMENT_INVALID', `${call}() does not support the option ${option}.`, { advice });
+
+export const notForBroadcast = (option: string): Error =>
+  unsupported('broadcastMessage', option, 'Send a shard query with query() or sendMessage().');
 
 export class SiblingOptions {
   readonly #logger: Logger | undefined;
@@ -53,10 +56,7 @@ export class SiblingOptions {
         'idempotencyKey',
         'Pass it to query(), or number your commands with `session`.',
       );
-    if (call === 'broadcastMessage' && (group ?? 0) !== 0)
-      throw unsupported(call, 'group', 'Send a shard query with query() or sendMessage().');
-    if (call === 'broadcastMessage' && 'shardKey' in options)
-      throw unsupported(call, 'shardKey', 'Send a shard query with query() or sendMessage().');
+    if (call === 'broadcastMessage' && (group ?? 0) !== 0) throw notForBroadcast('group');
     if (rows === 'objects' && (call === 'read' || call === 'rows')) this.#warn(call, 'rows');
     if (local === true && (call === 'query' || call === 'rows')) this.#warn(call, 'local');
   }

@@ -420,6 +420,27 @@ describe('the SQL port', () => {
   });
 });
 
+it('a cluster without shards ignores the shard options of a program, and the WebSocket path of a proxy', async () => {
+  const own = await startCluster(['a'], (dir) => ({ database: sqlite({ dir }), queryTimeoutMs: 60_000 }));
+  const node = own.node('a');
+  await node.query('CREATE TABLE t (k)');
+  const sql = 'INSERT INTO t VALUES (1)';
+  const server = await serveSql(node, { bind: '127.0.0.1:0' });
+  own.defer(() => server.close());
+  // The first of these waits for the catalogue.
+  for (const path of ['/shard-1', '/shards/eu']) {
+    const client = createClient({ url: server.url.replace('http', 'ws') + path });
+    await client.execute(sql);
+    client.close();
+  }
+  for (const context of [{ shard: 'eu' }, { shardKey }] as object[]) {
+    await libsqlClient(node, context).execute(sql);
+    await migrate(node, [sql], context);
+    await (await serveSql(node, { bind: '127.0.0.1:0', ...context })).close();
+  }
+  expect((await node.query('SELECT count(*) FROM t')).rows).toEqual([[5]]);
+});
+
 describe('a request target in absolute form', () => {
   const execute = { type: 'execute', stream_id: 1, stmt: { sql: 'SELECT * FROM who' } };
 

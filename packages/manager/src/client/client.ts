@@ -15,6 +15,7 @@ import type {
 } from '@cluster/transactions';
 import {
   hasShardKey,
+  shardOptionChecks,
   mainParticipant,
   withCapturedParams,
   withNumbers,
@@ -119,6 +120,7 @@ export class PortableClient implements AsyncDisposable {
     const catalogue = new ClientCatalogue({ messenger, attemptTimeoutMs, nodes });
     this.#shards = new ShardResolver({
       clock,
+      logger: routing.logger,
       queryTimeoutMs: timeoutMs,
       catalogue: () => {
         this.assertOpen();
@@ -126,6 +128,7 @@ export class PortableClient implements AsyncDisposable {
       },
       configured: [],
     });
+    shardOptionChecks.set(this, this.#shards.ignoresShardOption);
     const sender = new ClientSender({ clock, messenger, attemptTimeoutMs, targets: () => parts.nodes });
     const shared = { clock, caller: randomCaller(), send: sender.send };
     const requests = new SessionCalls({ ...shared, timeoutMs, idleMs: sessionIdleMs });
@@ -418,6 +421,7 @@ export class PortableClient implements AsyncDisposable {
   /** Loads the topology from the first node that has responded. @param options those of `connect()`. @internal */
   protected async connected(nodeId: string, options: object = {}): Promise<void> {
     await this.#reads.view.connected(nodeId);
+    await this.#checkShardKey(options);
     const { group, participant: name }: { readonly group?: number; readonly participant?: string } = options;
     const isDefault = (shard: { readonly group: number }): Promise<boolean> =>
       this.#database(shard.group).isDefault(nodeId);
@@ -426,6 +430,20 @@ export class PortableClient implements AsyncDisposable {
     } else if (typeof name === 'string' && name !== mainParticipant) {
       const shard = this.#shards.resolve('connect', { name }, { timeoutMs: this.#parts.attemptTimeoutMs });
       if (!(await shard.then(isDefault).catch(() => false))) this.#straySelector = 'participant';
+    }
+  }
+
+  /** Stops the client if it fails. */
+  async #checkShardKey({ shardKey }: { readonly shardKey?: unknown }): Promise<void> {
+    try {
+      if (shardKey === undefined || (await this.#shards.ignoresShardOption('shardKey'))) return;
+      throw managerError(
+        'MANAGER_ARGUMENT_INVALID',
+        'connect(options.shardKey) must be omitted: pass it to each call.',
+      );
+    } catch (error) {
+      await this.stop();
+      throw error;
     }
   }
 

@@ -3,10 +3,17 @@
  *
  * A shard key becomes a Raft group in the calling process, and no message carries it. So a node of an older release cannot ignore it.
  */
-import { type CallOptions, type Clock, ClusterError } from '@cluster/core';
+import { type CallOptions, type Clock, ClusterError, type Logger } from '@cluster/core';
 import { throwIfAborted } from '@cluster/core/support';
 import type { SessionMark, ShardKey, ShardOptions, ShardSelector, SqlParams } from '@cluster/transactions';
-import { hasShardKey, mainParticipant, withCapturedParams } from '@cluster/transactions/database';
+import {
+  hasShardKey,
+  type IgnoresShardOption,
+  mainParticipant,
+  misspelledShardKey,
+  shardOptionIn,
+  withCapturedParams,
+} from '@cluster/transactions/database';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import {
@@ -82,6 +89,7 @@ function resolveShard({ group, name, shardKey }: Selector, { count, shards }: Ca
 
 export interface ShardResolverOptions {
   readonly clock: Clock;
+  readonly logger?: Logger | undefined;
   readonly queryTimeoutMs: number;
   /** @throws ClusterError while the node or client accepts no calls. */
   readonly catalogue: (call: string) => CatalogueSource;
@@ -92,10 +100,32 @@ export interface ShardResolverOptions {
 
 export class ShardResolver {
   readonly #options: ShardResolverOptions;
+  readonly #hasOwnShards: boolean;
+  #hasWarned = false;
 
   constructor(options: ShardResolverOptions) {
     this.#options = options;
+    this.#hasOwnShards = options.configured.some(({ group }) => group !== mainGroup);
   }
+
+  /** Only a member follows the catalogue. A gateway or a client asks for each call, because the cluster may have got a count. */
+  readonly ignoresShardOption: IgnoresShardOption = (option, call = {}) => {
+    if (this.#hasOwnShards) return false;
+    const source = this.#options.catalogue(`a call with the option ${option}`);
+    if ((source.known?.shards.length ?? 0) > 0) return false;
+    const decide = ({ shards }: Catalogue): boolean => {
+      if (shards.length > 0) return false;
+      if (!this.#hasWarned)
+        this.#options.logger?.log(
+          'warn',
+          'ignoring a shard option, because the cluster has no shards: with a shard count, such calls go to a shard or fail',
+          { option },
+        );
+      return (this.#hasWarned = true);
+    };
+    const { current } = source;
+    return current ? decide(current) : source.get(this.#deadline(call)).then(decide);
+  };
 
   async list(options: CallOptions): Promise<readonly ShardInfo[]> {
     const { shards } = await this.#options.catalogue('shards').get(this.#deadline(options));
@@ -113,8 +143,29 @@ export class ShardResolver {
     );
   }
 
-  /** Runs a call with the `group` of its shard key, if it has one. It does so synchronously, unless the shard count is not known yet. */
+  /** Runs a call with the `group` of its shard key, if it has one. It does so synchronously, unless the catalogue is not known yet. */
   inGroup<Given extends Options, T>(
+    call: string,
+    options: Given,
+    run: (options: Given) => Promise<T>,
+  ): Promise<T> {
+    const option = shardOptionIn(options);
+    if (option === null) return this.#inSelected(call, options, run);
+    const proceed = (isIgnored: boolean, given: Given): Promise<T> => {
+      if (!isIgnored && option !== 'shardKey')
+        throw misspelledShardKey(call, option, 'MANAGER_ARGUMENT_INVALID');
+      // Only the main database exists, so a call that names another one still fails.
+      const isMain =
+        (given.group ?? mainGroup) === mainGroup && (given.participant ?? main.name) === main.name;
+      return isIgnored && isMain ? run(given) : this.#inSelected(call, given, run);
+    };
+    const isIgnored = this.ignoresShardOption(option, options);
+    if (typeof isIgnored === 'boolean') return proceed(isIgnored, options);
+    const later = this.#deferred(options);
+    return isIgnored.then((ignores) => proceed(ignores, later()));
+  }
+
+  #inSelected<Given extends Options, T>(
     call: string,
     options: Given,
     run: (options: Given) => Promise<T>,
@@ -134,15 +185,19 @@ export class ShardResolver {
     const selector = { group: options.group, name: options.participant, shardKey: options.shardKey };
     const known = this.#sufficient(selector, this.#options.catalogue(call));
     if (known !== null) return work({ ...options, group: resolveShard(selector, known).group });
+    const later = this.#deferred(options);
+    return this.resolve(call, selector, options).then(({ group }) => work({ ...later(), group }));
+  }
+
+  /** Captures the options of a call that has to wait. @returns them with the remaining timeout. */
+  #deferred<Given extends Options>(options: Given): () => Given {
     const { session } = options;
     const given = {
       ...withCapturedParams(options),
       ...(session && { session: { clientId: session.clientId, sequence: session.sequence } }),
     };
     const deadline = this.#deadline(options);
-    return this.resolve(call, selector, options).then(({ group }) =>
-      work({ ...given, group, ...(given.timeoutMs !== undefined && { timeoutMs: deadline.leftMs }) }),
-    );
+    return () => ({ ...given, ...(given.timeoutMs !== undefined && { timeoutMs: deadline.leftMs }) });
   }
 
   /** The options of a call, with the `group` of its shard key. */

@@ -19,7 +19,7 @@ export interface ShardSelector extends ShardOptions {
 }
 
 /** Whether the options name a database. A further property such as `shard` is then the program's own, and not a misspelled `shardKey`. */
-const selectsDatabase = ({
+export const selectsDatabase = ({
   group,
   participant,
   shardKey,

@@ -159,17 +159,22 @@ export class NodeCatalogue implements CatalogueComponent {
     return this.#failure !== null || (file.confirmed !== null && isProvisional()) ? null : this.#known;
   }
 
+  get current(): Catalogue | null {
+    const { known } = this;
+    if (known === null || known.count !== null) return known;
+    const { declared } = this.#options;
+    const isCurrent = this.#view !== null && (this.#engine.isSettled || plainEqual(known, declared));
+    return isCurrent && declared.count === null ? known : null;
+  }
+
   async get(deadline: Deadline): Promise<Catalogue> {
     const { declared } = this.#options;
     const adoptions = this.#adoptions;
     for (let attempt = 0; ; attempt++) {
       if (this.#failure !== null) throw this.#failure;
-      const { known } = this;
-      if (known?.count != null) return known;
-      const isCurrent =
-        adoptions !== this.#adoptions ||
-        (this.#view !== null && (this.#engine.isSettled || plainEqual(known, declared)));
-      if (known !== null && isCurrent && declared.count === null) return known;
+      const { current, known } = this;
+      if (current !== null) return current;
+      if (known !== null && adoptions !== this.#adoptions && declared.count === null) return known;
       if (deadline.signal?.aborted === true) throw deadline.ofRead().error('MANAGER_NO_LEADER');
       if (deadline.leftMs <= 0 || (attempt > 1 && this.#engine.disagreement !== null)) {
         const dispute = this.#dispute;

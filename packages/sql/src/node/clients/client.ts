@@ -97,14 +97,18 @@ class InProcessClient implements LibsqlClient {
   readonly protocol = 'file';
   closed = false;
   readonly #cluster: SqlCluster;
-  readonly #selector: ShardOptions | null;
+  /** Evaluated for each call, because a cluster without shards may get some. */
+  readonly #selector: () => ShardOptions | null | Promise<ShardOptions | null>;
   readonly #options: LibsqlClientOptions;
   /** Each call has a connection of its own, but `last_insert_rowid()` and `changes()` carry over, as with a `file:` URL. */
   #counters = initialCounters;
 
   constructor(cluster: SqlCluster, options: LibsqlClientOptions) {
     this.#cluster = cluster;
-    this.#selector = selectorIn('libsqlClient', options);
+    const given = { ...options };
+    this.#selector = () => selectorIn('libsqlClient', cluster, given);
+    // What cannot be refused yet fails each call.
+    Promise.resolve(this.#selector()).catch(() => undefined);
     this.#options = options;
   }
 
@@ -180,12 +184,14 @@ class InProcessClient implements LibsqlClient {
 
   async #connect(): Promise<Connection> {
     if (this.closed) throw new SqliteError('CLIENT_CLOSED', 'the client is closed');
-    const cluster =
-      this.#selector === null
-        ? this.#cluster
-        : await selectedManager(this.#cluster, this.#selector).catch((error: unknown) =>
-            Promise.reject(SqliteError.from(error)),
-          );
+    let cluster = this.#cluster;
+    try {
+      const pending = this.#selector();
+      const selector = pending instanceof Promise ? await pending : pending;
+      if (selector !== null) cluster = await selectedManager(cluster, selector);
+    } catch (error) {
+      throw SqliteError.from(error);
+    }
     return new Connection(cluster, this.#options, null, {
       ...newConnectionState(),
       counters: this.#counters,

@@ -35,7 +35,7 @@ export async function selectedDatabase(
   cluster: Querying,
   options: ShardOptions,
 ): Promise<Querying> {
-  const selector = selectorIn(call, options);
+  const selector = await selectorIn(call, cluster, options);
   if (selector === null) return cluster;
   if ('forShard' in cluster) return selectedManager(cluster as DatabaseManager, selector);
   return { query: (sql, given) => cluster.query(sql, { ...given, ...selector }) };
