@@ -22,6 +22,7 @@ import { transactionRecord } from './outcome/transaction-record.ts';
 import { type IgnoresShardOption, shardOptionIn } from './ports/own-shard-option.ts';
 import { mainParticipant, type TransactionOutcome } from './ports/participant.ts';
 import type { ShardKey, ShardSelector } from './ports/shard-selector.ts';
+import { RetryLock } from './retry-lock.ts';
 import { RetryQueues } from './retry-queues.ts';
 import { hashOf } from './sql/digest.ts';
 import { hasParameter, withNumbers } from './sql/sql-text.ts';
@@ -101,6 +102,8 @@ export interface TransactionParts {
   readonly mainIsReady: () => boolean;
   /** Whether this database is a shard. Unlike an application's participant, it has a write lock. */
   readonly isShard?: (participant: string) => boolean;
+  /** Whether this shard is from an array. Its lock is taken later: see `RetryLock`. */
+  readonly isListed?: (participant: string) => boolean;
   /** Resolves a shard key. Without it, keys are rejected. */
   readonly shardOf?: (selector: ShardSelector, options: CallOptions) => Promise<{ readonly name: string }>;
   /** Default: no option is ignored. */
@@ -194,14 +197,14 @@ export class Transactions implements TransactionManager {
     const pending = targetIn(parts, deadline, options, (given) => defaultTargetOf('transactions.run', given));
     const target = pending instanceof Promise ? await pending : pending;
     let place: ReturnType<RetryQueues['enter']> | null = null;
-    let toLock: string | undefined;
+    const lock = new RetryLock(parts, deadline);
     try {
       for (let limitMs = pauseMs.first; ; limitMs = backoffMs(limitMs, 1, pauseMs.longest)) {
         const transaction = await this.#begin(parts, deadline, target);
         try {
           // Without the lock, it would only be refused again.
-          if (toLock !== undefined)
-            await transaction.query('BEGIN IMMEDIATE', { participant: toLock }).catch(() => undefined);
+          if (lock.database !== null)
+            await transaction.query('BEGIN IMMEDIATE', { participant: lock.database }).catch(() => undefined);
           const result = await resultOf(Promise.resolve(body(transaction)), transaction, deadline);
           if (transaction.isOpen) await transaction.commit();
           return result;
@@ -209,14 +212,12 @@ export class Transactions implements TransactionManager {
           await transaction.abort('its callback failed');
           const isOver = (): boolean => deadline.leftMs <= limitMs || deadline.signal?.aborted === true;
           // Only a refusal by the databases is retried, and no other error that the body has thrown.
-          if (error !== transaction.refusal || isOver()) throw error;
-          // With locks in several databases, two transactions could deadlock.
-          const [only = '', another] = transaction.databases;
-          const hasLock = only === mainParticipant || parts.isShard?.(only) === true;
-          toLock = hasLock && another === undefined ? only : undefined;
+          const explained = lock.explain(error);
+          if (error !== transaction.refusal || isOver()) throw explained;
+          lock.refused(transaction.databases);
           place ??= this.#retryQueues.enter([...transaction.databases], parts.clock);
           await endsWithin(place.turn, deadline);
-          if (isOver()) throw error;
+          if (isOver()) throw explained;
           // Two transactions of different nodes should not collide again. Their IDs differ, and therefore their backoffs.
           await deadline.sleep(limitMs * fractionOf(transaction.id));
         }

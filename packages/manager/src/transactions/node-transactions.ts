@@ -204,6 +204,8 @@ export class NodeTransactions {
         !this.#isHere(name) &&
         this.#hosts(name).length === 0,
       isShard: (name) => shards.some((shard) => shard.name === name),
+      isListed: (name) =>
+        name !== mainParticipant && shards.some((shard) => shard.name === name && !shard.isCounted),
       mainIsReady: () => (coordination.records.get(formatRecord)?.value.version ?? 0) >= 1,
     };
     this.forBackups = backupTransactions(nodeId, options.wallClock, records, this.parts.mainIsReady);
