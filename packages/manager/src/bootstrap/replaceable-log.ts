@@ -101,6 +101,7 @@ export class ReplaceableLog {
       stayAwake: () => this.#current?.stayAwake(),
       restMs: () => this.#current?.restMs() ?? 0,
       silenceMs: () => this.#current?.silenceMs?.() ?? 0,
+      resumedMs: () => this.#current?.resumedMs?.() ?? -Infinity,
       applied: (fromIndex) => current().applied(fromIndex),
       backup: async (options) => current().backup(options),
       transferLeadership: async (to, options) => current().transferLeadership(to, options),

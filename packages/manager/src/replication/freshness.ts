@@ -62,7 +62,9 @@ export class Freshness {
     if (isVoter ? this.#isLeaderLongGone : position.standing !== 'learner') return false;
     // A learner does not count for commits, so it may hear from the leader and yet lack entries.
     const keepsUp = isVoter ? this.#appliesInTime(position) : this.#isRecent(this.#provenMs);
-    return (keepsUp && (log.silenceMs?.() ?? 0) <= maxStalenessMs) || this.#isRecent(longWrites?.upToDateMs);
+    if (keepsUp && (log.silenceMs?.() ?? 0) <= maxStalenessMs) return true;
+    const polledMs = longWrites?.upToDateMs ?? -Infinity;
+    return this.#isRecent(polledMs) && polledMs > (log.resumedMs?.() ?? -Infinity);
   }
 
   #isRecent(atMs = -Infinity): boolean {

@@ -49,6 +49,7 @@ export class LeaderContact {
   #closedGaps = 0;
   #isReading = false;
   #suspendedMs = 0;
+  #resumedMs = -Infinity;
   /** The wall clock minus the monotonic clock, when they were last read. */
   #wallOffsetMs = Infinity;
 
@@ -68,6 +69,12 @@ export class LeaderContact {
     if (nowMs - this.#provenMs > normalMs) this.#observe(nowMs);
     const silenceMs = nowMs - this.#provenMs;
     return silenceMs > normalMs ? silenceMs : 0;
+  }
+
+  /** The monotonic time at which the last suspension was noticed. Earlier monotonic times are older than they seem. */
+  resumedMs(): number {
+    this.#now();
+    return this.#resumedMs;
   }
 
   /** Whether contacts do not count until a read index has been applied. */
@@ -125,6 +132,7 @@ export class LeaderContact {
     this.#wallOffsetMs = offsetMs;
     if (skippedMs > replica.config.electionTimeoutMinMs) {
       this.#suspendedMs += skippedMs;
+      this.#resumedMs = nowMs;
       this.#gaps++;
     }
     return nowMs + this.#suspendedMs;

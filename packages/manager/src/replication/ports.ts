@@ -225,6 +225,8 @@ export interface CompleteLog extends LogPort {
   readonly isComplete: true;
   /** The time since the last contact with the leader or, on the leader, with a majority: `leader-contact.ts`. */
   silenceMs?(): number;
+  /** The monotonic time at which the last suspension of the machine was noticed. */
+  resumedMs?(): number;
   /** The term of the entry at `lastIndex`. */
   lastTerm?(): number;
   /** Unlike `barrier`, it commits an entry. Resolves to its index once that is applied here. */

@@ -59,6 +59,7 @@ export function logComponent(
     // Uses a read index, which adds no entry to the log.
     barrier: (options) => contact?.proveBy(raft.read(options)) ?? raft.read(options),
     silenceMs: () => contact?.silenceMs() ?? 0,
+    resumedMs: () => contact?.resumedMs() ?? -Infinity,
     status: () => statusOf(raft.status(), raft.replica.config.electionTimeoutMinMs, changeCalls),
     position: () => {
       const { appliedIndex, commitIndex, configuration, isLeftOut } = raft.replica.core;

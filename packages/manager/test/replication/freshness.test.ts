@@ -53,6 +53,17 @@ describe('a replica', () => {
     expect(freshness.isFresh).toBe(true);
   });
 
+  it('does not rely on a poll of a long write from before a suspension', async () => {
+    const { clock, log } = setUp();
+    const longWrites = { keptUpMs: clock.nowMs(), upToDateMs: clock.nowMs() };
+    const freshness = new Freshness({ clock, log, maxStalenessMs: 1000, longWrites });
+    Object.assign(log, { silenceMs: () => 60_000 });
+    await clock.advance(100);
+    expect(freshness.isFresh).toBe(true);
+    Object.assign(log, { resumedMs: () => clock.nowMs() });
+    expect(freshness.isFresh).toBe(false);
+  });
+
   it('ignores a short election', async () => {
     const { clock, log, make } = setUp();
     const freshness = make();

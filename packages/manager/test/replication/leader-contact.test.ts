@@ -80,8 +80,9 @@ describe('the silence of a leader', () => {
   });
 
   it('includes a suspension that only the wall clock shows', async () => {
-    const { answer, contact, hear, wall } = await setUp();
+    const { answer, clock, contact, hear, wall } = await setUp();
     wall.offsetMs = 60_000;
+    expect(contact.resumedMs()).toBe(clock.nowMs());
     expect(contact.silenceMs()).toBe(60_000);
     await hear(50);
     expect(contact.silenceMs()).toBe(60_050);
