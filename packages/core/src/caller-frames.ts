@@ -44,6 +44,8 @@ export function addCallerFrames<E>(error: E, own?: abstract new (...args: never[
 export interface CallerFramesOptions {
   /** Methods to leave as they are: frequent synchronous ones, and those that add the frames themselves. */
   readonly except?: readonly string[] | undefined;
+  /** Default: all methods. */
+  readonly only?: readonly string[] | undefined;
   /** Gets each error that a method throws or rejects with. */
   readonly onError?: ((method: string, error: unknown) => void) | undefined;
   /** By method: gets the value that it resolves to. */
@@ -56,12 +58,12 @@ export interface CallerFramesOptions {
  * @returns the same object.
  */
 export function withCallerFrames<T extends object>(api: T, options: CallerFramesOptions = {}): T {
-  const { except = [], onError, onResult } = options;
+  const { except = [], only, onError, onResult } = options;
   const prototype = Object.getPrototypeOf(api) as object;
   const methods = (
     prototype === Object.prototype ? Object.create(null, Object.getOwnPropertyDescriptors(api)) : prototype
   ) as Readonly<Record<string, Method>>;
-  for (const name of methodsOf(methods)) {
+  for (const name of only ?? methodsOf(methods)) {
     if (except.includes(name)) continue;
     const rethrow = (error: unknown): never => {
       onError?.(name, error);
@@ -92,30 +94,27 @@ export function withCallerFrames<T extends object>(api: T, options: CallerFrames
 }
 
 /**
- * Rejects the promise of a method that is too frequent for an added promise. If `withCallerFrames` was applied to the object, the error
- * gets the frames, which delays it by a few microtasks.
+ * For a call that is too frequent for an added promise: resolve its promise with this one, instead of rejecting it. That delays the error by
+ * a few microtasks.
  */
-export function rejectCall(
-  api: object,
-  error: unknown,
-  resolve: (rejection: Promise<never>) => void,
-  reject: (error: unknown) => void,
-): void {
-  if (!watched.has(api)) return reject(error);
-  // The first step waits until `resolve` has linked the two promises: only then can V8 find the caller.
-  const linked = Promise.resolve().then(() => undefined);
-  resolve(linked.then(() => Promise.reject(addCallerFrames(error))));
-}
+const rejectionWithCallerFrames = (reason: unknown): Promise<never> =>
+  Promise.resolve()
+    // This step waits until the two promises are linked: only then can V8 find the caller.
+    .then(() => undefined)
+    .then(() => Promise.reject(addCallerFrames(reason)));
 
-/** `toPromise` with `rejectCall`. */
+/** `toPromise` for a frequent method. If `withCallerFrames` was applied to the object, an error gets the frames. */
 export const toCallPromise = <T>(api: object, start: (done: Done<T>) => void): Promise<T> =>
   new Promise((resolve, reject) => start(settling(api, resolve, reject)));
 
 /** A separate function, so that a call that waits does not hold `start` and its arguments in memory. */
 const settling =
   <T>(api: object, resolve: (value: T | Promise<never>) => void, reject: (error: unknown) => void): Done<T> =>
-  (outcome) =>
-    outcome.ok ? resolve(outcome.value) : rejectCall(api, outcome.error, resolve, reject);
+  (outcome) => {
+    if (outcome.ok) resolve(outcome.value);
+    else if (watched.has(api)) resolve(rejectionWithCallerFrames(outcome.error));
+    else reject(outcome.error);
+  };
 
 /** A call may pass on the promise of a user's callback, whose class and properties a derived one would lose. */
 function isPlainPromise(value: unknown): value is Promise<object> {

@@ -2,7 +2,7 @@
 export * from './package-support.ts';
 export { withStandardNames } from './aliases.ts';
 export { CachedResults } from './cached-results.ts';
-export { addCallerFrames, rejectCall, toCallPromise, withCallerFrames } from './caller-frames.ts';
+export { addCallerFrames, toCallPromise, withCallerFrames } from './caller-frames.ts';
 export { diskSpaceOf, type FileSystemStats } from './disk-space.ts';
 export { formatDuration } from './duration.ts';
 export {

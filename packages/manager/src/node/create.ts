@@ -13,7 +13,7 @@ import {
   systemClock,
   withoutAsyncContext,
 } from '@cluster/core/node';
-import { guardedLogger, isLogger, isSharedTrace } from '@cluster/core/support';
+import { guardedLogger, isLogger, isSharedTrace, withCallerFrames } from '@cluster/core/support';
 import type { HealthConfigInput } from '@cluster/health';
 import {
   type RaftConfigInput,
@@ -296,6 +296,11 @@ export class ClusterNetworkManager extends PortableManager {
     manager.#renewal = renewal;
     manager.#admin = admin;
     traceSavers.set(manager, traceSaver);
+    // On a traced node, `RejectedCalls` adds the frames, except where the error arrives in a callback.
+    if (tracer !== undefined) return withCallerFrames(manager, { only: ['propose', 'rows', 'sendMessage'] });
+    const { leadership, locks, metadata, sessions, transactions } = manager;
+    for (const api of [manager, leadership, locks, metadata, sessions, transactions])
+      withCallerFrames(api, { except: ['forClient', 'forShard', 'assertOpen'] });
     return manager;
   }
 
