@@ -101,3 +101,27 @@ it('the time of a cancelled stream is not a latency', () => {
   route.done({ ok: null, abortedBy: 'timeout' });
   expect(balancer.endpoints()[0]?.latencyMs).toBeCloseTo(1);
 });
+
+it('a deadline that only a faster endpoint can meet does not count against a slower one', async () => {
+  const bench = workbench(['a', 'b'], { strategy: 'round-robin' });
+  const latencyOf = (nodeId: string): number => (nodeId === 'a' ? 1 : 20);
+  await send(bench, 10, latencyOf);
+  await send(bench, 1, latencyOf, { sessionId: 's', candidates: ['b'] });
+  expect(await send(bench, 5, latencyOf, { limitMs: 5, candidates: ['b'] })).toHaveLength(5);
+  expect(bench.balancer.pick({ sessionId: 's' })).toMatchObject({ nodeId: 'b', reason: 'strategy' });
+});
+
+it.each([
+  ['an ejected endpoint', ['a']],
+  ['an endpoint that is dead beyond the ejection cap', ['a', 'b']],
+])('timeouts at all the others send no traffic to %s', async (_name, dead) => {
+  const bench = workbench(nodes, { strategy: 'round-robin' });
+  await send(bench, 30, fast);
+  for (const nodeId of dead) bench.fail(nodeId, 5);
+  const live = nodes.filter((nodeId) => !dead.includes(nodeId));
+  await send(bench, 10, () => Infinity, { limitMs: 50, candidates: live });
+  expect(new Set(await send(bench, 12, () => Infinity, { limitMs: 50 }))).toEqual(new Set(live));
+  // The dead ones are still probed.
+  bench.clock.advance(5000);
+  expect(await send(bench, 12, () => Infinity, { limitMs: 50 })).toEqual(expect.arrayContaining(dead));
+});

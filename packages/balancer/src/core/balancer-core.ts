@@ -426,7 +426,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       const decided = this.#narrowByHealth(restrictions, session, pinned, nowMs);
       if (session !== undefined && (decided !== undecided || this.#among.count > 0)) {
         const slot = decided === undecided ? homeOf(session, this.#table, this.#among) : decided;
-        this.#isDetour = pinned === -1 ? this.#isFailover(session, slot) : slot !== pinned;
+        this.#isDetour =
+          pinned === -1 ? this.#isFailover(session, restrictions.pinned, slot, nowMs) : slot !== pinned;
         return slot;
       }
       if (decided !== undecided) return decided;
@@ -456,11 +457,12 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     const failover = this.#failover;
     const halfOpen = this.#sortCandidates(restrictions);
     const among = (this.#among = this.#usable);
-    const usesEjected = failover.allFail(among);
+    const usesEjected = failover.allFailWithErrors(among);
     if (usesEjected) for (const slot of this.#unhealthy.slots()) among.add(slot);
     const hasFailing = usesEjected || this.#failingCandidates.count > 0;
     const failsEverywhere = hasFailing && !failover.skipFailing(among, nowMs);
     if (usesEjected || failsEverywhere) this.#reason = 'panic';
+    if (failsEverywhere && !usesEjected) failover.narrowForPanic(among);
     const stays = pinned !== -1 && among.slots().includes(pinned);
     if (stays && !failover.allFail(among)) return pinned;
     if (restrictions.exclude !== undefined) this.#retried = failover.retriedBy(restrictions.exclude, nowMs);
@@ -507,16 +509,19 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return homeOf(session, this.#table, candidates) === probe;
   }
 
-  /** Whether a session without a usable pin gets this endpoint only because others are failing. */
-  #isFailover(session: number, chosen: number): boolean {
+  /** Whether a session without a usable pin gets this endpoint only because others are failing, or are not back from an outage. */
+  #isFailover(session: number, pinned: string | undefined, chosen: number, nowMs: number): boolean {
     if (this.#reason === 'panic' || this.#retried !== -1) return true;
     if (this.#failover.allFail(this.#among)) return true;
-    if (this.#failingCandidates.count === 0) return false;
-    const inService = new SlotList();
-    for (const slot of [...this.#among.slots(), ...this.#failingCandidates.slots(), chosen])
-      inService.add(slot);
-    this.#keepPreferred(inService);
-    return homeOf(session, this.#table, inService) !== chosen;
+    if (this.#failingCandidates.count === 0 && this.#unhealthy.count === 0) return false;
+    const awaited = this.#unhealthy.slots().filter((slot) => this.#failover.keepsSessions(slot, nowMs));
+    if (awaited.some((slot) => this.#table.nameOf(slot) === pinned)) return true;
+    if (this.#failingCandidates.count === 0 && awaited.length === 0) return false;
+    const homes = new SlotList();
+    for (const slot of [...this.#among.slots(), ...this.#failingCandidates.slots(), ...awaited, chosen])
+      homes.add(slot);
+    this.#keepPreferred(homes);
+    return homeOf(session, this.#table, homes) !== chosen;
   }
 
   /** Chooses by what the statement costs at each endpoint, if the A/B test assigns the request to the learned costs. */
@@ -713,6 +718,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     if (wasProbe && this.#table.columns.mode[slot] !== healthyMode) return this.#failProbe(slot, nowMs, out);
     if (this.#failover.isFailing(slot) || !canSpare(remainingPool(this.#table, slot, nowMs, this.#config)))
       return;
+    this.#failover.detectOutage(slot, nowMs);
     this.#failover.mark(slot, false, nowMs);
     this.#refreshModes();
   }
@@ -736,6 +742,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #eject(slot: number, cause: EjectionCause, nowMs: number, out: Out): void {
     const next = nextEjection(this.#table, slot, nowMs, this.#config.ejection, cause);
     const remaining = remainingPool(this.#table, slot, nowMs, this.#config);
+    this.#failover.detectOutage(slot, nowMs);
     // The mark lasts only if the ejection is refused. An endpoint keeps its traffic if that would overload the others.
     if (cause !== 'latency' && canSpare(remaining)) this.#failover.mark(slot, cause === 'errorShare', nowMs);
     this.#raise(this.#table.nameOf(slot), { type: 'ERRORS_REPEATED', ...next, ...remaining }, nowMs, out);

@@ -65,6 +65,9 @@ const columnNames = [
   'probeAtMs',
   'probeInPicks',
   'outlierUntilMs',
+  /** After an outage of the pool: until when an ejection leaves it its sessions, and its first success since (0 = none yet). */
+  'keepsSessionsUntilMs',
+  'recoveredAtMs',
   /** Since the last comparison of the endpoints: responses, errors among them, and the sum of their latencies. */
   'answers',
   'errors',

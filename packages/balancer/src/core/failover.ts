@@ -4,13 +4,16 @@
  * errors that occur everywhere leave the traffic spread out.
  *
  * Callers' timeouts mark an endpoint too, but never eject it: the deadline may be too short, or the request too large. A timeout counts
- * only if the pool usually responds well within that time, and the endpoint has responded to nothing meanwhile.
+ * only if the endpoint usually responds well within that time, and has responded to nothing meanwhile.
+ *
+ * Endpoints that fail in an outage of the pool keep their sessions even if they are ejected. It is chance which of them are ejected and
+ * which recover first, and a session that has moved never moves back.
  *
  * Deviation: Envoy's panic threshold is a share of healthy hosts, so with nine of ten hosts dead, nine of ten requests fail. Here it is
  * the error rate of the best candidate, which tells dead endpoints from an overloaded pool.
  */
 import type { BalancerConfig } from '../config.ts';
-import { type EndpointTable, healthyMode } from './endpoint-table.ts';
+import { type EndpointTable, healthyMode, isDrained } from './endpoint-table.ts';
 import { faded, latencyMinMs } from './observations.ts';
 import type { SlotList } from './strategy.ts';
 
@@ -25,10 +28,12 @@ const chanceMin = 1e-4;
 const probeBackoff = 4;
 /** A pick that excludes an endpoint within this time of its error is the retry of that request. */
 const retryWithinMs = 1000;
-/** A timeout counts if it is this many times longer than the average response of the fastest endpoint. */
+/** A timeout counts if it is this many times longer than the endpoint's average response; without one, the fastest endpoint's. */
 const timeoutTimesMin = 1.5;
 /** The weight of the newest response in that average. */
 const responseAlpha = 0.1;
+/** After an outage, an endpoint has this long to recover, plus the longest ejection. Then its sessions move. */
+const recoveryMaxMs = 600_000;
 
 /** All its state is in the columns of the table. */
 export class Failover {
@@ -50,6 +55,37 @@ export class Failover {
     return true;
   }
 
+  /** Like `allFail`, but callers' timeouts do not count. */
+  allFailWithErrors({ list, count }: SlotList): boolean {
+    for (let i = 0; i < count; i++) if (!this.#hasErrorStreak(list[i] as number)) return false;
+    return true;
+  }
+
+  /** Whether the endpoint failed in an outage of the pool, so that its ejection does not move its sessions. */
+  keepsSessions(slot: number, nowMs: number): boolean {
+    return nowMs < (this.#table.columns.keepsSessionsUntilMs[slot] as number);
+  }
+
+  /**
+   * Call it when an endpoint has failed repeatedly, before it is ejected. The pool has an outage if the last request also failed at half
+   * of the other endpoints or more. Waiting for their streaks would miss the start of every outage, and all of a short one.
+   */
+  detectOutage(slot: number, nowMs: number): void {
+    const { keepsSessionsUntilMs, mode, recoveredAtMs } = this.#table.columns;
+    const { intervalMs, maxMs } = this.#config;
+    // For one interval after its recovery, the errors of the outage can still eject it as an outlier. A later failure is its own.
+    const recoveredAt = recoveredAtMs[slot] as number;
+    if (mode[slot] === healthyMode && recoveredAt !== 0 && nowMs - recoveredAt > intervalMs)
+      keepsSessionsUntilMs[slot] = 0;
+    const others = [...this.#table.slots()].filter((other) => other !== slot && !isDrained(mode[other]));
+    const failed = others.filter((other) => this.#streak(other) > 0);
+    if (failed.length === 0 || 2 * failed.length < others.length) return;
+    for (const one of [slot, ...failed]) {
+      keepsSessionsUntilMs[one] = nowMs + recoveryMaxMs + maxMs;
+      recoveredAtMs[one] = 0;
+    }
+  }
+
   /** @param isOutlier by its error rate. Some of its requests succeed, so at first a success does not clear the mark. */
   mark(slot: number, isOutlier: boolean, nowMs: number): void {
     if (this.isFailing(slot)) return;
@@ -68,12 +104,17 @@ export class Failover {
   observeTimeout(slot: number, tookMs: number, openedAtMs: number, nowMs: number): boolean {
     const { respondedAtMs, responseMs, timeoutStreak } = this.#table.columns;
     if (responseMs[slot] !== 0 && (respondedAtMs[slot] as number) > openedAtMs) return false;
-    let fastestMs = Infinity;
-    for (const other of this.#table.slots()) fastestMs = Math.min(fastestMs, responseMs[other] || Infinity);
-    if (tookMs < timeoutTimesMin * fastestMs) return false;
+    if (tookMs < timeoutTimesMin * (responseMs[slot] || this.#fastestMs())) return false;
     this.#raiseErrorRate(slot, nowMs);
     timeoutStreak[slot] = (timeoutStreak[slot] as number) + 1;
     return timeoutStreak[slot] >= this.#config.consecutiveErrors;
+  }
+
+  #fastestMs(): number {
+    const { responseMs } = this.#table.columns;
+    let fastestMs = Infinity;
+    for (const slot of this.#table.slots()) fastestMs = Math.min(fastestMs, responseMs[slot] || Infinity);
+    return fastestMs;
   }
 
   #raiseErrorRate(slot: number, nowMs: number): void {
@@ -103,12 +144,13 @@ export class Failover {
   }
 
   #recover(slot: number, nowMs: number): boolean {
-    const { errorRate, errorStreak, failing, outlierUntilMs } = this.#table.columns;
+    const { errorRate, errorStreak, failing, outlierUntilMs, recoveredAtMs } = this.#table.columns;
     const rate = errorRate[slot] as number;
     const endsOutage = this.#hasStreak(slot) && this.#allInServiceFail();
     const recovers = this.isFailing(slot) && nowMs >= (outlierUntilMs[slot] as number);
     errorRate[slot] = rate < errorRateMin ? 0 : (1 - errorAlpha) * rate;
     errorStreak[slot] = 0;
+    if (recoveredAtMs[slot] === 0) recoveredAtMs[slot] = nowMs;
     // Endpoints that failed together probably recover together: the first to respond must not get every request and session.
     if (endsOutage) failing.fill(0);
     if (recovers) failing[slot] = 0;
@@ -146,6 +188,12 @@ export class Failover {
         : this.#errorRate(slot, nowMs) <= 2 * best;
     });
     return true;
+  }
+
+  /** If every candidate has a streak, those with only callers' timeouts may be healthy, so the ones marked for errors are removed. */
+  narrowForPanic(candidates: SlotList): void {
+    if (this.allFail(candidates))
+      candidates.prefer((slot) => !this.isFailing(slot) || !this.#hasErrorStreak(slot));
   }
 
   /** A request has few retries, so one error is reason enough for them to avoid an endpoint. */
@@ -189,6 +237,10 @@ export class Failover {
 
   #hasStreak(slot: number): boolean {
     return this.#streak(slot) >= this.#config.consecutiveErrors;
+  }
+
+  #hasErrorStreak(slot: number): boolean {
+    return (this.#table.columns.errorStreak[slot] as number) >= this.#config.consecutiveErrors;
   }
 
   #allInServiceFail(): boolean {
