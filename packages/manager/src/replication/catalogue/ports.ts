@@ -2,13 +2,13 @@
 import type { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
 import type { KnownVoters } from '../../membership/known-voters.ts';
-import type { VoterReports } from '../voter-reports.ts';
+import type { PeerReport } from '../fault-tolerance.ts';
 import { type CatalogueRecord, type CatalogueSource, noShards } from './catalogue.ts';
 
 /** The features that exist only once the Raft logs are open. */
 export interface CataloguePeers {
   readonly knownVoters: Pick<KnownVoters, 'all' | 'onAdvertised'>;
-  readonly reports: Pick<VoterReports, 'all'>;
+  readonly reports: { readonly all: ReadonlyMap<string, PeerReport> };
 }
 
 /** What the main log has committed about placement. */

@@ -4,6 +4,7 @@ import { Deadline } from '../../deadline.ts';
 import { managerError } from '../../errors.ts';
 import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
+import type { VoterReport } from '../../messaging/control-schemas.ts';
 import type { Floor, FloorRequest, ReplicaHistory } from '../../messaging/lineage-schemas.ts';
 import { tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
@@ -11,9 +12,14 @@ import { numberedShard } from '../catalogue/catalogue.ts';
 import type { CatalogueComponent } from '../catalogue/ports.ts';
 import { shardGroupOf } from '../fault-tolerance.ts';
 import type { CompleteLog } from '../ports.ts';
-import type { VoterReports } from '../voter-reports.ts';
 import { LeaderGate } from './leader-gate.ts';
 import { ReplicaLineage } from './replica-lineage.ts';
+
+/** A part of `VoterReports`. Naming that class would put it, and all that it is built from, into the API report. */
+interface ReportSource {
+  readonly own: VoterReport;
+  onReport(listener: (report: VoterReport, from: string) => void): void;
+}
 
 export interface ShardLineagesOptions {
   readonly nodeId: string;
@@ -118,7 +124,7 @@ export class ShardLineages {
   }
 
   /** Compares histories with each node that reports another configuration. No Raft message may ever pass between a fork and its shard. */
-  watch(reports: Pick<VoterReports, 'onReport' | 'own'>, mainLog: CompleteLog | undefined): void {
+  watch(reports: ReportSource, mainLog: CompleteLog | undefined): void {
     this.#mainLog = mainLog;
     reports.onReport((report, from) => {
       for (const { group: name, index, voters } of report.replicas) {

@@ -1,11 +1,11 @@
 /** Passes the messages of a move to this node's open replicas. */
 import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
+import type { VoterReport } from '../../messaging/control-schemas.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { groupName, replicaIn } from '../fault-tolerance.ts';
 import type { ShardLineages } from '../lineage/shard-lineages.ts';
 import type { CompleteLog } from '../ports.ts';
-import type { VoterReports } from '../voter-reports.ts';
 import { ShardTarget, type ShardTargetOptions } from './shard-target.ts';
 
 export class ShardTargets {
@@ -32,7 +32,7 @@ export class ShardTargets {
     return this.#open.get(group);
   }
 
-  serve(messenger: Pick<MessengerComponent, 'handle'>, reports: Pick<VoterReports, 'own'>): void {
+  serve(messenger: Pick<MessengerComponent, 'handle'>, reports: { readonly own: VoterReport }): void {
     handleControl(messenger, controlMessages.shardTarget, (request) => {
       const target = this.of(request.group);
       return target === undefined ? 'the leader has changed' : target.accept(request);
