@@ -11,7 +11,6 @@ import { Failover } from '../replication/failover.ts';
 import { remoteRelease } from '../replication/proposals/result-release.ts';
 import type { ClientReads, ReadPath } from './client-reads.ts';
 import { ClientTargets } from './client-targets.ts';
-import { ShardRoute } from './shard-route.ts';
 
 export interface ClientDatabaseOptions {
   readonly clock: Clock;
@@ -29,8 +28,7 @@ export class ClientDatabase {
   readonly messenger: Pick<MessengerComponent, 'request'>;
   readonly remote: RemoteQueries;
   readonly readPath: ReadPath;
-  /** Undefined for the main database and the default one. */
-  readonly route: ShardRoute | undefined;
+  readonly route: ClientTargets;
   readonly #options: ClientDatabaseOptions;
   /** Whether the group is the default database under another name; null until a node has responded. */
   #isDefault: boolean | null;
@@ -50,9 +48,9 @@ export class ClientDatabase {
       openWriter: (to, _owner, call) =>
         requestControl(messenger, to, controlMessages.openSession, null, { ...call, failFast: true }),
     };
-    this.route = group ? new ShardRoute({ ...options, view: reads.view, group }) : undefined;
-    const targets = new ClientTargets(clock, messenger, nodes, this.route);
-    const failover = new Failover({ clock, attemptTimeoutMs, targets });
+    const shard = group ? { group, messenger: options.messenger, view: reads.view } : undefined;
+    this.route = new ClientTargets(clock, messenger, nodes, shard);
+    const failover = new Failover({ clock, attemptTimeoutMs, targets: this.route });
     this.messenger = messenger;
     const release = remoteRelease(options.messenger, failover, group ?? null);
     this.remote = new RemoteQueries({ clock, port, failover, release, staysAtNode: true });

@@ -12,8 +12,8 @@ import type { RemotePort } from '../queries/writes/remote.ts';
 import { ReplicaChoice, type RouteRequest } from '../queries/reads/replica-choice.ts';
 import { RetryBudget } from '../queries/reads/retry-budget.ts';
 import { type Classifier, classifyStatement } from '../queries/statement.ts';
+import type { ClientTargets } from './client-targets.ts';
 import { ClusterView, type ClusterViewOptions } from './cluster-view.ts';
-import type { ShardRoute } from './shard-route.ts';
 
 /** The share of one client in the default `maxPendingQueries`. */
 const readsMax = 2048;
@@ -40,7 +40,7 @@ export interface ClientReadsOptions extends Omit<ClusterViewOptions, 'balancer'>
 export interface ReadPath {
   readonly choice: ReplicaChoice;
   readonly router: ReadRouter;
-  readonly shard: ShardRoute | undefined;
+  readonly shard: Pick<ClientTargets, 'hosts'>;
 }
 
 export class ClientReads {
@@ -70,7 +70,7 @@ export class ClientReads {
    * @param send sends a query to one database.
    * @param triesAll some nodes may never serve it, so a read also tries replicas that are not yet known to be reachable.
    */
-  pathFor(send: RemotePort['query'], triesAll = false, shard?: ShardRoute): ReadPath {
+  pathFor(send: RemotePort['query'], triesAll: boolean, shard: ReadPath['shard']): ReadPath {
     const { attemptTimeoutMs, clock, messenger } = this.#options;
     const { balancer } = this;
     const choice = new ReplicaChoice({
@@ -79,7 +79,7 @@ export class ClientReads {
       balancer,
       hasDatabase: true,
       log: null,
-      replicas: () => shard?.hosts() ?? this.view.candidates(),
+      replicas: () => shard.hosts() ?? this.view.candidates(),
       isFresh: () => false,
     });
     const router = new ReadRouter({
@@ -123,7 +123,7 @@ export class ClientReads {
     // Only the nodes have the map from keys to replicas.
     const isFinalHop = (nodeId: string): boolean =>
       isLocal ||
-      (key === undefined && (this.view.isReplica(nodeId) || shard?.hosts()?.includes(nodeId) === true));
+      (key === undefined && (this.view.isReplica(nodeId) || shard.hosts()?.includes(nodeId) === true));
     try {
       const only = isLocal ? this.view.inOrder() : undefined;
       const read = {

@@ -283,7 +283,7 @@ export class PortableClient implements AsyncDisposable {
     const { nodes } = this.#parts;
     const { messenger, route: shard } = this.#database((await this.#shards.withGroup('rows', options)).group);
     this.#reads.view.refresh();
-    const route = this.#reads.balancer.pick({ candidates: shard?.hosts() ?? this.#reads.view.candidates() });
+    const route = this.#reads.balancer.pick({ candidates: shard.hosts() ?? this.#reads.view.candidates() });
     route?.done({ ok: null });
     yield* rowsOfNodes(messenger, [...new Set([...(route ? [route.nodeId] : []), ...nodes])], {
       sql,
@@ -379,7 +379,7 @@ export class PortableClient implements AsyncDisposable {
         own: { of: (group) => this.#databases.get(group)?.own ?? this.#own.of(group) },
         sources: (group) => {
           view.refresh();
-          const hosts = group === 0 ? null : this.#database(group).route?.hosts();
+          const hosts = group === 0 ? null : this.#database(group).route.hosts();
           return [...new Set([...(hosts ?? []), ...view.candidates(), ...view.inOrder()])];
         },
         isReplica: (nodeId) => !view.knowsReplicas || view.isReplica(nodeId),

@@ -148,6 +148,8 @@ it('a client allows 2,048 reads in flight, plus urgent ones', async () => {
   });
   const path = reads.pathFor(
     (_to, { sql }) => new Promise((resolve) => asked.push({ sql, answer: () => resolve(result) })),
+    false,
+    { hosts: () => null },
   );
   const query = { params: [], consistency: 'stale', minIndex: 0 } as const;
   const read = (sql: string, timeoutMs = 5000, priority?: Priority) =>
