@@ -33,9 +33,11 @@ export class NodeChanges {
       this.#isStopped ? null : (replicas.serving(group)?.log ?? null),
     );
     dispatcher.setBuiltIn('ReplicationLog', async (request, _from, { role, signal }) => {
-      if (role === 'client' && replicas.isPlaced(request.group) && replicas.serving(request.group) === null)
-        return this.#forward(request, signal);
-      if (role === 'client' && replicas.of(request.group) === null) await this.#refuseIfGone(request, signal);
+      const { mayForward, replica } = replicas.route(request.group, 'pinned');
+      if (role === 'client' && replica === null) {
+        if (mayForward) return this.#forward(request, signal);
+        await this.#refuseIfGone(request, signal);
+      }
       return source.answer(request, signal);
     });
   }

@@ -22,7 +22,7 @@ export interface GroupQueriesOptions
   extends
     WritePipelineOptions,
     LocalReadsOptions,
-    Pick<ReadRouterOptions, 'budget' | 'isStopped' | 'ping' | 'send'>,
+    Pick<ReadRouterOptions, 'budget' | 'isStopped' | 'ping' | 'send' | 'waitsForReplica'>,
     Pick<ReplicaChoiceOptions, 'leader' | 'replicasOf'> {
   readonly group: number;
   readonly queryTimeoutMs: number;

@@ -10,7 +10,6 @@ import type { InFlightCalls } from '../messaging/in-flight-calls.ts';
 import type { ClusterMessage, ClusterMessageInput } from '../messaging/messages.ts';
 import { markFields } from '../messaging/session-owner.ts';
 import { mainGroup } from '../replication/durable-state.ts';
-import type { Replica } from '../replication/replica.ts';
 import type { QueryOptions, RouteOptions } from './options.ts';
 import type { Route } from './ports.ts';
 import { QueryPaths } from './query-paths.ts';
@@ -104,15 +103,15 @@ export class NodeQueries {
   async barrier(group: number, deadline: Deadline): Promise<number> {
     const { bootstrap, replicas } = this.#options;
     if (!bootstrap.isDecided) await this.#decided(deadline, 'barrier');
-    const here = async (replica: Replica | null): Promise<number> => {
+    const { mayForward, replica } = replicas.route(group, 'pinned');
+    const here = async (): Promise<number> => {
       if (replica === null) throw logMissing('barrier', replicas.failure);
       const index = await replica.barrier({ timeoutMs: deadline.leftMs, signal: deadline.signal });
       await replica.decided(deadline);
       return index;
     };
-    if (!replicas.isPlaced(group)) return here(replicas.of(group));
-    const replica = replicas.serving(group);
-    const index = await here(replica).catch((error: unknown) => {
+    if (!mayForward) return here();
+    const index = await here().catch((error: unknown) => {
       if (replica?.isBypassed === false) throw error;
       return replicas.requireRemote(group, 'barrier').barrier(deadline);
     });

@@ -147,11 +147,8 @@ export class QueryPaths {
     const send: RemotePort['query'] = isMain
       ? this.send
       : (to, message, call) => requestQuery(requester, to, message, call);
-    const hosts = (): readonly string[] => {
-      if (isMain) return knownVoters.hosts();
-      const { learners, voters } = locator.view();
-      return replicas.isPlaced(group) ? voters : [...voters, ...learners];
-    };
+    const hosts = (): readonly string[] => (isMain ? knownVoters.hosts() : replicas.hostsOf(group));
+    const standsInForHost = (): boolean => replicas.route(group, 'addressed').mayForward;
     const remote = new RemoteQueries({
       clock,
       failover: replicas.remote(group).failover,
@@ -199,9 +196,10 @@ export class QueryPaths {
       attemptTimeoutMs: config.attemptTimeoutMs,
       maxPending: config.maxPendingQueries,
       noVoters: (what) =>
-        replicas.isPlaced(group) && replicas.data !== null
+        standsInForHost() && replicas.data !== null
           ? managerError('MANAGER_NO_LEADER', `${what} failed: no node has a replica.`, { retry: 'safe' })
           : this.#noVoters(what),
+      waitsForReplica: standsInForHost,
       isStopped: () => replicas.isStopped,
       onRouted: () => this.heartbeats.routed(),
       replicas: hosts,

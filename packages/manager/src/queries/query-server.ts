@@ -196,11 +196,8 @@ export class QueryServer {
       return this.#leaderOf(group ?? this.groupOf(identityOf(role, from)) ?? mainGroup);
     });
     handleControl(messenger, controlMessages.shardRoute, async ({ group }) =>
-      replicas.isPlaced(group)
-        ? {
-            leaderId: await this.#leaderOf(group),
-            replicas: this.#endpoints(replicas.locate(group).view().voters),
-          }
+      replicas.route(group, 'addressed').mayForward
+        ? { leaderId: await this.#leaderOf(group), replicas: this.#endpoints(replicas.hostsOf(group)) }
         : null,
     );
     handleControl(messenger, controlMessages.topology, () => {
@@ -237,10 +234,10 @@ export class QueryServer {
     return this.#isElsewhere(group) ? locator.findLeader() : locator.report().leaderId;
   }
 
-  /** Whether the group is a placed shard that only other nodes can serve. */
+  /** Whether this node has to forward a call whose sender takes it for a host. */
   #isElsewhere(group: number): boolean {
-    const { replicas } = this.#options;
-    return replicas.isPlaced(group) && replicas.serving(group) === null;
+    const { mayForward, replica } = this.#options.replicas.route(group, 'addressed');
+    return mayForward && replica === null;
   }
 
   /** Null: the sender may read the group's database through this node. */
@@ -377,7 +374,7 @@ export class QueryServer {
     }
     const { replicas } = this.#options;
     const replica = group === undefined ? null : replicas.serving(group);
-    const via = group !== undefined && replicas.isPlaced(group) ? group : requested;
+    const via = group !== undefined && this.#isElsewhere(group) ? group : requested;
     if (replica === null && role === 'node' && via === requested)
       throw managerError(
         'MANAGER_NO_ENDPOINT',

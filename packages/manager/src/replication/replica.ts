@@ -7,7 +7,14 @@ import { Freshness } from './freshness.ts';
 import { Handoff } from './handoff.ts';
 import type { Committed, CompleteLog } from './ports.ts';
 import type { LongWrites } from './progress/long-writes.ts';
-import { type CommandSource, Proposer, type ProposerOptions, withCommand } from './proposals/proposer.ts';
+import { rejectionIndex } from './proposals/write-outcome.ts';
+import {
+  type CommandSource,
+  type Detour,
+  Proposer,
+  type ProposerOptions,
+  withCommand,
+} from './proposals/proposer.ts';
 import type { Shard } from './shard.ts';
 
 const verdictPollMs = 50;
@@ -21,17 +28,30 @@ export interface CallerMark {
   readonly isRetried: boolean;
 }
 
+interface ReplicaDetour extends Detour {
+  propose(command: Uint8Array, deadline: Deadline, session?: SessionMark): Promise<Committed>;
+}
+
 export interface ReplicaOptions extends Pick<
   ProposerOptions,
-  'afterTurn' | 'attemptTimeoutMs' | 'detour' | 'release' | 'self' | 'sessionDetour' | 'sessionIds'
+  'afterTurn' | 'attemptTimeoutMs' | 'release' | 'self' | 'sessionDetour' | 'sessionIds'
 > {
   readonly clock: Clock;
+  /** The path through another member, while this replica is not in use. */
+  readonly detour?: (() => ReplicaDetour | null) | undefined;
   readonly group: number;
   readonly log: CompleteLog;
   /** The database that applies the log; undefined for another kind of state machine. */
   readonly shard: Shard | undefined;
   readonly maxStalenessMs: number;
 }
+
+/** Whether a call has ended without any effect because its replica cannot continue it, so that another member can. */
+export const isInterruption = (error: unknown): boolean =>
+  ClusterError.is(error) &&
+  error.code === 'MANAGER_REPLICA_BEHIND' &&
+  !error.stateChanged &&
+  rejectionIndex(error) === null;
 
 export class Replica {
   readonly group: number;
@@ -43,7 +63,7 @@ export class Replica {
   readonly handoff: Handoff;
   readonly #options: ReplicaOptions;
   /** Ends the waits for the write lock. */
-  readonly #lockWaits = new Set<() => void>();
+  readonly #lockWaits = new Set<(error: ClusterError) => void>();
   #isStopped = false;
   #isRetired = false;
 
@@ -80,10 +100,16 @@ export class Replica {
       const held = mark === undefined ? this.heldError(committed.result) : null;
       if (held !== null) throw held;
       return committed;
+    }).catch((error: unknown) => {
+      const detour = isInterruption(error) && mark?.isRetried !== true ? this.#options.detour?.() : null;
+      return detour?.propose(command, deadline, mark?.session) ?? Promise.reject(error);
     });
   }
 
-  /** As `propose`, and decodes the result. `decode` throws `MANAGER_DATA_HELD` for a command that the write lock has rejected. */
+  /**
+   * As `propose`, and decodes the result. `decode` throws `MANAGER_DATA_HELD` for a command that the write lock has rejected.
+   * @throws ClusterError for which `isInterruption` holds, if the write has to wait for the lock at another member.
+   */
   proposeFor<T>(
     source: CommandSource,
     deadline: Deadline,
@@ -91,6 +117,7 @@ export class Replica {
     decode: (committed: Committed) => T,
   ): Promise<T> {
     const { proposer, shard } = this;
+    if (this.#isRetired) return Promise.reject(this.#interruption());
     // The result of a write comes from this replica.
     if (shard?.isUnverified === true)
       return this.#verdict(deadline).then(() => this.proposeFor(source, deadline, mark, decode));
@@ -147,7 +174,6 @@ export class Replica {
 
   retire(): void {
     this.#isRetired = true;
-    for (const end of this.#lockWaits) end();
   }
 
   /** Names the real cause when a replica is stale because its node is fenced, or its generation is unconfirmed. */
@@ -166,10 +192,11 @@ export class Replica {
     return this.#verdict(new Deadline(this.#options.clock, timeoutMs, signal));
   }
 
-  /** Ends the calls that wait for the leader, so that they continue at another member. */
+  /** Ends the calls that wait for the leader or the write lock, so that they continue at another member. */
   interrupt(): void {
-    const problem = `The replica of Raft group ${this.group} on this node no longer follows the leader.`;
-    this.log.failCalls(managerError('MANAGER_REPLICA_BEHIND', problem));
+    const error = this.#interruption();
+    if (this.#isOutOfUse) for (const end of this.#lockWaits) end(error);
+    this.log.failCalls(error);
   }
 
   stop(): void {
@@ -194,6 +221,7 @@ export class Replica {
     const { leftMs } = deadline;
     const waitMs = isRetried ? leftMs : Math.max(leftMs / 2, leftMs - commitReserveMs);
     return this.#released({ leftMs: waitMs }).then(propose, async (cause: unknown) => {
+      if (isInterruption(cause)) throw cause;
       if (isRetried) throw deadline.error('MANAGER_QUERY_TIMEOUT', cause);
       const committed = await propose();
       if (this.heldError(committed.result) !== null) throw cause;
@@ -201,22 +229,33 @@ export class Replica {
     });
   }
 
+  get #isOutOfUse(): boolean {
+    return this.#isRetired || this.isBypassed;
+  }
+
+  #interruption(): ClusterError {
+    const problem = `The replica of Raft group ${this.group} on this node no longer follows the leader.`;
+    return managerError('MANAGER_REPLICA_BEHIND', problem);
+  }
+
   #decided(deadline: Deadline): Promise<void> | undefined {
-    const decided = this.#isRetired ? undefined : this.shard?.decided(deadline);
-    return decided && this.#untilRetired(decided);
+    const decided = this.shard?.decided(deadline);
+    return decided && this.#unlessInterrupted(decided);
   }
 
   async #released(deadline: Pick<Deadline, 'leftMs'>): Promise<boolean> {
-    if (this.#isRetired || this.shard === undefined || this.shard.watch.holderId === null) return false;
-    await this.#untilRetired(this.shard.released(deadline));
+    if (this.shard === undefined) return false;
+    if (this.#isOutOfUse) throw this.#interruption();
+    if (this.shard.watch.holderId === null) return false;
+    await this.#unlessInterrupted(this.shard.released(deadline));
     return true;
   }
 
-  /** A retired replica never sees the release of a lock. */
-  #untilRetired(wait: Promise<unknown>): Promise<void> {
+  /** A replica that no longer follows the leader never sees the release of a lock. */
+  #unlessInterrupted(wait: Promise<unknown>): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#lockWaits.add(resolve);
-      void wait.then(() => resolve(), reject).then(() => this.#lockWaits.delete(resolve));
+      this.#lockWaits.add(reject);
+      void wait.then(() => resolve(), reject).then(() => this.#lockWaits.delete(reject));
     });
   }
 

@@ -3,6 +3,8 @@
  *
  * A node can be added to a group and removed from it while it runs. Outside the Raft configuration it has no replica, and
  * calls the members instead. It keeps its Raft log open, because it may be added again. Only the replica of a placed shard is deleted.
+ *
+ * `route` is the one place that decides whether a call runs here or on another member. Its callers never ask whether a shard is placed.
  */
 import type { ClusterError } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
@@ -32,6 +34,20 @@ export interface DatabaseGroup {
   readonly name: string;
   readonly database: Database | null;
   readonly log: CompleteLog;
+}
+
+/**
+ * - `addressed`: another process has sent the call here, because it takes this node for a member.
+ * - `pinned`: the application uses the call as a barrier for this node's own state, so even a detached replica runs it.
+ * - `transaction`: the first statement of a transaction, which then stays on its replica.
+ */
+export type CallKind = 'addressed' | 'pinned' | 'transaction';
+
+export interface CallRoute {
+  /** The local replica that runs the call; null if there is none for it. */
+  readonly replica: Replica | null;
+  /** Whether this node takes the call to another member if no local replica can run it. */
+  readonly mayForward: boolean;
 }
 
 export interface ReplicasOptions {
@@ -195,21 +211,30 @@ export class Replicas {
     return group !== mainGroup && this.#options.context.shardCount !== undefined && this.#groups.has(group);
   }
 
-  /** Whether the group is a shard that only some nodes store. */
-  isPlaced(group: number): boolean {
-    return this.isCounted(group) && this.#options.arePlaced();
+  /** Where a call runs. No caller can know which nodes store a placed shard, so every node takes its calls. */
+  route(group: number, kind: CallKind): CallRoute {
+    const mayForward = this.#isPlaced(group);
+    const replica = kind === 'pinned' && !mayForward ? this.of(group) : this.serving(group);
+    if (kind !== 'transaction') return { replica, mayForward };
+    return { replica: replica?.handoff.takesTransactions === true ? replica : null, mayForward: true };
+  }
+
+  /** The members that serve the reads of a shard, this node included. A learner of a placed shard is still receiving its data. */
+  hostsOf(group: number): readonly string[] {
+    const { learners, voters } = this.locate(group).view();
+    return this.#isPlaced(group) ? voters : [...voters, ...learners];
   }
 
   /** As `of`, and null too for a placed shard that is moving to this node, or away from it. */
   usable(group: number): Replica | null {
     const replica = this.of(group);
-    if (replica === null || !this.isPlaced(group)) return replica;
+    if (replica === null || !this.#isPlaced(group)) return replica;
     const { handoff, log } = replica;
     const isLeaving = handoff.isComplete && log.status().role !== 'leader';
     return isLeaving || log.position().standing !== 'voter' || this.#isSuperseded(replica) ? null : replica;
   }
 
-  /** As `usable`, and null too while the replica is detached from its leader. */
+  /** The route of a call that may run on any member. As `usable`, and null too while the replica is detached from its leader. */
   serving(group: number): Replica | null {
     const found = this.#groups.get(group);
     return found === undefined || found.locator.isDetached ? null : this.usable(group);
@@ -256,7 +281,7 @@ export class Replicas {
       clock,
       messenger,
       dataVoters: () =>
-        this.isPlaced(parts.group) ? this.#options.reportedHosts(parts.group) : knownVoters.all(),
+        this.#isPlaced(parts.group) ? this.#options.reportedHosts(parts.group) : knownVoters.all(),
     });
     this.#locators.set(parts.group, locator);
     return locator;
@@ -271,7 +296,7 @@ export class Replicas {
   /** As `remote`, for a call of the application. @throws ClusterError `MANAGER_NOT_VOTER` if no voter is known, `MANAGER_LOG_FAILED` */
   requireRemote(group: number, what: string): RemoteLog {
     const { failure, locator } = this.#group(group);
-    if ((failure !== null && !this.isPlaced(group)) || locator.peers().length === 0)
+    if ((failure !== null && !this.#isPlaced(group)) || locator.peers().length === 0)
       throw logMissing(what, failure);
     return this.remote(group);
   }
@@ -306,6 +331,11 @@ export class Replicas {
     for (const { longWrites } of this.databases) longWrites?.stop();
     for (const locator of this.#locators.values()) locator.stop();
     for (const replica of this.all) replica.stop();
+  }
+
+  /** Whether the group is a shard that only some nodes store. */
+  #isPlaced(group: number): boolean {
+    return this.isCounted(group) && this.#options.arePlaced();
   }
 
   /**

@@ -164,13 +164,17 @@ export class Shard {
     return toPromise<void>((done) => this.watch.decided(Math.max(1, deadline.leftMs), done));
   }
 
-  /** @param current returns the current Raft log, and throws while this node is not a member. */
+  /**
+   * @param current returns the current Raft log, and throws while this node has no usable replica.
+   * @param isOwn whether a client session belongs to this node. `apply` calls it, so it must not depend on routing, or throw.
+   */
   participant(
     current: () => ShardLog,
     {
       callTimeoutMs,
       decisionTimeoutMs,
     }: { readonly callTimeoutMs: number; readonly decisionTimeoutMs: number },
+    isOwn: (clientId: number) => boolean = () => false,
   ): Participant {
     if (this.database.transactions === undefined) return unsupportedParticipant(this.name);
     const transactions = (): DatabaseTransactions => this.database.transactions as DatabaseTransactions;
@@ -192,7 +196,7 @@ export class Shard {
             },
             this.#unlessReleased(this.database, done),
           ),
-        isOwn: (clientId) => current().proposer.isOwn(clientId),
+        isOwn,
         barrier: (timeoutMs, done) =>
           void complete(
             async () => {

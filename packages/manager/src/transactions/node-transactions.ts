@@ -37,8 +37,8 @@ import {
   type Vote,
 } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
-import type { GroupLocator } from '../replication/group-locator.ts';
 import type { LogChange } from '../replication/ports.ts';
+import type { Replicas } from '../replication/replicas.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { managerError } from '../errors.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
@@ -69,11 +69,7 @@ export interface NodeTransactionsOptions {
   readonly participants: Readonly<Record<string, Participant>>;
   /** Replicated databases of this node. */
   readonly shards: readonly Shard[];
-  /** The log of a replicated database. Null: this node has no usable replica now. */
-  readonly logOf: (shard: Shard) => ShardLog | null;
-  readonly locate: (group: number) => Pick<GroupLocator, 'candidates' | 'failed'>;
-  /** Whether transactions in a placed shard have to begin at another node. */
-  readonly isElsewhere?: (group: number) => boolean;
+  readonly replicas: Pick<Replicas, 'locate' | 'of' | 'route' | 'serving' | 'usable'>;
   /** The default timeout of a transaction. */
   readonly timeoutMs: number;
   readonly onSettled: (key: PartKey, outcome: TransactionOutcome) => void;
@@ -118,6 +114,7 @@ export class NodeTransactions {
       dispatcher,
       onBug,
       onSettled,
+      replicas,
       shards,
       timeoutMs,
     } = options;
@@ -136,7 +133,11 @@ export class NodeTransactions {
     ];
     const timeouts = { callTimeoutMs: Math.min(timeoutMs, shardCallMs), decisionTimeoutMs };
     for (const shard of shards) {
-      const participant = shard.participant(() => this.#logOf(shard), timeouts);
+      const participant = shard.participant(
+        () => this.#logOf(shard),
+        timeouts,
+        (clientId) => replicas.of(shard.group)?.proposer.isOwn(clientId) === true,
+      );
       this.#shards.set(shard.name, new ShardParticipant(shard.name, participant));
     }
     this.#participations = new ParticipationEngine({
@@ -165,7 +166,7 @@ export class NodeTransactions {
       finishTimeoutMs,
       onHostFailed: (name, host) => {
         const group = this.#groupOf(name);
-        if (group !== undefined) options.locate(group).failed(host);
+        if (group !== undefined) replicas.locate(group).failed(host);
         return group !== undefined || this.#hosts(name).some((other) => other !== host);
       },
     });
@@ -215,14 +216,14 @@ export class NodeTransactions {
 
   /** Starts the recovery of in-doubt transactions, and registers this node's participants in the control store. */
   start(): void {
-    const { shards } = this.#options;
+    const { replicas, shards } = this.#options;
     this.declare();
     for (const shard of shards) {
       const settling = new HolderSettling({
         participant: shard.name,
         watch: shard.watch,
         participations: this.#participations,
-        isLeader: () => this.#options.logOf(shard)?.log.status().role === 'leader',
+        isLeader: () => replicas.of(shard.group)?.log.status().role === 'leader',
         isCoordinated: (id) => this.#isCoordinated(id),
       });
       this.#settling.set(shard.group, settling);
@@ -233,8 +234,10 @@ export class NodeTransactions {
 
   /** Lists the participants that this node hosts in its node lease, where nodes without the same `shards` find them. */
   declare(): void {
-    const { coordination, logOf, participants, shards } = this.#options;
-    const hosted = shards.filter((shard) => shard.name !== mainParticipant && logOf(shard) !== null);
+    const { coordination, participants, replicas, shards } = this.#options;
+    const hosted = shards.filter(
+      ({ group, name }) => name !== mainParticipant && replicas.usable(group) !== null,
+    );
     const names = [...Object.keys(participants), ...hosted.map(({ name }) => name)];
     const before = this.#declared;
     if (names.join() === before.names) return;
@@ -290,7 +293,7 @@ export class NodeTransactions {
   }
 
   #logOf(shard: Shard): ShardLog {
-    const log = this.#options.logOf(shard);
+    const log = this.#options.replicas.serving(shard.group);
     if (log !== null) return log;
     // Safe to retry, so the transaction starts again at another replica.
     throw managerError('MANAGER_NO_ENDPOINT', `This node has no usable replica of database ${shard.name}.`, {
@@ -301,14 +304,13 @@ export class NodeTransactions {
   #isHere(name: string): boolean {
     const shard = this.#options.shards.find((one) => one.name === name);
     if (shard === undefined) return this.#participations.has(name);
-    return this.#options.logOf(shard) !== null && this.#options.isElsewhere?.(shard.group) !== true;
+    return this.#options.replicas.route(shard.group, 'transaction').replica !== null;
   }
 
   #isMisrouted({ id, participant }: PartKey): boolean {
-    const group = this.#groupOf(participant);
     return (
-      group !== undefined &&
-      this.#options.isElsewhere?.(group) === true &&
+      this.#shards.has(participant) &&
+      !this.#isHere(participant) &&
       !this.#participations.openAt(participant).includes(id)
     );
   }
@@ -320,9 +322,9 @@ export class NodeTransactions {
 
   /** Other nodes that can act for a database, the best first. */
   #hosts(name: string): readonly string[] {
-    const { nodeId, messenger, locate, coordination } = this.#options;
+    const { nodeId, messenger, replicas, coordination } = this.#options;
     const group = this.#groupOf(name);
-    if (group !== undefined) return locate(group).candidates();
+    if (group !== undefined) return replicas.locate(group).candidates();
     const others = [...coordination.records.all(nodeLeaseRecord)]
       .filter(([node, { value }]) => node !== nodeId && !value.ended && value.participants.includes(name))
       .map(([node]) => node);

@@ -32,17 +32,14 @@ export function openTransactions({
     logger,
     participants,
     shards: replicas.databases,
-    logOf: ({ group }) => replicas.serving(group),
-    locate: (group) => replicas.locate(group),
-    isElsewhere: (group) =>
-      replicas.isPlaced(group) && replicas.serving(group)?.handoff.takesTransactions !== true,
+    replicas,
     timeoutMs: config.queryTimeoutMs,
   });
   for (const [group, log] of logs)
     log.onEvent((change) => {
       transactions.logChanged(group, change);
-      // A placed replica serves only once it is promoted.
-      if (change.type === 'MembersChanged' && replicas.isPlaced(group)) transactions.declare();
+      // A replica may serve only once it is promoted.
+      if (change.type === 'MembersChanged') transactions.declare();
     });
   replicas.onChange((group) => {
     const shard = replicas.databases.find((one) => one.group === group);

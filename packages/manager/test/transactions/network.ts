@@ -71,8 +71,7 @@ export class Network {
       dispatcher,
       participants,
       shards: [],
-      logOf: () => null,
-      locate: () => ({ candidates: () => [], failed: () => undefined }),
+      replicas: { locate: () => ({ candidates: () => [], failed: () => undefined }) } as never,
       timeoutMs,
       onSettled: ({ participant }, outcome) => void settled.push(`${participant} ${outcome}`),
       onBug: (error) => {

@@ -152,17 +152,23 @@ export class LocalReads {
   ): Promise<QueryResult | null> {
     const { attemptTimeoutMs, balancer, database, replica } = this.#options;
     let index = isLinearizable || minIndex > 0 ? this.appliedIndex : null;
-    let result = await shortRead(database, read, deadline);
-    if (result && isLinearizable && replica !== null) {
-      const readAt = index;
-      index = await this.#barrier(replica, { barrierMs: attemptTimeoutMs }, deadline).catch(() => null);
-      if (index === null) return null;
-      // Otherwise the result already has every write that was acknowledged before the call.
-      if (index !== readAt) result = await shortRead(database, read, deadline);
+    try {
+      let result = await shortRead(database, read, deadline);
+      if (result && isLinearizable && replica !== null) {
+        const readAt = index;
+        index = await this.#barrier(replica, { barrierMs: attemptTimeoutMs }, deadline).catch(() => null);
+        if (index === null) return null;
+        // Otherwise the result already has every write that was acknowledged before the call.
+        if (index !== readAt) result = await shortRead(database, read, deadline);
+      }
+      if (!result) return null;
+      balancer.countServed(undefined);
+      return this.#served(result, index);
+    } catch (error) {
+      // Its database may have closed meanwhile.
+      if (replica?.isRetired === true) return null;
+      throw error;
     }
-    if (!result) return null;
-    balancer.countServed(undefined);
-    return this.#served(result, index);
   }
 
   #served({ columns, rows }: QueryRows, index: number | null): QueryResult {

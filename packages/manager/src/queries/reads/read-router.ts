@@ -48,6 +48,8 @@ export interface ReadRouterOptions {
   readonly ping: MessengerComponent['ping'];
   /** Whether this node has stopped, so that no replica will become available. */
   readonly isStopped?: () => boolean;
+  /** Whether a read waits until its deadline while no replica can be reached, as it would on a node that has one. */
+  readonly waitsForReplica?: () => boolean;
   /** The replica in this process. */
   readonly local?: {
     readonly nodeId: string;
@@ -72,6 +74,13 @@ const isUnavailable = (error: ClusterError): boolean =>
   isUnreachable(error) ||
   /^RAFT_|^TRANSPORT_|^MANAGER_(LEFT|NOT_RUNNING|NO_ENDPOINT|REPLICA_BEHIND)$/.test(error.code);
 
+/** Whether the replica has responded, and could serve the read later: it lacks a leader, or it is moving. */
+const isNotReady = ({ code, retry }: ClusterError, { consistency, minIndex }: ReadNeeds): boolean =>
+  code.startsWith('RAFT_')
+    ? retry !== 'useless'
+    : // No replica may ever reach the index that a stale read waits for.
+      code === 'MANAGER_REPLICA_BEHIND' && (consistency === 'linearizable' || minIndex === 0);
+
 export class ReadRouter {
   readonly #options: ReadRouterOptions;
   readonly #silence: Silence;
@@ -82,22 +91,26 @@ export class ReadRouter {
   }
 
   async read(request: ReadRequest, deadline: Deadline): Promise<QueryResult> {
-    const { attemptTimeoutMs, budget, choice, clock, metrics, onUnreachable, pick } = this.#options;
+    const { attemptTimeoutMs, budget, choice, clock, metrics, onUnreachable, pick, waitsForReplica } =
+      this.#options;
     const isClient = onUnreachable !== undefined;
     const startMs = clock.nowMs();
     budget.deposit(startMs);
     const failed: string[] = [];
     let last: ClusterError | undefined;
-    /** Whether the last node failed without doing any work. */
-    let isFree = false;
+    /** Whether no node has failed yet, or the last one has without doing any work. */
+    let isFree = true;
+    /** Whether there is a reason to expect that some replica will serve the read. */
+    let isTransient = false;
     /** Read-your-writes falls back to a linearizable read once, because no replica may ever reach an index of an earlier history. */
     let fallback: 'unused' | 'next' | 'used' = 'unused';
     for (;;) {
       deadline.check('MANAGER_QUERY_TIMEOUT', last);
       const route = pick(request, failed);
       if (route === null) {
-        if (!isFree || this.#options.isStopped?.() === true)
-          throw last ?? managerError('MANAGER_NO_ENDPOINT', 'No replica is alive and connected.');
+        last ??= managerError('MANAGER_NO_ENDPOINT', 'No replica is alive and connected.');
+        const mayWait = isFree && (isTransient || waitsForReplica?.() === true);
+        if (!mayWait || this.#options.isStopped?.() === true) throw last;
         // That is transient, for example after all replicas have just started.
         failed.length = 0;
         await deadline.sleep(retryPauseMs(clock.nowMs() - startMs));
@@ -140,8 +153,12 @@ export class ReadRouter {
         fallback = 'next';
         isFree = true;
       }
+      isTransient ||= isFree || isNotReady(last, request);
       if (isFree) continue;
-      if (!budget.withdraw(clock.nowMs())) {
+      // A failover must not fail the reads that a replica would have kept waiting.
+      const mayWait = request.consistency === 'linearizable' || waitsForReplica?.() === true;
+      isFree = isNotReady(last, request) || (mayWait && isUnreachable(last));
+      if (!isFree && !budget.withdraw(clock.nowMs())) {
         metrics.add('retries_refused');
         throw last;
       }

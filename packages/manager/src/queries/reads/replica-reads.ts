@@ -12,7 +12,7 @@ import { orThrow, tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { Silence } from '../../messaging/silence.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
-import type { Replica } from '../../replication/replica.ts';
+import { isInterruption, type Replica } from '../../replication/replica.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import { databaseError, requireDatabase, rowsToSend } from '../database-error.ts';
 import type { ReadOptions } from '../options.ts';
@@ -71,16 +71,10 @@ export class ReplicaReads {
       const advice = 'Use query() for statements that write.';
       throw managerError('MANAGER_MESSAGE_INVALID', 'read() accepts read-only statements only.', { advice });
     }
+    const { mayForward, replica } = replicas.route(group, options.local === true ? 'addressed' : 'pinned');
     // A read barrier covers the index of every acknowledged write.
-    const lacksIndex =
-      level === 'stale' &&
-      minIndex > 0 &&
-      minIndex > (replicas.usable(group)?.log.position().appliedIndex ?? 0);
+    const lacksIndex = level === 'stale' && minIndex > (replica?.log.position().appliedIndex ?? 0);
     const read = { sql, params, consistency: lacksIndex ? 'linearizable' : level, priority };
-    // Programs use a read as a barrier for their local state, so a member never reads elsewhere, even if it is detached.
-    // They cannot rely on having the replica of a placed shard.
-    const staysHere = options.local !== true && !replicas.isPlaced(group);
-    const replica = staysHere ? replicas.of(group) : replicas.serving(group);
     const readElsewhere = (): Promise<QueryRows> =>
       options.local === true
         ? Promise.reject(logMissing('read', null))
@@ -89,7 +83,10 @@ export class ReplicaReads {
     try {
       return await this.#readHere(replica, read, deadline);
     } catch (error) {
-      if (!replica.isBypassed || (staysHere && replicas.of(group) === replica)) throw error;
+      const staysHere = options.local !== true && !mayForward && replicas.of(group) === replica;
+      // A replica that has just moved here may not be fresh yet.
+      const isBehind = options.local !== true && isInterruption(error) && deadline.leftMs > 0 && mayForward;
+      if (!isBehind && (staysHere || !replica.isBypassed)) throw error;
       if (minIndex > 0 && level === 'stale') read.consistency = 'linearizable';
       return readElsewhere();
     }
@@ -123,7 +120,7 @@ export class ReplicaReads {
         yield row;
       }
     } catch (error) {
-      if (hasBegun || !replicas.isPlaced(group) || !replica.isBypassed) throw error;
+      if (hasBegun || !replicas.route(group, 'pinned').mayForward || !replica.isBypassed) throw error;
       yield* this.rows(sql, params, options, reader);
     } finally {
       release();
@@ -144,7 +141,12 @@ export class ReplicaReads {
       await replica.barrier({ consistency, timeoutMs: deadline.leftMs, signal: deadline.signal });
       await replica.decided(deadline);
     } else if (!replica.isFresh) await rejectAsBehind(replica);
-    return executeRead(database, { sql, params }, deadline);
+    try {
+      return await executeRead(database, { sql, params }, deadline);
+    } catch (error) {
+      replica.assertCurrent();
+      throw error;
+    }
   }
 
   /** An attempt has no timeout of its own, so that a long query is not restarted. It ends when its node stops responding to pings. */

@@ -17,7 +17,7 @@ import { managerError } from '../../errors.ts';
 import { identityOf } from '../../messaging/writer-wire.ts';
 import type { Committed } from '../../replication/ports.ts';
 import type { CommandSource } from '../../replication/proposals/proposer.ts';
-import type { Replica } from '../../replication/replica.ts';
+import { isInterruption, type Replica } from '../../replication/replica.ts';
 import { rejectedAt } from '../../replication/proposals/write-outcome.ts';
 import type { Priority } from '../../types.ts';
 import { Admissions } from './admissions.ts';
@@ -86,8 +86,9 @@ export class WritePipeline {
       const actors = write.source === 'application' ? [actor, this.#self] : [actor];
       if (session !== undefined) await replica.proposer.authorize(session, actors, deadline);
     } catch (error) {
-      const isInterrupted = ClusterError.is(error) && error.code === 'MANAGER_REPLICA_BEHIND';
-      if (replica.isRetired || (isInterrupted && replica.isBypassed)) return this.#forward(write, deadline);
+      // The check of a replica that goes out of use is cancelled, or fails with its database.
+      const isOver = deadline.leftMs <= 0 || deadline.signal?.aborted === true;
+      if (!isOver && (replica.isRetired || replica.isBypassed)) return this.#forward(write, deadline);
       throw error;
     }
     metrics.add('writes_proposed');
@@ -178,6 +179,8 @@ export class WritePipeline {
         ? this.#queue.run(actor, deadline, propose)
         : propose());
     } catch (error) {
+      if (isInterruption(error) && (replica.isRetired || replica.isBypassed))
+        return this.#forward(write, deadline);
       // The write is in the log, and its caller learns why it has no result yet.
       if (database.obstacle?.()) deadline.check('MANAGER_QUERY_TIMEOUT', database.obstacle());
       const blocker = ClusterError.is(error) && error.retry === 'unsafe' ? replica.longWrites?.blocker : null;
