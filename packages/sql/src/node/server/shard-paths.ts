@@ -21,8 +21,8 @@ export interface ShardPath {
 }
 
 export function parsePath(url = ''): ShardPath {
-  const whole = requestTarget(url).path.replace(/(?<!\/)\/*$/, '');
   // Some clients append `/v2/pipeline` to a URL that ends with a slash.
+  const whole = requestTarget(url).path.replace(/^\/+/, '/').replace(/(?<!\/)\/*$/, '');
   const [, shard, rest] = /^\/shards\/([^/]+)\/*(.*)$/.exec(whole) ?? [];
   return shard === undefined ? { shard: null, path: whole } : { shard, path: `/${rest}` };
 }
