@@ -70,7 +70,7 @@ export class ClusterAccess {
   readonly spans: DatabaseSpans | undefined;
   readonly pragmas: PragmaRecords;
   #bound: { readonly local: LocalReplica | undefined; readonly transactions: InteractiveTransactions };
-  readonly #scripts: ScriptSupport;
+  readonly #scripts: ScriptSupport<ReadConsistency>;
   #replicaSeenMs = -Infinity;
 
   static of(cluster: SqlCluster): ClusterAccess {
@@ -84,7 +84,7 @@ export class ClusterAccess {
     this.cluster = cluster;
     this.ports = local?.ports ?? systemPorts(null);
     const clock = (this.clock = this.ports.clock);
-    this.#scripts = new ScriptSupport(cluster, () => this.#local, clock);
+    this.#scripts = new ScriptSupport<ReadConsistency>(cluster, () => this.#local, clock);
     this.spans = local?.host?.spans;
     this.pragmas = new PragmaRecords(() => this.controlStore(), this.ports, cluster.shard?.group);
     this.#bound = { local, transactions: this.#transactionsOn(local) };
@@ -125,9 +125,18 @@ export class ClusterAccess {
     return this.#local?.host?.controlStore?.() ?? null;
   }
 
-  /** Whether the cluster has reached the command version of scripts. It never goes back. */
-  supportsScripts(): true | Promise<boolean> {
-    return this.#scripts.check();
+  /** False for a custom database. */
+  get isSqlite(): boolean {
+    return this.#local !== undefined;
+  }
+
+  /**
+   * Whether the cluster has reached the command version of scripts. It never goes back.
+   * @param consistency of the read that needs to know.
+   * @throws ClusterError if no replica tells.
+   */
+  supportsScripts(consistency: ReadConsistency = 'linearizable'): true | Promise<boolean> {
+    return this.#scripts.check(consistency);
   }
 
   /** This node's replica, if it can run transactions; null on a gateway and in a mixed cluster. */

@@ -42,7 +42,7 @@ import { typedValue } from '../sqlite/rows.ts';
 import { type BoundStatement, columnName } from './bind.ts';
 import { ClusterAccess, type ReadConsistency, type SqlCluster } from './cluster.ts';
 import { isRead, isWrite, type OpenTransaction, type TransactionOptions } from './open-transaction.ts';
-import { defaultFlags, meaningOf } from './pragmas.ts';
+import { defaultFlags, dependsOnScripts, meaningOf, type PragmaMeaning } from './pragmas.ts';
 import {
   type BatchMode,
   ForeignKeyPolicy,
@@ -199,10 +199,7 @@ export class Connection {
     return this.#inOrder(async () => {
       this.#checkPermission('read');
       const control = controlStatement(sql);
-      const meaning =
-        control?.kind === 'pragma'
-          ? meaningOf(control, this.state.flags, await this.#access.supportsScripts())
-          : null;
+      const meaning = control?.kind === 'pragma' ? await this.#meaningOf(control) : null;
       if (meaning?.kind === 'answer') return meaning.result.columns.map((name) => ({ name, type: null }));
       const query = meaning?.kind === 'step' && meaning.step.kind === 'sql' ? meaning.step.sql : null;
       if (control !== null && query === null) return [];
@@ -414,8 +411,11 @@ export class Connection {
   async #inspect(sql: string, ...params: SqlStep['params']): Promise<SqlSuccess['rows']> {
     const step: SqlStep = { kind: 'sql', sql, params };
     this.#checkPermission('write');
-    // Before command version 3, the policy sees no tables, and so follows the connection's own setting.
-    if (!(await this.#access.supportsScripts())) return [];
+    // The policy sees no tables of a custom database, and so follows the connection's own setting.
+    if (!this.#access.isSqlite) return [];
+    // An emulated transaction would log the query, so it sees only what is committed.
+    if (!(await this.#access.supportsScripts()))
+      return (await runAlone(this.#access, step, true, 'linearizable')).rows;
     if (this.#open !== null) return (await this.#open.transaction.run(step)).rows;
     const script: Script = { steps: [step], counters: initialCounters, foreignKeys: 'on' };
     const { results } = await this.#access.read(script, 'linearizable');
@@ -442,8 +442,11 @@ export class Connection {
 
   async #runAlone(step: Step, writes: boolean): Promise<SqlSuccess> {
     if (writes && this.#shared !== null) await this.#loadSharedFlags();
-    if (!(await this.#access.supportsScripts()))
-      return runAlone(this.#access, step, this.state.flags.foreign_keys, this.#consistency);
+    if (!(await this.#access.supportsScripts(writes ? 'linearizable' : this.#consistency))) {
+      // As in a transaction, there is no dry run, and foreign keys stay on unless rows are at stake.
+      const checksKeys = !writes || (await this.#policy.forStatement(step, true)).foreignKeys === 'on';
+      return runAlone(this.#access, step, checksKeys, this.#consistency);
+    }
     const alone = step.kind === 'sql' ? { ...step, mayFail: true } : step;
     const run = async (foreignKeys: ForeignKeys): Promise<SqlResult> =>
       (await this.#runScript([alone], foreignKeys)).results.at(-1) ?? noRows;
@@ -540,10 +543,12 @@ export class Connection {
       return null;
     }
     if (this.#isClosed || !this.isAutocommit || steps.length === 0) return null;
-    if ((mode === 'readonly' && !steps.every(isRead)) || !(await this.#access.supportsScripts())) return null;
+    if (mode === 'readonly' && !steps.every(isRead)) return null;
     if (this.#needsStrictAlter(steps, foreignKeys)) return null;
     let outcome: ScriptOutcome;
     try {
+      if (!(await this.#access.supportsScripts(steps.every(isRead) ? this.#consistency : 'linearizable')))
+        return null;
       outcome = await this.#runScript(steps, foreignKeys);
     } catch (error) {
       const wasNotAdmitted =
@@ -685,7 +690,7 @@ export class Connection {
     const { flags } = this.state;
     if (pragma.value === null && /^(?:foreign_keys|legacy_alter_table)$/.test(pragma.name))
       await this.#loadSharedFlags();
-    const meaning = meaningOf(pragma, flags, await this.#access.supportsScripts());
+    const meaning = await this.#meaningOf(pragma);
     if (meaning.kind === 'answer') return meaning.result;
     if (meaning.kind === 'step') return this.#run(meaning.step);
     const { name, isOn } = meaning;
@@ -700,6 +705,11 @@ export class Connection {
     flags[name] = isOn;
     if (this.#refusal('write') === null) await this.#policy.pragmaSent(name, isOn);
     return noRows;
+  }
+
+  async #meaningOf(pragma: Pragma): Promise<PragmaMeaning> {
+    const hasScripts = !dependsOnScripts(pragma) || (await this.#access.supportsScripts(this.#consistency));
+    return meaningOf(pragma, this.state.flags, hasScripts);
   }
 
   #flagSteps(): readonly Step[] {

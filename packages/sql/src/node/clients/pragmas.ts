@@ -75,6 +75,9 @@ const answer = (rows: Partial<Answer> = {}): PragmaMeaning => ({
   result: { ...noRows, ...rows },
 });
 
+/** Whether {@link meaningOf} needs the right `hasScripts`. The other PRAGMAs must not wait for a replica to tell. */
+export const dependsOnScripts = ({ name }: Pragma): boolean => constantsBeforeScripts.has(name);
+
 /** @throws SqliteError for an unsupported PRAGMA */
 export function meaningOf(
   { name, value }: Pragma,

@@ -1,4 +1,7 @@
-/** Finds out whether the cluster has reached the command version of scripts. Until then, connections use `emulated-transactions.ts`. */
+/**
+ * Finds out whether the cluster has reached the command version of scripts. Until then, connections use `emulated-transactions.ts`.
+ * Only a replica that rejects a script shows that it has not. Any other failure, such as a timeout, fails the call.
+ */
 import { type Clock, ClusterError } from '@cluster/core';
 import { initialCounters, packScript, scriptSql } from '../../script.ts';
 import type { LocalReplica } from '../transactions/local-replica.ts';
@@ -10,56 +13,71 @@ import { sleep } from '../ports.ts';
  */
 const probeMs = { first: 1500, pause: 25, again: 1000 };
 
-type Query = (
+type Query<Consistency> = (
   sql: string,
-  options: { readonly params: readonly Uint8Array[]; readonly timeoutMs: number },
+  options: { readonly params: readonly Uint8Array[]; readonly consistency: Consistency },
 ) => Promise<unknown>;
 
-export class ScriptSupport {
-  readonly #cluster: { query: Query };
+/** Nodes before 0.4 take the probe for an unknown statement. */
+const isRejection = (error: unknown): boolean =>
+  ClusterError.is(error) && (error.code === 'SQL_NODES_OUTDATED' || error.code === 'SQL_NOT_ALLOWED');
+
+const isStopped = (error: unknown): boolean =>
+  ClusterError.is(error) && /^MANAGER_(?:STOPPED|NOT_RUNNING)$/.test(error.code);
+
+export class ScriptSupport<Consistency> {
+  readonly #cluster: { query: Query<Consistency> };
   readonly #local: () => LocalReplica | undefined;
   readonly #clock: Clock;
   #hasScripts = false;
-  #probe: Promise<void> | null = null;
-  #probedMs: number | null = null;
+  #agreementDueMs: number | null = null;
+  /** A replica that lags also rejects scripts, so a rejection counts only for calls with the consistency of its probe. */
+  readonly #rejectedMs = new Map<Consistency, number>();
+  readonly #probes = new Map<Consistency, Promise<void>>();
 
   /** @param local undefined: the cluster is not a manager with a `sqlite()` database, and never gets scripts. */
-  constructor(cluster: { query: Query }, local: () => LocalReplica | undefined, clock: Clock) {
+  constructor(cluster: { query: Query<Consistency> }, local: () => LocalReplica | undefined, clock: Clock) {
     this.#cluster = cluster;
     this.#local = local;
     this.#clock = clock;
   }
 
-  /** Once it is true, it stays true. */
-  check(): true | Promise<boolean> {
-    this.#hasScripts ||= this.#local()?.supportsScripts === true;
-    return this.#hasScripts || this.#probeIfDue();
+  /** Once it is true, it stays true. @throws ClusterError as a read with this consistency. */
+  check(consistency: Consistency): true | Promise<boolean> {
+    return this.#isKnown() || this.#probeIfDue(consistency);
   }
 
-  async #probeIfDue(): Promise<boolean> {
+  #isKnown(): boolean {
+    return (this.#hasScripts ||= this.#local()?.supportsScripts === true);
+  }
+
+  async #probeIfDue(consistency: Consistency): Promise<boolean> {
     if (this.#local() === undefined) return false;
-    if (this.#probedMs === null || this.#clock.nowMs() >= this.#probedMs + probeMs.again)
-      await (this.#probe ??= this.#runProbe());
+    if (this.#clock.nowMs() < (this.#rejectedMs.get(consistency) ?? -Infinity) + probeMs.again) return false;
+    const probe =
+      this.#probes.get(consistency) ??
+      this.#probe(consistency).finally(() => this.#probes.delete(consistency));
+    this.#probes.set(consistency, probe);
+    await probe;
     return this.#hasScripts;
   }
 
-  async #runProbe(): Promise<void> {
-    const [clock, cluster] = [this.#clock, this.#cluster];
-    const dueMs = clock.nowMs() + (this.#probedMs === null ? probeMs.first : 0);
+  async #probe(consistency: Consistency): Promise<void> {
+    const clock = this.#clock;
+    const dueMs = (this.#agreementDueMs ??= clock.nowMs() + probeMs.first);
     const params = [packScript({ steps: [], counters: initialCounters, foreignKeys: 'on' })];
-    for (;;) {
-      const failure: unknown = await cluster
-        .query(scriptSql('read'), { params, timeoutMs: probeMs.again })
-        .then(
-          () => null,
-          (error: unknown) => error,
-        );
-      this.#hasScripts = failure === null || this.#local()?.supportsScripts === true;
-      const isStopped = ClusterError.is(failure) && /^MANAGER_(?:STOPPED|NOT_RUNNING)$/.test(failure.code);
-      if (this.#hasScripts || isStopped || clock.nowMs() >= dueMs) break;
-      await sleep(clock, probeMs.pause);
+    for (; ; await sleep(clock, probeMs.pause)) {
+      try {
+        await this.#cluster.query(scriptSql('read'), { params, consistency });
+        this.#hasScripts = true;
+        return;
+      } catch (error) {
+        if (this.#isKnown()) return;
+        if (!isStopped(error) && clock.nowMs() < dueMs) continue;
+        if (!isRejection(error)) throw error;
+        this.#rejectedMs.set(consistency, clock.nowMs());
+        return;
+      }
     }
-    this.#probedMs = clock.nowMs();
-    this.#probe = null;
   }
 }
