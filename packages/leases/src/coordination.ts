@@ -312,13 +312,12 @@ export class Coordination {
     else this.#request(node, { type: 'version' }, this.#options.timings.callMs, done);
   }
 
-  /** Every release answers `version`, which tells an older node from an unreachable one. */
+  /** Only a node that rejects the request is older. Any other failure, such as a timeout, says nothing about its release. */
   #supportsFenceEra(node: string, done: Done<boolean>): void {
-    this.#versionOf(node, (reached) => {
-      if (!reached.ok) return done(reached);
-      this.#request(node, { type: 'fenceEra' }, this.#options.timings.callMs, ({ ok }) =>
-        done({ ok: true, value: ok }),
-      );
+    this.#request(node, { type: 'fenceEra' }, this.#options.timings.callMs, (outcome) => {
+      if (outcome.ok) return done(outcome);
+      const { code, remoteCode = code }: ClusterError & { readonly remoteCode?: string } = outcome.error;
+      done(remoteCode === 'MANAGER_MESSAGE_REFUSED' ? { ok: true, value: false } : outcome);
     });
   }
 

@@ -72,3 +72,17 @@ it('a raise waits for the upgrade of an older node, and locks work meanwhile', a
   await pass(11_000);
   expect((await settle(a.leases.acquire('after'))).fence).toBeGreaterThan(floor);
 });
+
+it('a timeout does not make a node count as older', async () => {
+  const { a, b, settle } = twoNodes();
+  await settle(a.leases.acquire('other'));
+  const answer = a.answer.bind(a);
+  let timeouts = 2;
+  vi.spyOn(a, 'answer').mockImplementation((bytes, done) =>
+    decodeQuestion(bytes).type === 'fenceEra' && timeouts-- > 0
+      ? done({ ok: false, error: failure('TRANSPORT_TIMEOUT', 'unsafe') })
+      : answer(bytes, done),
+  );
+  b.fencing.raiseAbove(floor);
+  expect((await settle(b.leases.acquire('job'), 2000)).fence).toBeGreaterThan(floor);
+});

@@ -1,6 +1,8 @@
 /** The other nodes and their claims, according to gossip. */
+import type { TimerHandle } from '@cluster/core';
 import { smallClusterNodesMax } from '../base/cluster-size.ts';
 import type { CompleteContext } from '../context.ts';
+import { asClusterError } from '../errors.ts';
 import { isManager, tagNames } from '../membership/node-info.ts';
 import type { MembershipPort, MemberView } from '../membership/ports.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
@@ -17,6 +19,8 @@ export interface GossipPeersOptions {
 
 /** An old release discards its log when it joins a cluster, so it is asked again after this many surveys. */
 const surveysPerAnswer = 5;
+/** Until a node that has not responded is asked again. */
+const retryMs = 1000;
 
 interface Answer {
   /** Null while the node has never answered. */
@@ -40,10 +44,17 @@ export class GossipPeers {
   readonly #answers = new Map<string, Answer>();
   /** The last list. A peer that has not changed stays the same object, so two observations compare quickly. `tags` is null for an inferred claim, which can change without them. */
   #listed = new Map<string, { readonly peer: Peer; readonly tags: MemberView['tags'] | null }>();
+  #retry: TimerHandle | null = null;
+  #isStopped = false;
 
   constructor(options: GossipPeersOptions, onAnswer: () => void) {
     this.#options = options;
     this.#onAnswer = onAnswer;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#retry?.cancel();
   }
 
   /** Whether the last list had this live member as it is now, or newer. */
@@ -103,21 +114,31 @@ export class GossipPeers {
       // One request at a time.
       this.#answers.set(process, { ...known, surveysLeft: Infinity });
       void this.#ask(id).then((claim) => {
-        this.#answers.set(process, { claim, surveysLeft: surveysPerAnswer });
-        return this.#onAnswer();
+        const surveysLeft = claim === null ? 0 : surveysPerAnswer;
+        this.#answers.set(process, { claim: claim ?? known.claim, surveysLeft });
+        return claim === null ? this.#surveyLater() : this.#onAnswer();
       });
     }
     return known.claim;
   }
 
-  async #ask(id: string): Promise<LogClaim> {
+  #surveyLater(): void {
+    if (this.#isStopped) return;
+    this.#retry ??= this.#options.context.clock.setTimer(retryMs, () => {
+      this.#retry = null;
+      this.#onAnswer();
+    });
+  }
+
+  /** Null: it has not responded, which says nothing about its log. */
+  async #ask(id: string): Promise<LogClaim | null> {
     try {
       const question = { kind: 'ReplicationLog' as const, fromIndex: 0, term: 0, entries: [] };
       await this.#options.dispatcher.send(id, question, { timeoutMs: 2000, failFast: true });
       // Such a node keeps its log, whether or not that is empty.
       return { type: 'kept', log: null, isStored: false };
-    } catch {
-      return { type: 'none' };
+    } catch (error) {
+      return asClusterError(error).code === 'TRANSPORT_REMOTE_ERROR' ? { type: 'none' } : null;
     }
   }
 }

@@ -195,6 +195,7 @@ export class NodeBootstrap {
     this.#engine.stop();
     this.#rejoin.stop();
     this.#census.stop();
+    this.#peers.stop();
     this.gate.stop();
   }
 
