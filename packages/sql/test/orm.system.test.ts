@@ -314,3 +314,37 @@ it('in a mixed cluster, foreign keys off neither cascade nor lose updates', asyn
   );
   expect(upgrading.database?.rules?.current()).toBe(2);
 });
+
+it.each(['execute', 'batch', 'transaction'] as const)(
+  'in a mixed cluster, a table rebuild by %s over HTTP keeps the child rows',
+  async (way) => {
+    const served = await serveSql(upgrading, { bind: '127.0.0.1:0' });
+    cluster.defer(() => served.close());
+    const client = createClient({ url: served.url });
+    await client.executeMultiple(`CREATE TABLE ${way}s (id INTEGER PRIMARY KEY); INSERT INTO ${way}s VALUES (1);
+      CREATE TABLE ${way}_notes (id REFERENCES ${way}s ON DELETE CASCADE); INSERT INTO ${way}_notes VALUES (1)`);
+    const rebuild = [
+      'CREATE TABLE next (id INTEGER PRIMARY KEY)',
+      `INSERT INTO next SELECT * FROM ${way}s`,
+      `DROP TABLE ${way}s`,
+      `ALTER TABLE next RENAME TO ${way}s`,
+    ];
+    await client.execute('PRAGMA foreign_keys = OFF');
+    const send = {
+      execute: async () => {
+        for (const sql of rebuild) await client.execute(sql);
+      },
+      batch: () => client.batch(rebuild),
+      transaction: async () => {
+        const transaction = await client.transaction();
+        await transaction.executeMultiple(rebuild.join(';')).finally(() => transaction.close());
+      },
+    };
+    expect(await send[way]().then(() => 'done', String)).toMatch(
+      way === 'transaction' ? 'could not be replayed' : 'done',
+    );
+    expect((await client.execute(`SELECT id FROM ${way}_notes JOIN ${way}s USING (id)`)).rows).toHaveLength(
+      1,
+    );
+  },
+);

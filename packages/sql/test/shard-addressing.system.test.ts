@@ -446,6 +446,8 @@ describe('a request target in absolute form', () => {
 
   it.each([
     ['POST', '/v2/pipeline', '"g0"'],
+    ['POST', '//v3/pipeline', '"g0"'],
+    ['POST', '//shards/shard-3//v3/pipeline', '"g3"'],
     ['POST', '/shards/shard-3/v3/pipeline?a=/b', '"g3"'],
     ['GET', `/shards?key=${shardKey}`, '"shard-4"'],
   ])('routes %s %s', async (method, path, expected) => {
