@@ -68,7 +68,7 @@ const ways: Record<string, Send> = {
   rollback: inTransaction('rollback'),
 };
 
-async function contentOf(client: Client): Promise<unknown> {
+export async function contentOf(client: Client): Promise<unknown> {
   const objects = await client.execute('SELECT name, type, sql FROM sqlite_schema ORDER BY name');
   const queries = objects.rows
     .filter(({ type }) => type === 'table')

@@ -49,7 +49,7 @@ import {
   oneConnectionAdvice,
   type PolicyState,
 } from './rebuilds/foreign-key-policy.ts';
-import { SharedFlags } from './rebuilds/shared-flags.ts';
+import { SharedFlags, type SharedState } from './rebuilds/shared-flags.ts';
 import { TransactionHistory } from './rebuilds/transaction-history.ts';
 import { databaseNameOf } from './selected-database.ts';
 import { SqliteError, succeeded } from './sqlite-error.ts';
@@ -77,7 +77,7 @@ interface StreamOptions {
 }
 
 /** What a connection remembers between transactions. */
-export interface ConnectionState extends PolicyState {
+export interface ConnectionState extends PolicyState, SharedState {
   counters: Counters;
 }
 
@@ -156,7 +156,7 @@ export class Connection {
     this.#transactionMaxMs = transactionMaxMs;
     this.#consistency = consistency;
     this.#shared =
-      client !== null && sharedPragmas.includes(client) ? new SharedFlags(this.#access, client) : null;
+      client !== null && sharedPragmas.includes(client) ? new SharedFlags(this.#access, client, state) : null;
     this.#policy = new ForeignKeyPolicy({
       access: this.#access,
       client,
@@ -369,6 +369,7 @@ export class Connection {
           this.state.flags.legacy_alter_table ? { ...strictAlterTable, value: 1 } : strictAlterTable,
         );
       }
+      if (writes && this.#shared !== null) await this.#shared.check(step, this.#inspect.bind(this));
       return await this.#runInTransaction(open, step);
     } catch (error) {
       // A failed write may have kept some of its changes.
@@ -441,7 +442,10 @@ export class Connection {
   }
 
   async #runAlone(step: Step, writes: boolean): Promise<SqlSuccess> {
-    if (writes && this.#shared !== null) await this.#loadSharedFlags();
+    if (writes && this.#shared !== null) {
+      await this.#loadSharedFlags();
+      await this.#shared.check(step, this.#inspect.bind(this));
+    }
     if (!(await this.#access.supportsScripts(writes ? 'linearizable' : this.#consistency))) {
       // As in a transaction, there is no dry run, and foreign keys stay on unless rows are at stake.
       const checksKeys = !writes || (await this.#policy.forStatement(step, true)).foreignKeys === 'on';
@@ -471,9 +475,9 @@ export class Connection {
     if (this.#shared === null) return;
     this.#checkPermission('read');
     if (!(await this.#access.supportsScripts())) throw outdated();
-    const shared = await this.#shared.read();
-    this.state.flags.legacy_alter_table = shared.legacy_alter_table;
-    if (this.isAutocommit) this.state.flags.foreign_keys = shared.foreign_keys;
+    await this.#shared.load(
+      this.isAutocommit ? ['foreign_keys', 'legacy_alter_table'] : ['legacy_alter_table'],
+    );
   }
 
   /** Whether the steps need {@link strictAlterTable}, and so an interactive transaction. */
@@ -545,6 +549,7 @@ export class Connection {
     if (this.#isClosed || !this.isAutocommit || steps.length === 0) return null;
     if (mode === 'readonly' && !steps.every(isRead)) return null;
     if (this.#needsStrictAlter(steps, foreignKeys)) return null;
+    if (steps.some((step) => this.#shared?.mayRefuse(step) === true && isWrite(step))) return null;
     let outcome: ScriptOutcome;
     try {
       if (!(await this.#access.supportsScripts(steps.every(isRead) ? this.#consistency : 'linearizable')))

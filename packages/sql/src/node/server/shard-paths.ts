@@ -22,7 +22,9 @@ export interface ShardPath {
 
 export function parsePath(url = ''): ShardPath {
   // Some clients append `/v2/pipeline` to a URL that ends with a slash.
-  const whole = requestTarget(url).path.replace(/^\/+/, '/').replace(/(?<!\/)\/*$/, '');
+  const whole = requestTarget(url)
+    .path.replace(/^\/+/, '/')
+    .replace(/(?<!\/)\/*$/, '');
   const [, shard, rest] = /^\/shards\/([^/]+)\/*(.*)$/.exec(whole) ?? [];
   return shard === undefined ? { shard: null, path: whole } : { shard, path: `/${rest}` };
 }

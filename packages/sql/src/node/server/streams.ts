@@ -7,7 +7,7 @@
  * survive the loss of the stream.
  *
  * A stateless stream with foreign keys off also carries its ID for `ForeignKeyPolicy`. Nodes of 0.6 would reject a longer stateless baton,
- * so this one has the form that they forward to the node that issued it.
+ * so this one has the form that they forward to the node that issued it. With shared flags, the ID also tells which ones the stream has set.
  *
  * The baton of a shard's stream ends with `@` and the name of the shard, and is valid only there.
  */
@@ -26,6 +26,7 @@ import { LostConnection } from './expired-streams.ts';
 import { errorOf, type HranaOptions, HranaStream } from './hrana.ts';
 import { HttpError } from './http-error.ts';
 import type { Flag } from '../clients/pragmas.ts';
+import type { SharedPragma } from '../clients/rebuilds/pragma-records.ts';
 import { type OnRejected, rejectionRecorder } from './rejections.ts';
 import { ignoresShardOption } from '../clients/selected-database.ts';
 import { type Caller, callerOf, managerOf } from './shard-paths.ts';
@@ -42,6 +43,8 @@ const fresh = 'fresh';
 const flagOrder: readonly Flag[] = ['foreign_keys', 'defer_foreign_keys', 'legacy_alter_table'];
 const stateless = /^state:(-?\d{1,19}):(\d{1,18}):([01]{3})$/;
 const withKeysOff = /^node:[^:]+:off\.([\w-]{1,32})\.([01]):(state:.*)$/;
+const sharedOrder: readonly SharedPragma[] = ['foreign_keys', 'legacy_alter_table'];
+const withSetter = /^node:[^:]+:[\w-]+\.(\w+)-([01]{2})\.1:/;
 const shardSuffix = /@([\w-]{1,32})$/;
 
 /** The name of the database in which the stream runs. */
@@ -51,6 +54,17 @@ function batonOf({ counters, flags }: ConnectionState): string {
   const bits = flagOrder.map((name) => Number(flags[name])).join('');
   return `state:${counters.lastInsertRowid}:${counters.changes}:${bits}`;
 }
+
+function setterIn(baton: string): ConnectionState['setter'] {
+  const [, id, bits = ''] = withSetter.exec(baton) ?? [];
+  return id === undefined ? undefined : { id, names: sharedOrder.filter((_, at) => bits[at] === '1') };
+}
+
+/** It ends as if the stream had written, so that a node of 0.8 only passes it on. */
+const suffixOf = (setter: ConnectionState['setter']): string =>
+  setter === undefined
+    ? ''
+    : `.${setter.id}-${sharedOrder.map((name) => Number(setter.names.includes(name))).join('')}.1`;
 
 const initialBaton = batonOf(newConnectionState());
 
@@ -64,6 +78,8 @@ function stateOf(given: string): ConnectionState | null {
   const { flags } = newConnectionState();
   for (const [at, name] of flagOrder.entries()) flags[name] = bits[at] === '1';
   const counters = { lastInsertRowid: BigInt.asIntN(64, BigInt(rowId)), changes: BigInt(changes) };
+  const setter = setterIn(baton);
+  if (setter !== undefined) return { counters, flags, setter };
   return { counters, flags, keysOff: id === undefined ? undefined : { id, hasWritten: hasWritten === '1' } };
 }
 
@@ -217,8 +233,8 @@ export class Streams {
 
   /** As {@link open}, in place of an expired stream. It gets a new baton only by executing `ROLLBACK`. @throws HttpError */
   replace(baton: string, caller: Caller): HranaStream {
-    const state = stateOf(baton.split(':').slice(3).join(':')) ?? undefined;
-    const stream = this.open(caller, state, undefined, LostConnection);
+    const state = stateOf(baton.split(':').slice(3).join(':')) ?? newConnectionState();
+    const stream = this.open(caller, { ...state, setter: setterIn(baton) }, undefined, LostConnection);
     this.#replaced.set(stream, baton);
     return stream;
   }
@@ -248,9 +264,11 @@ export class Streams {
 
   #batonFor({ connection, store }: HranaStream): string {
     const baton = batonOf(connection.state);
-    const { keysOff } = connection.state;
+    const { keysOff, setter } = connection.state;
     const atNode = (middle: string): string => `node:${this.#cluster.nodeId ?? '-'}:${middle}:${baton}`;
-    if (!connection.isAutocommit || store.size > 0) return atNode(randomBytes(24).toString('base64url'));
+    if (!connection.isAutocommit || store.size > 0)
+      return atNode(randomBytes(24).toString('base64url') + suffixOf(setter));
+    if (setter !== undefined) return atNode(`off${suffixOf(setter)}`);
     if (keysOff !== undefined) return atNode(`off.${keysOff.id}.${Number(keysOff.hasWritten)}`);
     return baton === initialBaton ? fresh : baton;
   }

@@ -9,6 +9,10 @@ export type Query = (sql: string, ...params: SqlValue[]) => Promise<readonly (re
 const keysOf = (table: string): string => `SELECT 1 FROM pragma_foreign_key_list(${table})`;
 const keysTo = `FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k
   WHERE s.type = 'table' AND s.sql LIKE '%references%' AND lower(s.name) <> ?1 AND lower(k."table") = ?1`;
+/** The parent and the child of each foreign key that has an action. */
+const keysWithActions = `SELECT lower(k."table"), lower(s.name)
+  FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k
+  WHERE s.type = 'table' AND (k.on_delete NOT IN ('NO ACTION', 'RESTRICT') OR k.on_update NOT IN ('NO ACTION', 'RESTRICT'))`;
 
 /** Whether other tables refer to this one, and whether it has foreign keys itself. */
 export async function rolesOf(query: Query, table: string): Promise<Record<'isParent' | 'isChild', boolean>> {
@@ -68,9 +72,7 @@ export async function restrictsItself(query: Query, table: string, isUsed = fals
 
 /** The names, and those of all tables that a write to one of them can reach through foreign keys and triggers. */
 export async function withDependents(query: Query, names: readonly string[]): Promise<ReadonlySet<string>> {
-  const keys = await query(`SELECT lower(k."table"), lower(s.name)
-    FROM sqlite_schema AS s, pragma_foreign_key_list(s.name) AS k
-    WHERE s.type = 'table' AND (k.on_delete NOT IN ('NO ACTION', 'RESTRICT') OR k.on_update NOT IN ('NO ACTION', 'RESTRICT'))`);
+  const keys = await query(keysWithActions);
   const triggers = await query("SELECT lower(tbl_name), sql FROM sqlite_schema WHERE type = 'trigger'");
   const reached = new Set(names);
   for (const name of reached) {
@@ -79,6 +81,14 @@ export async function withDependents(query: Query, names: readonly string[]): Pr
       if (table === name) for (const other of outlineOf(String(sql)).targets) reached.add(other);
   }
   return reached;
+}
+
+/** Whether a write to the table may run a foreign key action. @param onlyInserts whether the statement itself changes no existing row. */
+export async function mayRunActions(query: Query, table: string, onlyInserts: boolean): Promise<boolean> {
+  const mayChangeRows = `SELECT 1 FROM sqlite_schema WHERE lower(tbl_name) = ? AND (type = 'trigger' OR sql LIKE '%replace%')`;
+  if (onlyInserts && (await query(mayChangeRows, table)).length === 0) return false;
+  const reached = await withDependents(query, [table]);
+  return (await query(keysWithActions)).some(([parent]) => reached.has(String(parent)));
 }
 
 /** Whether any row violates a foreign key. Also true if that cannot be checked, as with a foreign key mismatch. */
