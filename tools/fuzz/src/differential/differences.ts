@@ -8,6 +8,7 @@ export const differences = {
   staleSnapshot: 'continues if its queries still return the same rows',
   counters: 'A failed statement, DDL, an FTS5 update or its flush does not set',
   rebuild: 'A batch or script that drops a table with foreign keys off',
+  otherStream: 'can apply to a table rebuild on another connection of its token',
   rename: 'succeeds although a view or trigger refers to a missing table',
   connectionPerCall: 'Each call of `libsqlClient()` has its own connection',
   integralNumber: 'an integral number binds as INTEGER',

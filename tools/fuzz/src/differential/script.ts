@@ -51,6 +51,8 @@ interface Party {
 export class Script {
   /** Whether the connections of the plain file may have different statistics. */
   hasAnalyzed = false;
+  /** Whether a stream has sent a PRAGMA that the cluster records for its token. */
+  hasSentPragma = false;
   readonly #prng: Prng;
   readonly #parties: readonly Party[];
   readonly #count: Count;
@@ -133,6 +135,10 @@ export class Script {
       !plain.checksForeignKeys
     )
       return this.#count('rebuild');
+    const mayRebuild = steps.some(({ sql }) => /DROP TABLE| RENAME TO |INSERT .* FROM /.test(sql));
+    if (this.hasSentPragma && mayRebuild && session.isStream && plain.checksForeignKeys)
+      return this.#count('otherStream');
+    this.hasSentPragma ||= steps.some(({ sql }) => /PRAGMA (?:foreign_keys|legacy_alter_table) =/.test(sql));
     const mustWait =
       (this.#holder ?? party) !== party && (kind === 'batch' || steps.some((step) => step.kind === 'write'));
     // A statement that does not compile may fail before or after the lock is released.

@@ -4,9 +4,9 @@
  * `differences.ts` lists.
  */
 import { join } from 'node:path';
-import type { Prng } from '@cluster/core';
+import { type Prng, toPromise } from '@cluster/core';
 import { libsqlClient } from '@cluster/sql';
-import { DatabaseFile } from '@cluster/sql/internal';
+import { ClusterAccess, DatabaseFile } from '@cluster/sql/internal';
 import { contentsOf, Plain } from '../differential/plain.ts';
 import { counted, Inconclusive, Script, textOf } from '../differential/script.ts';
 import { ClientSession, type Session, StreamSession } from '../differential/sessions.ts';
@@ -92,10 +92,18 @@ class Differential implements FuzzSubject {
     if (script.hasAnalyzed) for (const plain of plains) plain.reloadStatistics();
     await Promise.all(pairs.map(({ session }) => session.close()));
     const member = prng.pick(members) as Member;
+    if (script.hasSentPragma) await forgetPragmas(member.node);
     await member.node.manager.read('SELECT 1');
     const [ours, theirs] = [member.file, file].map((one) => textOf(contentsOf(one)));
     script.demand(ours === theirs, () => `the final contents are ${ours}, and in SQLite ${theirs}`);
   }
+}
+
+/** All scripts use one token, and must not inherit its records: see `otherStream` of `differences.ts`. */
+async function forgetPragmas({ manager }: ServedNode): Promise<void> {
+  const store = ClusterAccess.of(manager).controlStore();
+  const remove = ['sql-pragmas/foreign_keys', 'sql-pragmas/legacy_alter_table'];
+  if (store !== null) await toPromise((done) => store.commit({ if: [], put: [], remove }, done));
 }
 
 function sessionOf(prng: Prng, members: readonly Member[], name: string): Session {

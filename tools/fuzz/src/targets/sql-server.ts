@@ -6,7 +6,6 @@ import { setTimeout } from 'node:timers/promises';
 import { silentLogger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { sqlite, type SqliteDatabase } from '@cluster/sql';
-import { ClusterAccess } from '@cluster/sql/internal';
 import { serveSql, type SqlServer } from '@cluster/sql/server';
 import { HranaConnection } from './hrana-client.ts';
 
@@ -67,7 +66,7 @@ export class ServedNode {
       nodes.push(node);
     }
     for (const { manager } of nodes)
-      while (!(await ClusterAccess.of(manager).supportsScripts())) await setTimeout(20);
+      while (manager.database?.rules?.current() !== manager.database?.rules?.newest) await setTimeout(20);
     return nodes;
   }
 
