@@ -148,7 +148,15 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     shardOf: { ...waitRules, group, shardKey: shardKeyRule, name: rules.name },
     paths: waitRules,
     status: waitRules,
-    backup: { signal: rules.signal, stale: rules.flag },
+    backup: {
+      signal: rules.signal,
+      stale: rules.flag,
+      omit: {
+        accepts: (value) =>
+          Array.isArray(value) && value.every((group) => Number.isSafeInteger(group) && group > 0),
+        expected: 'an array of the Raft group numbers of shards',
+      },
+    },
     planShardRecovery: recovering,
     recoverShard: recovering,
     dumpTrace: { values: rules.flag },

@@ -8,12 +8,12 @@ import type { MessengerComponent } from './messaging/ports.ts';
 import type { BalancerComponent } from './queries/ports.ts';
 import type { QuorumComponent } from './quorum/ports.ts';
 import type { RaftChannel } from './replication/application-channel-adapter.ts';
-import type { BackupOptions } from './backup/backup.ts';
+import type { BackupRequest } from './backup/backup.ts';
 import type { ShardHostComponent } from './replication/hosting/ports.ts';
 import type { LogComponent } from './replication/ports.ts';
 import type { ShardTargets } from './replication/targets/shard-targets.ts';
 
-export type TakeBackup = (options: BackupOptions) => AsyncIterable<Uint8Array>;
+export type TakeBackup = (options: BackupRequest) => AsyncIterable<Uint8Array>;
 import type { Namesakes } from './removals/namesakes.ts';
 import type { TombstoneFile } from './removals/tombstone-file.ts';
 import type { CatalogueComponent } from './replication/catalogue/ports.ts';

@@ -5,6 +5,7 @@ export const raftErrors = {
   RAFT_ABORTED: "The call's signal was aborted. `retry` says whether the command may have been proposed.",
   RAFT_ARGUMENT_INVALID: 'An argument is invalid. Nothing has changed.',
   RAFT_BACKUP_DAMAGED: 'The backup file is corrupt or truncated.',
+  RAFT_BACKUP_PARTIAL: 'The backup lacks Raft groups, and the restore was not told to start them empty.',
   RAFT_BUG: 'The replica has stopped because of a bug.',
   RAFT_BUSY: 'Backpressure: too many proposals or reads are in flight. The call was rejected.',
   RAFT_CHANGES_GONE: 'The requested index has been compacted into a snapshot.',

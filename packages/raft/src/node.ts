@@ -55,6 +55,7 @@ export {
   type BackupInput,
   type BackupLog,
   type BackupReadOptions,
+  type BackupVerifyOptions,
   snapshotInBackup,
   verifyBackup,
 } from './node/backup-reader.ts';

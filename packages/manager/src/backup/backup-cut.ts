@@ -20,6 +20,7 @@ import type { TransactionOutcome } from '@cluster/transactions';
 import { Deadline } from '../deadline.ts';
 import { managerError } from '../errors.ts';
 import type { CutStep, Finding } from '../messaging/backup-schemas.ts';
+import { mainGroup } from '../replication/durable-state.ts';
 import type { Shard } from '../replication/shard.ts';
 
 /** What a backup needs from distributed transactions. */
@@ -50,7 +51,7 @@ export interface CutOptions {
   readonly sources: CutPart;
   /** The number of Raft groups. */
   readonly logs: number;
-  /** The main database first, whose replica is on this node. */
+  /** The main database comes first, if it is included. Its replica is on this node. */
   readonly databases: readonly Shard[];
   /** Null without a control store, where no transaction can exist. */
   readonly transactions: BackupTransactions | null;
@@ -75,7 +76,8 @@ type Outcomes = Extract<CutStep, { readonly type: 'seal' }>['outcomes'];
  */
 export async function tryCut(options: CutOptions, attempt: number): Promise<boolean> {
   const { clock, databases, isStale, logs, setGates, signal, sources, timeMs, transactions } = options;
-  const isSeveral = logs > 1;
+  // A shard on its own may be on another node, where only its lock waits for a prepared transaction.
+  const isSeveral = logs > 1 || databases.some(({ group }) => group !== mainGroup);
   const mayLock = ({ database, name }: Shard): boolean =>
     database.transactions !== undefined && transactions?.mayLock(name) === true;
   const groups = isStale || !isSeveral ? [] : databases.filter(mayLock).map(({ group }) => group);

@@ -11,9 +11,10 @@ import { BackupSources, type WantedGroup } from './backup-sources.ts';
 import { LocalPart } from './local-part.ts';
 import { RemoteParts } from './remote-parts.ts';
 import { BackupStreams } from './backup-streams.ts';
-import { controlStoreSeed, mainGroup } from '../replication/durable-state.ts';
+import { catalogueSeedPlace, controlStoreSeed, mainGroup } from '../replication/durable-state.ts';
 import { backupOfSeed } from '../replication/raft-groups.ts';
 import type { Replicas } from '../replication/replicas.ts';
+import { unknownShard } from '../replication/shard-resolver.ts';
 import { WriteGates } from './write-gates.ts';
 import type { CatalogueComponent, PlacementFacts } from '../replication/catalogue/ports.ts';
 import { catalogueSeed } from '../replication/catalogue/catalogue-file.ts';
@@ -27,6 +28,17 @@ export interface BackupOptions {
    * contain a transaction in only some of its shards.
    */
   readonly stale?: boolean | undefined;
+  /**
+   * The Raft groups of shards to leave out, such as a lost one. The file records them. A restore refuses it unless it is told to
+   * start those shards empty, and releases before 0.9 cannot read it.
+   */
+  readonly omit?: readonly number[] | undefined;
+}
+
+/** What a node can be asked for. */
+export interface BackupRequest extends BackupOptions {
+  /** For an export: the backup has just this Raft group, and needs no other. It has none if there is no such group. */
+  readonly only?: number | undefined;
 }
 
 export interface BackupsOptions {
@@ -43,6 +55,8 @@ const attemptsMax = 8;
 const staleAdvice =
   'To accept outdated data, pass --stale or `stale: true`. An existing backup is unchanged.';
 
+const omitAdvice = 'To back up the rest without a lost shard, name it in --omit or `omit`.';
+
 export class Backups {
   readonly #options: BackupsOptions;
   readonly #streams: BackupStreams;
@@ -56,7 +70,7 @@ export class Backups {
     this.#gates = new WriteGates(options);
     this.#parts = new RemoteParts(options);
     this.#streams = new BackupStreams(options, (call) => {
-      for (const group of this.#localGroups) replicas.requireServing(group);
+      for (const group of this.#localGroups) if (this.#isWanted(group, call)) replicas.requireServing(group);
       return this.#gather(call);
     });
   }
@@ -65,10 +79,13 @@ export class Backups {
    * The bytes of a backup file: the catalogue, the kept records of the control store, the log of the main group, then that of each shard.
    * @throws ClusterError `MANAGER_BACKUP_FAILED`, `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`, `MANAGER_ABORTED`, or raft's.
    */
-  take(options: BackupOptions): AsyncGenerator<Uint8Array> {
-    const { replicas } = this.#options;
-    const missing = this.#localGroups.find(
-      (group) => (options.stale === true ? replicas.of(group) : replicas.serving(group)) === null,
+  take(options: BackupRequest): AsyncGenerator<Uint8Array> {
+    const { catalogue, replicas } = this.#options;
+    const missing = this.#localGroups.find((group) =>
+      this.#isWanted(group, options)
+        ? (options.stale === true ? replicas.of(group) : replicas.serving(group)) === null
+        : // Only a member of the main group knows the log IDs of placed shards.
+          catalogue.replicas !== null && replicas.of(group) === null,
     );
     if (missing === undefined) return this.#gather(options);
     return this.#streams.fromMember(replicas.requireRemote(missing, 'backup').failover, options);
@@ -95,34 +112,32 @@ export class Backups {
     return catalogue.replicas === null ? replicas.ids : [mainGroup];
   }
 
-  async *#gather(options: BackupOptions): AsyncGenerator<Uint8Array> {
+  #isWanted(group: number, { omit = [], only }: BackupRequest): boolean {
+    return only === undefined ? !omit.includes(group) : group === only;
+  }
+
+  async *#gather(options: BackupRequest): AsyncGenerator<Uint8Array> {
     let sources: CutPart | undefined;
     const notice = this.#notifyPlanner();
     this.#running++;
     try {
-      const { catalogue, context, keptRecords, replicas } = this.#options;
+      const { catalogue, context, replicas } = this.#options;
+      const unknown = options.omit?.find((group) => group === mainGroup || !replicas.ids.includes(group));
+      if (unknown !== undefined) throw unknownShard(unknown);
+      const ids = replicas.ids.filter((group) => this.#isWanted(group, options));
+      const omits = replicas.ids.filter((group) => !ids.includes(group));
+      const isExport = options.only !== undefined;
       const isStale = options.stale === true;
       // This only saves the snapshots. The check after the cut decides, because a shard may be added meanwhile.
-      if (catalogue.problem !== null) await catalogue.checkBackup(isStale);
-      sources = await this.#cut(options);
-      const { retired, ...contents } = await catalogue.checkBackup(isStale);
-      if (retired.length > 0)
-        context.logger.log('warn', `the backup omits the retired ${describeShards(retired)}`);
-      const { nodeId } = context;
-      // Placed shards are never retired, so at most one of the warnings applies.
-      let warning =
-        retired.length > 0 ? `The backup omits the retired ${describeShards(retired)}.` : undefined;
-      const onMissing = (): void => {
-        warning = `The backup lacks once() keys and revocations: the control store was unavailable, and ${nodeId} has no replica of it. A backup on a voter has them.`;
-      };
-      // Read after the cut, so that a job whose writes are in the backup has its once() key there too.
-      const records = controlStoreSeed(await keptRecords(isStale, onMissing));
-      const hasShards = contents.shards.length + retired.length > 0;
-      const logs = replicas.ids.length + Number(hasShards && records !== null);
-      if (hasShards)
-        yield* backupOfSeed(catalogueSeed({ ...contents, retired: [] }), { nodeId, logs, warning });
-      if (records !== null) yield* backupOfSeed(records, { nodeId, logs });
-      for (const group of replicas.ids)
+      if (!isExport && catalogue.problem !== null) await catalogue.checkBackup(isStale);
+      sources = await this.#cut(ids, options);
+      if (!isExport) yield* await this.#seeds(ids.length, omits, isStale);
+      else if (omits.length > 0)
+        yield* backupOfSeed(
+          { ...catalogueSeedPlace, commands: [] },
+          { nodeId: context.nodeId, logs: ids.length, omits },
+        );
+      for (const group of ids)
         for await (const chunk of sources.read(group)) {
           throwIfAborted(options.signal);
           yield chunk;
@@ -132,6 +147,41 @@ export class Backups {
       void notice?.close();
       await sources?.close();
     }
+  }
+
+  /** The catalogue and the kept records, which precede the logs. Call it after the cut. */
+  async #seeds(logCount: number, omits: readonly number[], isStale: boolean): Promise<readonly Uint8Array[]> {
+    const { catalogue, context, keptRecords } = this.#options;
+    const { logger, nodeId } = context;
+    const { retired, ...contents } = await catalogue.checkBackup(isStale);
+    const warnings: string[] = [];
+    if (retired.length > 0) {
+      logger.log('warn', `the backup omits the retired ${describeShards(retired)}`);
+      warnings.push(`The backup omits the retired ${describeShards(retired)}.`);
+    }
+    if (omits.length > 0) {
+      const omitted = describeShards(contents.shards.filter(({ group }) => omits.includes(group)));
+      logger.log('warn', `the backup is partial: it omits ${omitted}`);
+      warnings.push(`The backup is partial: it omits ${omitted}.`);
+    }
+    const onMissing = (): void =>
+      void warnings.push(
+        `The backup lacks once() keys and revocations: the control store was unavailable, and ${nodeId} has no replica of it. A backup on a voter has them.`,
+      );
+    // Read after the cut, so that a job whose writes are in the backup has its once() key there too.
+    const records = controlStoreSeed(await keptRecords(isStale, onMissing));
+    const hasShards = contents.shards.length + retired.length > 0;
+    const logs = logCount + Number(hasShards && records !== null);
+    const label = {
+      nodeId,
+      logs,
+      warning: warnings.join(' ') || undefined,
+      omits: omits.length > 0 ? omits : undefined,
+    };
+    return [
+      ...(hasShards ? backupOfSeed(catalogueSeed({ ...contents, retired: [] }), label) : []),
+      ...(records === null ? [] : backupOfSeed(records, { nodeId, logs })),
+    ];
   }
 
   /** An empty part on the main leader makes it suspend balancing. */
@@ -144,7 +194,10 @@ export class Backups {
     return part;
   }
 
-  async #cut({ signal, stale: isStale = false }: BackupOptions): Promise<CutPart> {
+  async #cut(
+    ids: readonly number[],
+    { only, signal, stale: isStale = false }: BackupRequest,
+  ): Promise<CutPart> {
     const { catalogue, context, replicas, transactions: given } = this.#options;
     // Every host of placed shards supports locks. One that has just started may not have read that from the control store yet.
     const transactions = given && catalogue.replicas !== null ? { ...given, mayLock: () => true } : given;
@@ -153,23 +206,25 @@ export class Backups {
       at === nodeId ? new LocalPart(this.#options, signal) : this.#parts.open(at, signal);
     const setGates = (lockId: string, isClosed: boolean): Promise<void> =>
       this.#gates.set(lockId, isClosed, replicas.all);
-    const { databases, ids } = replicas;
+    const databases = replicas.databases.filter(({ group }) => ids.includes(group));
+    // Like a read, an export relies on the log ID that this node knows, so it needs no quorum of the main group.
+    const mayBeStale = isStale || only !== undefined;
     const cut = { clock, databases, isStale, logs: ids.length, setGates, signal, transactions };
     const avoided = new Set<string>();
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const sources = new BackupSources(open, signal);
       try {
-        const facts = await this.#facts(isStale, signal);
+        const facts = await this.#facts(mayBeStale, signal);
         const wanted = ids.map((group) => this.#wanted(group, facts, isStale, avoided));
         const problem = await sources.choose(wanted, isStale);
         if (problem !== null)
           throw managerError('MANAGER_BACKUP_FAILED', problem, {
             cause: sources.failure,
-            advice: `Take the backup on a node that is ready, while every shard has a leader.${isStale ? '' : ` ${staleAdvice}`}`,
+            advice: `Take the backup on a node that is ready, while ${only === undefined ? 'every shard' : 'that database'} has a leader.${isStale ? '' : ` ${staleAdvice}`}${only === undefined && ids.length > 1 ? ` ${omitAdvice}` : ''}`,
           });
         if (await tryCut({ ...cut, sources, timeMs: wallClock.nowMs() }, attempt)) {
           // A shard may have been recovered meanwhile.
-          const now = await this.#facts(isStale, signal);
+          const now = await this.#facts(mayBeStale, signal);
           if (wanted.every(({ group, log }) => log === null || now.foundingOf(group)?.log === log))
             return sources;
         }
@@ -214,7 +269,9 @@ export class Backups {
     if (this.#localGroups.includes(group)) return { group, name, log: null, candidates: [nodeId] };
     const log = facts.foundingOf(group)?.log ?? null;
     if (log === null)
-      throw managerError('MANAGER_BACKUP_FAILED', `Cannot back up ${name}: it has not had a leader yet.`);
+      throw managerError('MANAGER_BACKUP_FAILED', `Cannot back up ${name}: it has not had a leader yet.`, {
+        advice: `Start its hosts. ${omitAdvice}`,
+      });
     const { leaderId, voters: hosts } = replicas.locate(group).view();
     // The hosts are only a hint, but every host is a member of the main group.
     const { learners = [], voters = [] } = replicas.mainLog?.status() ?? {};

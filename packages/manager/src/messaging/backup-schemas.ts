@@ -41,6 +41,13 @@ const findingSchema = z.object({
 export type Finding = z.output<typeof findingSchema>;
 export const findingsSchema = z.array(findingSchema).readonly();
 
+/** The request for a partial backup. */
+export const partialBackupSchema = z.object({
+  stale: z.boolean(),
+  omit: groups.optional(),
+  only: group.optional(),
+});
+
 export const backupStepSchema = z.object({ part: id, step: cutStepSchema });
 export const backupReadSchema = z.object({ part: id, group });
 export const backupLeaseSchema = z.object({ part: id, isNeeded: z.boolean() });

@@ -17,7 +17,7 @@ import {
 import { label } from '../config.ts';
 import { managerError } from '../errors.ts';
 import { catalogueSeed, decodeStoredCatalogue } from '../replication/catalogue/catalogue-file.ts';
-import { catalogueSeedPlace } from '../replication/durable-state.ts';
+import { catalogueSeedPlace, raftGroups } from '../replication/durable-state.ts';
 import { firstTargets } from '../replication/targets/spread.ts';
 import { hostsMax } from '../voters/hosts.ts';
 
@@ -31,6 +31,8 @@ export interface RestoreHostOptions extends BackupReadOptions {
   readonly hosts?: readonly string[] | undefined;
   /** The voters of the main group. Default: the first three hosts, sorted by ID. */
   readonly voters?: readonly string[] | undefined;
+  /** The Raft groups of the shards that a partial backup lacks. They start empty. Without this, such a backup is refused. */
+  readonly empty?: readonly number[] | undefined;
 }
 
 /** The result of `restoreHost()`. */
@@ -68,10 +70,10 @@ function sortedIds(name: string, ids: readonly string[] | undefined): readonly s
  * @throws ClusterError `MANAGER_ARGUMENT_INVALID`, or as `restoreBackup()` of `@cluster/raft/node`. No partial directory is left.
  */
 export async function restoreHost(file: BackupInput, options: RestoreHostOptions): Promise<RestoredHost> {
-  const { dataDir, hosts: given, nodeId, onWarning } = options ?? {};
+  const { dataDir, empty, hosts: given, nodeId, onWarning } = options ?? {};
   const voters = options?.voters ?? sortedIds('hosts', given).slice(0, defaultVoters);
   let placement: RestoredHost['placement'] = null;
-  const share = (seeds: readonly LogSeed[]): RestoreShare | null => {
+  const share = (seeds: readonly LogSeed[], omits: readonly number[]): RestoreShare | null => {
     const seed = seeds.find(({ folder }) => folder === catalogueSeedPlace.folder);
     const catalogue = decodeStoredCatalogue(seed?.commands[0])?.catalogue;
     if (catalogue?.replicas === undefined) {
@@ -111,11 +113,18 @@ export async function restoreHost(file: BackupInput, options: RestoreHostOptions
         return target.includes(nodeId) ? target : null;
       },
       seeds: (originOf) => [
-        catalogueSeed({ ...catalogue, origins: groups.map((group) => ({ group, origin: originOf(group) })) }),
+        catalogueSeed({
+          ...catalogue,
+          origins: groups.map((group) => ({ group, origin: originOf(group) })),
+        }),
         ...(voters.includes(nodeId) ? seeds.filter((other) => other !== seed) : []),
+        // A placed shard is never founded again, so one that the backup lacks is restored as an empty log.
+        ...omits
+          .filter((groupId) => targets.get(groupId)?.includes(nodeId))
+          .map((groupId) => ({ groupId, folder: raftGroups.shards.folder, commands: [] })),
       ],
     };
   };
-  const logs = await restoreBackup(file, { dataDir, nodeId, voters }, { onWarning, share });
+  const logs = await restoreBackup(file, { dataDir, nodeId, voters }, { empty, onWarning, share });
   return { logs, voters, placement };
 }

@@ -76,6 +76,7 @@ beforeAll(async () => {
   await cluster.world.settle(cluster.at('n1').backup('earlier'));
   for (const group of [0, 3, 4]) await cluster.queryShard('n1', group, `ADD a ${group + 1}`);
   await cluster.world.settle(cluster.at('n1').backup('file'));
+  await cluster.world.settle(cluster.at('n1').backup('partial', { omit: [4] }));
   backups = cluster.backups;
   const [writer = '', stale = ''] = cluster.hostsOf(3);
   await cluster.world.pass(1000);
@@ -95,6 +96,20 @@ async function restored(
 }
 
 describe('a restore', () => {
+  it('of a partial backup starts the omitted shard empty, and only when told to', async () => {
+    const hosts = nodes(3);
+    for (const empty of [undefined, [3]])
+      await expect(restored('n1', { hosts, empty }, 'partial')).rejects.toMatchObject({
+        code: 'RAFT_BACKUP_PARTIAL',
+      });
+    const cluster = new PlacedCluster(shards);
+    for (const id of hosts) await startOn(cluster, id, await restored(id, { hosts, empty: [4] }, 'partial'));
+    await expectValues(cluster, 'n1', { 0: 1, 3: 4 });
+    expect(await cluster.queryShard('n1', 4, 'COUNT', 40_000)).toBe(0);
+    await cluster.queryShard('n1', 4, 'ADD a 7');
+    expect(await cluster.queryShard('n2', 4, 'GET a')).toBe(7);
+  });
+
   it('spreads the shards over more hosts, in any order, and waits for those that start late', async () => {
     const cluster = new PlacedCluster(shards);
     for (const id of nodes(3)) await startOn(cluster, id, await restored(id, { hosts: nodes(6) }));

@@ -9,6 +9,17 @@ export const backupDamaged = (path: string, problem: string): ClusterError =>
     retry: 'useless',
   });
 
+export const backupPartial = (omits: readonly number[]): ClusterError =>
+  new ClusterError({
+    code: 'RAFT_BACKUP_PARTIAL',
+    fault: 'caller',
+    message: `The backup is partial: it lacks Raft group${omits.length === 1 ? '' : 's'} ${omits.join(', ')}.`,
+    advice: omits.includes(0)
+      ? 'Use a backup that has the main group. Nothing was written.'
+      : `Use a complete backup. To start those groups without their data, pass --empty ${omits.join(',')} or \`empty: [${omits.join(', ')}]\`. Nothing was written.`,
+    retry: 'useless',
+  });
+
 export const targetInUse = (dataDir: string): ClusterError =>
   new ClusterError({
     code: 'RAFT_FOLDER_NOT_EMPTY',

@@ -6,6 +6,8 @@
  *     piece    of a snapshot: bytes of its file; of a log without snapshots: (index u64 · term u64 · body)*
  *
  * The crc (CRC-32C) covers everything from the magic on. A backup without it is incomplete, and is refused as a whole.
+ *
+ * A head with `omits` has version 2, and comes first. Releases before 0.9 would ignore the field, but they refuse the version.
  */
 import { ByteReader, ByteWriter } from '../bytes.ts';
 import type { Entry, SnapshotId } from '../core/types.ts';
@@ -13,7 +15,7 @@ import { crc32c } from '../crc32c.ts';
 import { readEntry, writeEntryBody } from '../entry-codec.ts';
 
 const magic = new TextEncoder().encode('CLRFBKUP');
-const version = 1;
+const versions = { whole: 1, partial: 2 };
 
 /** What the owner of the Raft logs records in a backup. Releases up to 0.3 neither write nor read it. */
 export interface BackupLabel {
@@ -45,6 +47,8 @@ export interface BackupHead extends BackupLabel {
   readonly isSeed?: boolean | undefined;
   /** What the backup omits on purpose, for `onWarning`. Releases before 0.8 ignore it. */
   readonly warning?: string | undefined;
+  /** The Raft groups that a partial backup lacks. */
+  readonly omits?: readonly number[] | undefined;
 }
 
 /** A chunk can hold the largest possible command. Only a part of a snapshot's head, which is always one chunk, may be larger. */
@@ -58,7 +62,7 @@ export class BackupWriter {
   head(head: BackupHead): Uint8Array {
     const writer = new ByteWriter(512);
     writer.raw(magic);
-    writer.u32(version);
+    writer.u32(head.omits === undefined ? versions.whole : versions.partial);
     writer.blob(new TextEncoder().encode(JSON.stringify(head)));
     return this.#summed(writer.take());
   }
@@ -85,10 +89,11 @@ export class BackupWriter {
   }
 }
 
-/** Length of the header, according to the preamble; null if the bytes do not begin a backup of this version. */
+/** Length of the header, according to the preamble; null if the bytes do not begin a backup of a known version. */
 export function headLength(preamble: Uint8Array): number | null {
   const reader = new ByteReader(preamble.subarray(magic.length));
-  const isBackup = magic.every((byte, at) => preamble[at] === byte) && reader.u32() === version;
+  const isBackup =
+    magic.every((byte, at) => preamble[at] === byte) && Object.values(versions).includes(reader.u32());
   const length = reader.u32();
   return isBackup && !reader.failed && length > 0 && length <= pieceBytesMax ? length : null;
 }
@@ -105,9 +110,12 @@ export function decodeBackupHead(bytes: Uint8Array): BackupHead | null {
         [snapshot.index, snapshot.term, snapshot.bytes, snapshot.crc].every(isCount) &&
         snapshot.index === head.index);
     const isNamed = typeof head.nodeId === 'string' && Array.isArray(voters) && isInside(head.folder);
-    const { timeMs = 0, logs = 0, closing = [] } = head;
+    const { timeMs = 0, logs = 0, closing = [], omits = [] } = head;
     const isLabelled =
-      isCount(logs) && isTime(timeMs) && closing.every((one) => /^([0-9a-f]{2})*$/.test(one));
+      isCount(logs) &&
+      omits.every(isCount) &&
+      isTime(timeMs) &&
+      closing.every((one) => /^([0-9a-f]{2})*$/.test(one));
     return isNumbered && hasSnapshot && isNamed && isLabelled ? (head as BackupHead) : null;
   } catch {
     return null;

@@ -20,6 +20,7 @@ export const entriesOfSeed = ({ commands }: LogSeed): readonly Entry[] =>
  * The bytes of a seed in a backup. They precede those of the Raft logs.
  *
  * @param label `logs`: how many Raft logs follow. `warning`: reported when the backup is verified or restored.
+ * `omits`: the groups that the backup lacks, which makes it partial.
  */
 export function* backupOfSeed(
   seed: LogSeed,
@@ -27,12 +28,18 @@ export function* backupOfSeed(
     nodeId,
     logs,
     warning,
-  }: { readonly nodeId: string; readonly logs: number; readonly warning?: string | undefined },
+    omits,
+  }: {
+    readonly nodeId: string;
+    readonly logs: number;
+    readonly warning?: string | undefined;
+    readonly omits?: readonly number[] | undefined;
+  },
 ): Generator<Uint8Array> {
   const { groupId, folder, commands } = seed;
   // Older releases restore it as one more log, and count it.
   const asLog = { term: seedTerm, index: commands.length, snapshot: null, logs: logs + 1, isOneCut: true };
-  const head: BackupHead = { groupId, folder, nodeId, voters: [], isSeed: true, warning, ...asLog };
+  const head: BackupHead = { groupId, folder, nodeId, voters: [], isSeed: true, warning, omits, ...asLog };
   const writer = new BackupWriter();
   yield writer.head(head);
   for (const batch of batchesOf(entriesOfSeed(seed))) yield writer.piece(encodeEntries(batch));

@@ -9,8 +9,14 @@ export type BackupInput = string | AsyncIterable<Uint8Array>;
 
 /** Options of `restoreBackup` and `verifyBackup`. */
 export interface BackupReadOptions {
-  /** Called if the backup has several Raft logs that were not captured at one consistent cut, or omits a retired shard. */
+  /** Called if the backup has several Raft logs that were not captured at one consistent cut, or omits a shard. */
   readonly onWarning?: ((message: string) => void) | undefined;
+}
+
+/** Options of `verifyBackup`. */
+export interface BackupVerifyOptions extends BackupReadOptions {
+  /** Called with the Raft groups that a partial backup lacks. */
+  readonly onPartial?: ((groupIds: readonly number[]) => void) | undefined;
 }
 
 /** One Raft log in a backup. */
@@ -30,15 +36,16 @@ export interface BackupLog {
  */
 export function verifyBackup(file: BackupInput): Promise<readonly BackupLog[]>;
 /** The same, with options. It is a separate form, so that `files.map(verifyBackup)` compiles. */
-export function verifyBackup(file: BackupInput, options?: BackupReadOptions): Promise<readonly BackupLog[]>;
+export function verifyBackup(file: BackupInput, options?: BackupVerifyOptions): Promise<readonly BackupLog[]>;
 export async function verifyBackup(
   file: BackupInput,
-  { onWarning }: BackupReadOptions = {},
+  { onPartial, onWarning }: BackupVerifyOptions = {},
 ): Promise<readonly BackupLog[]> {
   calls.check('verifyBackup', { file });
   const reader = new BackupReader(file, onWarning);
   const logs: BackupLog[] = [];
-  for await (const { groupId, index, isSeed, nodeId, timeMs } of reader.logs()) {
+  for await (const { groupId, index, isSeed, nodeId, omits, timeMs } of reader.logs()) {
+    if (omits !== undefined) onPartial?.(omits);
     const pieces = reader.pieces();
     while ((await pieces.next()).done !== true);
     if (isSeed === true) continue;

@@ -77,6 +77,8 @@ export class NewLog extends NewLogWriter {
     const log = new NewLog(join(dataDir, seed.folder), seed.groupId, seedTerm, owner);
     try {
       await log.open();
+      // A log without entries would count as that of a new member, which waits for a leader.
+      if (seed.commands.length === 0 && owner.logId !== undefined) return await log.finish('restored');
       await log.append(entriesOfSeed(seed));
       await log.recordOrigin(
         owner.logId ?? originOfSeed(seed.commands.reduce((crc, command) => crc32c(command, crc), 0)),

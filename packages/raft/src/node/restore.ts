@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { calls } from '../arguments.ts';
 import { entriesIn, restoreContents } from '../backup/contents.ts';
+import { backupPartial } from '../backup/errors.ts';
 import type { BackupHead } from '../backup/format.ts';
 import type { LogOwner } from '../backup/new-log-writer.ts';
 import type { LogSeed } from '../backup/seed.ts';
@@ -31,8 +32,10 @@ export interface RestoreShare {
 
 /** Options of `restoreBackup`. */
 export interface RestoreOptions extends BackupReadOptions {
-  /** Gets the seeds of the backup before any log is written. Null restores everything. */
-  readonly share?: ((seeds: readonly LogSeed[]) => RestoreShare | null) | undefined;
+  /** The groups that may be missing. A partial backup is refused unless this names all that it lacks. It discards no group. */
+  readonly empty?: readonly number[] | undefined;
+  /** Gets the seeds of the backup, and the groups that it lacks, before any log is written. Null restores everything. */
+  readonly share?: ((seeds: readonly LogSeed[], omits: readonly number[]) => RestoreShare | null) | undefined;
 }
 
 /**
@@ -41,13 +44,13 @@ export interface RestoreOptions extends BackupReadOptions {
  * Voters that were restored from different backups refuse each other. The new log continues at a far higher index, unless the
  * state machine takes no snapshots.
  *
- * @throws ClusterError `RAFT_BACKUP_DAMAGED`, `RAFT_FOLDER_NOT_EMPTY`, `RAFT_STORAGE_FAILED`. No partial directory is
+ * @throws ClusterError `RAFT_BACKUP_DAMAGED`, `RAFT_BACKUP_PARTIAL`, `RAFT_FOLDER_NOT_EMPTY`, `RAFT_STORAGE_FAILED`. No partial directory is
  * left.
  */
 export async function restoreBackup(
   file: BackupInput,
   owner: NewLogOwner,
-  { onWarning, share: shareOf }: RestoreOptions = {},
+  { empty, onWarning, share: shareOf }: RestoreOptions = {},
 ): Promise<readonly RestoredLog[]> {
   const { dataDir, nodeId, voters } = owner ?? {};
   calls.check('restoreBackup', { file, dataDir, nodeId, voters });
@@ -56,6 +59,7 @@ export async function restoreBackup(
     const restored: RestoredLog[] = [];
     const seeds: LogSeed[] = [];
     let share: RestoreShare | null | undefined;
+    let omits: readonly number[] = [];
     let checksum: number | undefined;
     const originOf = (groupId: number): number => originOfSeed(checksumOf([checksum, groupId]));
     const ownerOf = (groupId: number): LogOwner | null => {
@@ -65,11 +69,14 @@ export async function restoreBackup(
       return own && { nodeId, voters: own, ...(groupId === 0 ? { checksum } : { logId: originOf(groupId) }) };
     };
     for await (const head of source.logs()) {
+      omits = head.omits ?? omits;
+      if (omits.some((groupId) => groupId === 0 || !Array.isArray(empty) || !empty.includes(groupId)))
+        throw backupPartial(omits);
       if (head.isSeed === true) {
         seeds.push(await readSeed(source, head));
         continue;
       }
-      if (share === undefined) share = shareOf?.(seeds) ?? null;
+      if (share === undefined) share = shareOf?.(seeds, omits) ?? null;
       checksum ??= checksumOf([head, share?.layout]);
       const own = ownerOf(head.groupId);
       if (own !== null) restored.push(await restoreOne(source, head, folder, own));

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { withElapsedTime } from '../transfer.ts';
-import { usageError, words } from '../usage.ts';
+import { integers, usageError, words } from '../usage.ts';
 import { line } from '../safe-output.ts';
 import { shardsAdvice } from '../shard-text.ts';
 
@@ -9,6 +9,7 @@ interface Options {
   readonly id: string;
   readonly voters?: readonly string[];
   readonly hosts?: readonly string[];
+  readonly empty?: readonly number[];
   readonly json?: boolean;
 }
 
@@ -29,34 +30,42 @@ export const restoreCommand: MakeCommand = ({ out, err }, done) =>
       'for a backup with a number of replicas: comma-separated IDs of the nodes that share the shards, identical for every node',
       words,
     )
+    .option(
+      '--empty <groups>',
+      'for a partial backup: comma-separated Raft group numbers of the shards that it lacks, which start empty',
+      integers(1, 0xffff_ffff),
+    )
     .option('--json', 'print one line of JSON')
-    .action(async (file: string, dataDir: string, { id: nodeId, hosts, voters: given, json }: Options) => {
-      if (given === undefined && hosts === undefined)
-        throw usageError("Required option '--voters <ids>' not specified", 'restore');
-      const { restoreHost } = await import('@cluster/manager/node');
-      const onWarning = (message: string): void => err(line`Warning: ${message}`);
-      const { logs, placement, voters } = await withElapsedTime(
-        'restoring',
-        err,
-        restoreHost(file === '-' ? process.stdin : file, {
-          dataDir,
-          nodeId,
-          hosts,
-          voters: given,
-          onWarning,
-        }),
-      );
-      if (json) out(`${JSON.stringify({ dataDir, nodeId, voters, logs, ...placement })}\n`);
-      else {
-        for (const { groupId, index, takenAt } of logs)
-          out(line`Raft group ${groupId}: restored up to entry ${index}, backed up on ${takenAt}`);
-        out(
-          placement !== null
-            ? line`${nodeId} has ${logs.length - 1} of ${placement.count} shards. Restore the same backup with the same lists on each of ${placement.hosts.join(', ')}.` +
-                line`Start ${nodeId} on ${dataDir} with --bootstrap never, --voters-expect, --shards ${placement.count} and --replicas ${placement.replicas}. If its main database is in another directory, empty that directory.`
-            : line`Start ${nodeId} on ${dataDir} with --bootstrap never, and with --voters-expect or --voters ${voters.join(',')}. If its database is in another directory, empty that directory: the database is rebuilt from the Raft log.` +
-                shardsAdvice(logs),
+    .action(
+      async (file: string, dataDir: string, { id: nodeId, empty, hosts, voters: given, json }: Options) => {
+        if (given === undefined && hosts === undefined)
+          throw usageError("Required option '--voters <ids>' not specified", 'restore');
+        const { restoreHost } = await import('@cluster/manager/node');
+        const onWarning = (message: string): void => err(line`Warning: ${message}`);
+        const { logs, placement, voters } = await withElapsedTime(
+          'restoring',
+          err,
+          restoreHost(file === '-' ? process.stdin : file, {
+            dataDir,
+            nodeId,
+            empty,
+            hosts,
+            voters: given,
+            onWarning,
+          }),
         );
-      }
-      done(0);
-    });
+        if (json) out(`${JSON.stringify({ dataDir, nodeId, voters, logs, ...placement })}\n`);
+        else {
+          for (const { groupId, index, takenAt } of logs)
+            out(line`Raft group ${groupId}: restored up to entry ${index}, backed up on ${takenAt}`);
+          out(
+            placement !== null
+              ? line`${nodeId} has ${logs.length - 1} of ${placement.count} shards. Restore the same backup with the same lists on each of ${placement.hosts.join(', ')}.` +
+                  line`Start ${nodeId} on ${dataDir} with --bootstrap never, --voters-expect, --shards ${placement.count} and --replicas ${placement.replicas}. If its main database is in another directory, empty that directory.`
+              : line`Start ${nodeId} on ${dataDir} with --bootstrap never, and with --voters-expect or --voters ${voters.join(',')}. If its database is in another directory, empty that directory: the database is rebuilt from the Raft log.` +
+                  shardsAdvice(logs),
+          );
+        }
+        done(0);
+      },
+    );

@@ -1,0 +1,70 @@
+import { Readable } from 'node:stream';
+import { verifyBackup } from '@cluster/raft/node';
+import { beforeAll, expect, it } from 'vitest';
+import type { BackupRequest } from '../../src/backup/backup.ts';
+import { PlacedCluster } from '../placed-cluster.ts';
+
+let cluster: PlacedCluster;
+let [lost, healthy, host] = [0, 0, ''];
+const gateway = 'n5';
+
+beforeAll(async () => {
+  cluster = await PlacedCluster.started(4, { count: 2, replicas: 3 }, { voters: { expect: 3 } });
+  await cluster.until(
+    'the shards are spread',
+    () =>
+      cluster.hostsOf(3).join() !== cluster.hostsOf(4).join() &&
+      cluster.groups.every((group) => cluster.hostsOf(group).length === 3),
+  );
+  const voters = cluster.voters('n1').split(',');
+  cluster.shards = { count: 2 };
+  await cluster.start(gateway, { voters: [...voters], join: cluster.seeds(...voters) });
+  await cluster.untilReady(gateway);
+  const [first] = cluster.groups.flatMap((group) => {
+    const others = cluster.hostsOf(7 - group);
+    return cluster.hostsOf(group).flatMap((survivor) => {
+      const pair = cluster.hostsOf(group).filter((id) => id !== survivor);
+      return [voters, others].some((some) => pair.every((id) => some.includes(id)))
+        ? []
+        : { group, pair, survivor };
+    });
+  });
+  if (first === undefined) throw new Error('no two hosts cost only one shard its quorum');
+  [lost, healthy, host] = [first.group, 7 - first.group, first.survivor];
+  for (const id of first.pair) cluster.world.crash(id);
+  await cluster.world.pass(5000);
+  await cluster.queryShard(host, healthy, 'SET anvil 1');
+});
+
+async function backUp(name: string, options: BackupRequest) {
+  await cluster.world.settle(cluster.at(name).backup('file', options));
+  const file = Buffer.from(cluster.backups.get('file') ?? []);
+  let omits: readonly number[] = [];
+  const logs = await verifyBackup(Readable.from([file]), { onPartial: (groups) => (omits = groups) });
+  // Releases before 0.9 refuse every version but 1.
+  return {
+    groups: logs.map(({ groupId }) => groupId),
+    omits,
+    version: file.readUInt32LE(8),
+    hasRow: file.includes('anvil'),
+  };
+}
+
+it('a backup beside a lost shard fails, and names the option', async () => {
+  await expect(backUp(host, {})).rejects.toMatchObject({ advice: expect.stringContaining('--omit') });
+});
+
+it('with `omit` it has the rest, and records what it lacks', async () => {
+  for (const name of [host])
+    expect(await backUp(name, { omit: [lost] })).toEqual({
+      groups: [0, healthy],
+      omits: [lost],
+      version: 2,
+      hasRow: true,
+    });
+});
+
+it('`omit` takes only shards', async () => {
+  await expect(backUp(host, { omit: [lost, 9] })).rejects.toMatchObject({ code: 'MANAGER_SHARD_UNKNOWN' });
+  await expect(backUp(host, { omit: [0] })).rejects.toMatchObject({ code: 'MANAGER_ARGUMENT_INVALID' });
+});
