@@ -114,7 +114,10 @@ export class HttpRequests {
         // Node emits pipelined requests concurrently, but a POST must not overtake an earlier one (RFC 9112, 9.3.2). If an earlier
         // response closes the connection, the client may retry this request, so it must not run (9.6).
         if (activity.answered !== undefined && !((await activity.answered) && socket.writable)) return false;
-        const own = (limit = new ResponseLimit(limits.responses.lease(socket, client), limits.querySlots));
+        const own = (limit = new ResponseLimit(
+          limits.responses.lease(socket, client, database),
+          limits.querySlots,
+        ));
         answer = await streams.traced(request, route, () =>
           this.#execute(request, { route, client, database }, own, activity),
         );
@@ -142,7 +145,7 @@ export class HttpRequests {
     activity: Activity,
   ): Promise<Response> {
     const { limits, routes } = this.#options;
-    const lease = limits.requests.lease(request.socket, client);
+    const lease = limits.requests.lease(request.socket, client, database);
     try {
       await this.#afterPoll();
       const small = bufferedBody(request, lease);

@@ -63,8 +63,9 @@ export class Routes {
     servers.set(cluster, all.add(this));
     cluster.sqlStreams?.serve(async (bytes) => {
       const forwarded = request.parse(JSON.parse(Buffer.from(bytes).toString()));
-      const limit = new ResponseLimit(responses.lease(otherNodes, forwarded.client));
-      return this.#atOwner({ ...forwarded, database: databaseIn(batonIn(forwarded)) }, limit)
+      const database = databaseIn(batonIn(forwarded));
+      const limit = new ResponseLimit(responses.lease(otherNodes, forwarded.client, database));
+      return this.#atOwner({ ...forwarded, database }, limit)
         .then(encoded)
         .catch((error: unknown) => encoded(failure(error, streams)))
         .finally(() => limit.lease.release());

@@ -4,13 +4,15 @@
  * A request takes its bytes from the first of four sources that has enough:
  *
  * 1. The small allowance of its connection, so that small requests never wait.
- * 2. Its client's share of a second pool, which only requests of moderate size use. So they do not wait for large transfers.
+ * 2. Its share of a second pool, which only requests of moderate size use. So they do not wait for large transfers. Each database of a client
+ *    has a share of its own, so they do not wait for a lost shard either.
  * 3. Its client's share of the common pool; see `Shares`.
  * 4. The overdraft, which has no bound here, and which one request holds at a time. So a request that exceeds the share is served, and
  *    requests that each hold a part of the pool cannot deadlock. Open transactions have an overdraft of their own, since the other requests
  *    may be waiting for them.
  */
 import { formatDuration, Shares } from '@cluster/core/support';
+import { mainParticipant } from '@cluster/transactions/database';
 import { HttpError } from './http-error.ts';
 
 const allowanceBytes = 16 * 1024;
@@ -37,16 +39,18 @@ interface Waiter {
 export class Lease {
   readonly holder: Holder;
   readonly client: string;
+  readonly database: string;
   /** Whether the request belongs to an open transaction. */
   isInTransaction: () => boolean = () => false;
   /** The bytes from each source. Only the budget changes them. */
   readonly held = { allowance: 0, moderate: 0, pool: 0, overdraft: 0 };
   readonly #budget: MemoryBudget;
 
-  constructor(budget: MemoryBudget, holder: Holder, client: string) {
+  constructor(budget: MemoryBudget, holder: Holder, client: string, database: string) {
     this.#budget = budget;
     this.holder = holder;
     this.client = client;
+    this.database = database;
   }
 
   get bytes(): number {
@@ -77,6 +81,8 @@ export class Lease {
   }
 }
 
+const moderateShareOf = ({ client, database }: Lease): string => `${client} ${database}`;
+
 export class MemoryBudget {
   readonly #poolBytes: number;
   readonly #pool: Shares;
@@ -93,8 +99,8 @@ export class MemoryBudget {
     this.#moderatePool = new Shares(poolBytes * moderate.pool);
   }
 
-  lease(holder: Holder, client: string | null): Lease {
-    return new Lease(this, holder, client ?? '');
+  lease(holder: Holder, client: string | null, database: string = mainParticipant): Lease {
+    return new Lease(this, holder, client ?? '', database);
   }
 
   /** Whether a request of another connection is waiting. */
@@ -111,9 +117,9 @@ export class MemoryBudget {
       held.allowance += bytes;
     } else if (
       lease.bytes + bytes <= this.#poolBytes * moderate.request &&
-      this.#moderatePool.fits(client, bytes)
+      this.#moderatePool.fits(moderateShareOf(lease), bytes)
     ) {
-      this.#moderatePool.add(client, bytes);
+      this.#moderatePool.add(moderateShareOf(lease), bytes);
       held.moderate += bytes;
     } else if (held.overdraft === 0 && this.#pool.fits(client, bytes)) {
       this.#pool.add(client, bytes);
@@ -156,7 +162,7 @@ export class MemoryBudget {
     held.allowance -= ofAllowance;
     this.#allowanceOf(lease).bytes -= ofAllowance;
     if (bytes === ofAllowance) return;
-    this.#moderatePool.remove(client, ofModerate);
+    this.#moderatePool.remove(moderateShareOf(lease), ofModerate);
     this.#pool.remove(client, ofPool);
     for (const [kind, owner] of this.#overdrafts)
       if (owner.held.overdraft === 0) this.#overdrafts.delete(kind);

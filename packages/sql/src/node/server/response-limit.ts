@@ -90,8 +90,7 @@ export class ResponseLimit implements ResultLimit {
     const { lease } = this;
     const before = this.#bytes;
     // Other writers may be waiting for a transaction, which has one result in flight at most.
-    const leave =
-      query === null || lease.isInTransaction() ? null : await this.#slots?.enter(lease.client, query);
+    const leave = query === null || lease.isInTransaction() ? null : await this.#slots?.enter(lease, query);
     let first: { readonly result: T } | null;
     try {
       // The result must not be reachable from this function while it waits.

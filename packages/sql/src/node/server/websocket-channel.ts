@@ -81,10 +81,10 @@ export class WebSocketChannel {
   }
 
   /** @throws HttpError `TOO_MANY_CONNECTIONS` */
-  authenticate(client: string | null): void {
+  authenticate(client: string | null, database?: string): void {
     this.#limits.authenticate(this.socket, client);
     clearTimeout(this.#helloTimer);
-    this.#lease ??= this.#limits.requests.lease(this.socket, client);
+    this.#lease ??= this.#limits.requests.lease(this.socket, client, database);
     this.#lease.isInTransaction = () => this.#owner.isInTransaction();
   }
 

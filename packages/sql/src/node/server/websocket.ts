@@ -183,7 +183,7 @@ class Session {
         throw new HttpError(401, 'TOKEN_WRONG', 'The token belongs to another client.');
       const caller = this.#callerOf(client, token);
       if (caller === null) return;
-      this.#channel.authenticate(client);
+      this.#channel.authenticate(client, caller.database);
       this.#login ??= { ...caller, store: streams.newStore(client) };
       void this.#channel.send({ type: 'hello_ok' }).then(this.#channel.hold(0));
     } catch (error) {
@@ -236,9 +236,9 @@ class Session {
     onSent();
   }
 
-  #newLimit({ client }: Login): ResponseLimit {
+  #newLimit({ client, database }: Login): ResponseLimit {
     const { responses, querySlots } = this.#options.limits;
-    return new ResponseLimit(responses.lease(this.#channel.socket, client), querySlots);
+    return new ResponseLimit(responses.lease(this.#channel.socket, client, database), querySlots);
   }
 
   /** Runs the work of a request after the earlier requests of its stream. */
