@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { DatabaseSync } from '@photostructure/sqlite';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { newestRules } from '../src/command-version.ts';
+import { readCommand } from '../src/commands.ts';
+import { mayHideKeys } from '../src/hidden-keys.ts';
 import { sqlite } from '../src/node/database.ts';
 import { Reader } from '../src/node/reads/worker/read-worker.ts';
 import type { SqlResult } from '../src/results.ts';
@@ -108,11 +110,11 @@ describe.each([0, 2, newestRules])('under command version %i', (rules) => {
 });
 
 it('a full-text table that 0.7 admitted behind a temporary table is still created', () => {
-  run('CREATE TABLE child (a REFERENCES f_data (id))');
+  run('CREATE TABLE child (a REFERENCES f_data (id))', 4);
   expect(
-    run('CREATE TEMP TABLE child (a); CREATE VIRTUAL TABLE f USING fts5(a); DROP TABLE temp.child'),
+    run('CREATE TEMP TABLE child (a); CREATE VIRTUAL TABLE f USING fts5(a); DROP TABLE temp.child', 4),
   ).toEqual([]);
-  expect(run('DROP TABLE child; INSERT INTO f VALUES (1); SELECT count(*) FROM f')).toEqual([[1]]);
+  expect(run('DROP TABLE child; INSERT INTO f VALUES (1); SELECT count(*) FROM f', 4)).toEqual([[1]]);
 });
 
 it('a foreign key of a temporary table does not count for a full-text table in main', () => {
@@ -127,6 +129,43 @@ it('a foreign key of a temporary table does not count for a full-text table in m
 it('a denied virtual table keeps its reason if a foreign key refers to its shadow table', () => {
   run('CREATE TABLE child (a REFERENCES f_data (missing))', 2);
   expect(run('CREATE VIRTUAL TABLE f USING FTS5(a)', 2)).toMatch(/module FTS5 is not supported/);
+});
+
+describe('a foreign key that a temporary table hides', () => {
+  const fullText = 'CREATE VIRTUAL TABLE f USING fts5(a)';
+  const hidden = (sql: string, hider = 'TEMP TABLE child (a)'): string =>
+    `CREATE ${hider}; ${sql}; DROP ${hider.includes('VIEW') ? 'VIEW' : 'TABLE'} temp.child`;
+  const child = 'CREATE TABLE main.child (a REFERENCES f_data (id))';
+
+  it.each([
+    [child, hidden(fullText)],
+    [child, hidden(fullText, '/**/ TEMPORARY VIEW child AS SELECT 1')],
+    [child, hidden(fullText, 'TABLE [TEMP] . child (a)')],
+    [child, hidden(fullText, "TABLE 'temp'.child (a)")],
+    [fullText, hidden(child)],
+    [
+      `${fullText}; CREATE TABLE child (b)`,
+      hidden('ALTER TABLE main.child ADD COLUMN a REFERENCES f_data (id)'),
+    ],
+    [`${child}; CREATE VIRTUAL TABLE g USING fts5(a)`, hidden('ALTER TABLE g RENAME TO f')],
+    ['SELECT 1', hidden('CREATE TABLE main.child (a REFERENCES _cluster_meta (missing))')],
+  ])('is seen after %s, in %s', (before, sql) => {
+    run(before);
+    expect(mayHideKeys([{ sql }])).toBe(true);
+    expect(run(sql)).toMatch(/shadow tables|reserved/);
+    takesWrites();
+  });
+
+  it('ends the downgrade only with a write that could have one, once all nodes support that', () => {
+    const database = sqlite({ dir: join(folder, 'unopened') });
+    const versionOf = (sql: string): unknown =>
+      (readCommand(database.encodeWrite(sql)) as { rules: number }).rules;
+    database.rules.raise(4);
+    expect(versionOf(hidden(fullText))).toBe(4);
+    database.rules.raise(5);
+    const others = [fullText, hidden('DELETE FROM t'), 'CREATE TABLE weather (temp REFERENCES attempts)'];
+    expect([hidden(fullText), ...others].map(versionOf)).toEqual([5, 4, 4, 4]);
+  });
 });
 
 it.each(attachments)('a replica on which 0.3 has applied %s starts, with its sessions', (sql) => {

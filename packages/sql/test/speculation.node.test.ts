@@ -91,6 +91,18 @@ it('a transaction sees the pending commits before it, also after some of them ar
   balanceIs(97);
 });
 
+it('a transaction cannot hide a foreign key to a shadow table, under any command version', () => {
+  write('CREATE TABLE child (a REFERENCES f_data (id))');
+  for (const sql of [
+    'CREATE TEMP TABLE child (a)',
+    'CREATE VIRTUAL TABLE f USING fts5(a)',
+    'DROP TABLE temp.child',
+  ])
+    execute(1, sql, true);
+  expect(commit(seal(1))).toBe('done');
+  expect(write('SELECT * FROM f')).toMatchObject({ error: expect.stringContaining('no such table') });
+});
+
 it('a script is rejected if its predecessor was lost, or if it is applied twice', () => {
   const [first, second] = [withdraw(1), withdraw(2)];
   expect([second, first, first].map(commit)).toEqual(['conflict', 'done', 'conflict']);

@@ -1,13 +1,16 @@
 /** The command version of one replica: see command-version.ts. */
 import type { Clock } from '@cluster/core';
-import type { DatabaseRules } from '@cluster/transactions';
-import { type Feature, newestRules, supports } from '../command-version.ts';
+import type { DatabaseRules, Statement } from '@cluster/transactions';
+import { type Feature, introducedIn, newestRules, supports } from '../command-version.ts';
 import { outdated } from '../errors.ts';
+import { mayHideKeys } from '../hidden-keys.ts';
 import { sleep } from './ports.ts';
 
 /** A new cluster agrees on its command version within this time. */
 const agreementMs = 1500;
 const pollMs = 20;
+/** A later version is written only once a command needs it. */
+const usualRules = introducedIn.hiddenKeys - 1;
 
 export class ActiveVersion {
   #current = 0;
@@ -26,11 +29,16 @@ export class ActiveVersion {
 
   /** The version of the commands that are written now. */
   get current(): number {
-    return this.#current;
+    return Math.min(this.#current, Math.max(usualRules, this.#applied));
+  }
+
+  /** The version of the command that has these statements. */
+  versionOf(statements: readonly Pick<Statement, 'sql'>[]): number {
+    return this.#current > this.current && mayHideKeys(statements) ? this.#current : this.current;
   }
 
   get isNewest(): boolean {
-    return this.#current >= newestRules;
+    return this.#current >= usualRules;
   }
 
   supports(feature: Feature): boolean {

@@ -390,23 +390,28 @@ export class Executor {
       return this.#withNewSchemaVersion(run());
     if (statement.verb !== 'create' && statement.verb !== 'alter') return run();
     const change = supports(connection.rules, 'alterTable') ? columnChangeOf(statement) : null;
-    return guardSchemaChange(connection, statement, this.#checks.hasVirtualTables, () => {
-      if (change !== null) return this.#alterColumn(statement, change);
-      const result = run();
-      const { keysAtEnd, keysUnchecked } = connection.settings;
-      const isRebuild =
-        keysAtEnd &&
-        (keysUnchecked !== true || supports(connection.rules, 'alterTable')) &&
-        statement.verb === 'alter';
-      if (result.ok || !isRebuild || !isBlocked(result)) return result;
-      // Without a result code, so that the step is undone and never logged.
-      const rejected: SqlFailure = { ok: false, error: result.error };
-      if (isProvisional && this.#altersStrictly) return rejected;
-      const retried = withLegacyRename(connection, run);
-      if (isProvisional && retried.ok && leavesReferences(connection, statement.sql)) return rejected;
-      // The first error names the view.
-      return retried.ok || predates(connection.rules, 'alterTable') ? retried : result;
-    });
+    return guardSchemaChange(
+      connection,
+      statement,
+      { hasVirtualTables: this.#checks.hasVirtualTables, isProvisional },
+      () => {
+        if (change !== null) return this.#alterColumn(statement, change);
+        const result = run();
+        const { keysAtEnd, keysUnchecked } = connection.settings;
+        const isRebuild =
+          keysAtEnd &&
+          (keysUnchecked !== true || supports(connection.rules, 'alterTable')) &&
+          statement.verb === 'alter';
+        if (result.ok || !isRebuild || !isBlocked(result)) return result;
+        // Without a result code, so that the step is undone and never logged.
+        const rejected: SqlFailure = { ok: false, error: result.error };
+        if (isProvisional && this.#altersStrictly) return rejected;
+        const retried = withLegacyRename(connection, run);
+        if (isProvisional && retried.ok && leavesReferences(connection, statement.sql)) return rejected;
+        // The first error names the view.
+        return retried.ok || predates(connection.rules, 'alterTable') ? retried : result;
+      },
+    );
   }
 
   /** SQLite reloads statistics only with the schema, so the read connections would keep their old plans after `ANALYZE`. */

@@ -10,20 +10,24 @@ import { DatabaseFile } from '../../sqlite/driver.ts';
 const isReserved = (column: string): string =>
   `lower(substr(${column}, 1, ${reserved.length})) = '${reserved}'`;
 
+/** The foreign keys of the table `s`. Without a schema, SQLite prefers a temporary table of that name. */
+const keysIn = (schema: string | null): string =>
+  `temp.pragma_foreign_key_list(s.name${schema === null ? '' : `, '${schema}'`})`;
+
 /** Objects with a reserved name, and foreign keys that refer to one. Either could make the writes to the internal tables fail. */
-const countReserved = `
+const countReserved = (keys: string): string => `
   SELECT (SELECT count(*) FROM sqlite_schema WHERE ${isReserved('tbl_name')})
     + (SELECT count(*) FROM sqlite_temp_schema WHERE ${isReserved('tbl_name')})
-    + (SELECT count(*) FROM sqlite_schema AS s, temp.pragma_foreign_key_list(s.name) AS k
+    + (SELECT count(*) FROM sqlite_schema AS s, ${keys} AS k
        WHERE s.type = 'table' AND ${isReserved('k."table"')}) AS count`;
 
 /**
  * Indexes on the shadow tables of FTS5, and foreign keys that refer to them. Either makes its own writes fail, which it does not survive.
  */
-const countOnShadow = `
+const countOnShadow = (keys: string): string => `
   WITH shadow AS MATERIALIZED (SELECT lower(name) AS name FROM temp.pragma_table_list WHERE type = 'shadow')
   SELECT (SELECT count(*) FROM sqlite_schema WHERE type = 'index' AND sql IS NOT NULL AND lower(tbl_name) IN shadow)
-    + (SELECT count(*) FROM sqlite_schema AS s, temp.pragma_foreign_key_list(s.name) AS k
+    + (SELECT count(*) FROM sqlite_schema AS s, ${keys} AS k
        WHERE s.type = 'table' AND s.sql LIKE '%references%' AND lower(k."table") IN shadow) AS count`;
 
 /**
@@ -41,22 +45,27 @@ const onShadow =
 export function guardSchemaChange(
   connection: Connection,
   { sql }: Statement,
-  hasVirtualTables: boolean,
+  {
+    hasVirtualTables,
+    isProvisional,
+  }: { readonly hasVirtualTables: boolean; readonly isProvisional: boolean },
   execute: () => SqlResult,
 ): SqlResult {
   const isCurrent = supports(connection.rules, 'strictAuthorizer');
   const query = isCurrent ? queryOfNewTable(sql) : null;
   const queryDenial = query === null ? null : connection.denialInWrite(query);
   if (queryDenial !== null) return { ok: false, error: queryDenial };
+  // A provisional step that is rejected never reaches the Raft log, so no other replica has to agree.
+  const keys = keysIn(isProvisional || supports(connection.rules, 'hiddenKeys') ? 'main' : null);
   if (createsVirtualTable(sql)) {
-    if (writesReferencedShadow(connection, sql, 'main')) return { ok: false, error: onShadow };
-    if (isCurrent && writesReferencedShadow(connection, sql, 'temp'))
+    if (writesReferencedShadow(connection, sql, 'main', keys)) return { ok: false, error: onShadow };
+    if (isCurrent && writesReferencedShadow(connection, sql, 'temp', keysIn(null)))
       return { ok: false, error: onlyTemporary };
   }
 
   const counts = [
-    { query: countReserved, error: reservedName, applies: sql.toLowerCase().includes(reserved) },
-    { query: countOnShadow, error: onShadow, applies: hasVirtualTables || /virtual/i.test(sql) },
+    { query: countReserved(keys), error: reservedName, applies: sql.toLowerCase().includes(reserved) },
+    { query: countOnShadow(keys), error: onShadow, applies: hasVirtualTables || /virtual/i.test(sql) },
     { query: countTemporary, error: onlyTemporary, applies: isCurrent && /temp/i.test(sql) },
   ].filter(({ applies }) => applies);
   const count = (query: string): number => connection.all<{ count: number }>(query)[0]?.count ?? 0;
@@ -78,10 +87,15 @@ export function guardSchemaChange(
  * corruption and refuses the rest of the transaction, so the check cannot follow the statement. It must reject only what the counts would
  * reject afterwards, because replicas of older releases apply the same entries.
  */
-function writesReferencedShadow(connection: Connection, sql: string, schema: 'main' | 'temp'): boolean {
+function writesReferencedShadow(
+  connection: Connection,
+  sql: string,
+  schema: 'main' | 'temp',
+  keys: string,
+): boolean {
   const parents = connection
     .all<{ name: string }>(
-      `SELECT lower(k."table") AS name FROM ${schema}.sqlite_schema AS s, temp.pragma_foreign_key_list(s.name) AS k
+      `SELECT lower(k."table") AS name FROM ${schema}.sqlite_schema AS s, ${keys} AS k
        WHERE s.type = 'table' AND s.sql LIKE '%references%' AND (k."table" LIKE '%data' OR k."table" LIKE '%config')`,
     )
     .map(({ name }) => name);
