@@ -420,6 +420,15 @@ describe('the SQL port', () => {
   });
 });
 
+it('libsqlClient() honours inherited options', async () => {
+  const write = (defaults: object) =>
+    landing((sql) => libsqlClient(cluster.node('a'), Object.create(defaults) as object).execute(sql));
+  expect(await write({ shardKey })).toEqual([4]);
+  expect(await write({ group: 3 })).toEqual([3]);
+  expect(await write({ participant: 'shard-3' })).toEqual(['SQL_ARGUMENT_INVALID']);
+  expect(await write({ shard: 'eu' })).toEqual(['SQL_ARGUMENT_INVALID']);
+});
+
 it('a cluster without shards ignores the shard options of a program, and the WebSocket path of a proxy', async () => {
   const own = await startCluster(['a'], (dir) => ({ database: sqlite({ dir }), queryTimeoutMs: 60_000 }));
   const node = own.node('a');

@@ -42,6 +42,7 @@ export {
   shardOptionIn,
 } from './ports/own-shard-option.ts';
 export { hasShardKey, shardKeyRule } from './ports/shard-selector.ts';
+export { copyOptions } from './sql/call-options.ts';
 export { givenName, withCapturedParams, withNumbers } from './sql/sql-text.ts';
 export { type SqlToken, sqlTokens } from './sql/sql-tokens.ts';
 export { checkedValue, isSqlValue, pathOf, sqlValueTypes } from './sql/sql-values.ts';

@@ -24,6 +24,7 @@ import { mainParticipant, type TransactionOutcome } from './ports/participant.ts
 import type { ShardKey, ShardSelector } from './ports/shard-selector.ts';
 import { RetryLock } from './retry-lock.ts';
 import { RetryQueues } from './retry-queues.ts';
+import { copyOptions } from './sql/call-options.ts';
 import { hashOf } from './sql/digest.ts';
 import { hasParameter, withNumbers } from './sql/sql-text.ts';
 import { isSqlValue } from './sql/sql-values.ts';
@@ -144,7 +145,7 @@ function targetIn<T>(
   const option = shardOptionIn(options);
   const isIgnored = option !== null && (ignoresShardOption?.(option, { timeoutMs, signal }) ?? false);
   if (typeof isIgnored === 'boolean') return targetOf(isIgnored ? withoutShardKey(options) : options);
-  const given = { ...options };
+  const given = copyOptions(options);
   return isIgnored.then((ignores) => targetOf(ignores ? withoutShardKey(given) : given));
 }
 
@@ -340,7 +341,10 @@ class OpenTransaction implements Transaction {
     check(statementSchema, where, 'query(options)');
     if (typeof text !== 'string' || text === '')
       throw argumentError(invalid, 'query(sql) must be a non-empty string', text);
-    const options = { ...where, ...(isOptions(text, given) ? given : { params: given }) };
+    const options = {
+      ...copyOptions(where),
+      ...(isOptions(text, given) ? copyOptions(given) : { params: given }),
+    };
     check(statementSchema, options, 'query(options)');
     const { sql, params } = withNumbers(text, options.params, 'query(params)');
     const pending = targetIn(this.#parts, this.#deadline, options, (own) => {

@@ -6,6 +6,7 @@
 import type { Clock, ClusterError } from '@cluster/core';
 import { interruptible } from '@cluster/core/support';
 import type { AppliedEntry, ShardKey } from '@cluster/transactions';
+import { copyOptions } from '@cluster/transactions/database';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, codeOf, managerError, remotePermissionError } from '../errors.ts';
 import type { ClusterMessage } from '../messaging/messages.ts';
@@ -63,7 +64,7 @@ export function followChanges(
       const reader = new ChangeReader(feed, group, signal);
       return reader.from(fromIndex ?? (await reader.read(0))?.nextIndex ?? 0);
     };
-    const options = { ...given, signal, timeoutMs: catalogueRetryMs };
+    const options = { ...copyOptions(given), signal, timeoutMs: catalogueRetryMs };
     // A feed outlasts any outage, including one that keeps it from mapping its shard key.
     const start = (): Promise<AsyncIterable<AppliedEntry>> =>
       feed.shards

@@ -63,11 +63,13 @@ export class ClientCatalogue implements CatalogueSource {
       return reply.value;
     }
     if (!areOutdated) return null;
+    // This does not prove that there are no shards: these nodes may have an array, or be gateways of newer voters.
     throw managerError(
       'MANAGER_GROUP_UNAVAILABLE',
-      'All nodes run a release before 0.8, which cannot list shards or map a shardKey.',
+      'All nodes that this client knows run a release before 0.8, which cannot list shards or map a shardKey.',
       {
-        advice: 'Upgrade the nodes, or select the shard with `group`.',
+        advice:
+          'Upgrade the nodes before their clients, or select the shard with `group`. If `shard` or `shardKey` is an option of your own, remove it from the call and from connect().',
       },
     );
   }

@@ -1,5 +1,6 @@
 /** The `id` and `priority` of a `Query`. The wire format has neither, so the sender applies them. */
 import { argumentCheck } from '@cluster/core/support';
+import { copyOptions } from '@cluster/transactions/database';
 import * as z from 'zod';
 import type { ClusterMessage, ClusterMessageInput, QueryEnvelope } from './messages.ts';
 
@@ -26,7 +27,8 @@ export function openEnvelope<
   if (id !== undefined || priority !== undefined) check(envelopeSchema, { id, priority }, 'Query');
   return {
     message: query as unknown as Message,
-    options: priority === undefined ? options : { ...options, priority: options.priority ?? priority },
+    options:
+      priority === undefined ? options : { ...copyOptions(options), priority: options.priority ?? priority },
     correlate: (response) =>
       id !== undefined && response?.kind === 'QueryResult' ? { ...response, id } : response,
   };

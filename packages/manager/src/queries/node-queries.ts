@@ -1,7 +1,7 @@
 /** The queries of the application at a running node. `query-server.ts` serves those from the network. */
 import type { CallOptions } from '@cluster/core';
 import type { QueryResult } from '@cluster/transactions';
-import { withCapturedParams, withNumbers } from '@cluster/transactions/database';
+import { copyOptions, withCapturedParams, withNumbers } from '@cluster/transactions/database';
 import { Deadline } from '../deadline.ts';
 import { logMissing, managerError } from '../errors.ts';
 import type { Callers } from '../messaging/callers.ts';
@@ -153,12 +153,14 @@ export class NodeQueries {
       this.#server.groupOf(caller.actor) !== mainGroup &&
       !dispatcher.hasHandler('Query');
     const session = options.session && callers.withOwner(options.session, group === mainGroup);
-    return this.#paths.of(group).queries.query(sql, session ? { ...options, session } : options, {
-      ownerId: this.#ownerOf(options.sessionId),
-      own: own.of(group),
-      actor: isMisleading ? undefined : caller?.actor,
-      isRouted: caller?.isRouted,
-    });
+    return this.#paths
+      .of(group)
+      .queries.query(sql, session ? { ...copyOptions(options), session } : options, {
+        ownerId: this.#ownerOf(options.sessionId),
+        own: own.of(group),
+        actor: isMisleading ? undefined : caller?.actor,
+        isRouted: caller?.isRouted,
+      });
   }
 
   #ownerOf(sessionId: string | undefined): string | null {
@@ -170,7 +172,7 @@ export class NodeQueries {
     const { clock, config } = this.#options.context;
     const deadline = new Deadline(clock, options.timeoutMs ?? config.queryTimeoutMs, options.signal);
     await this.#decided(deadline, what);
-    return { ...options, timeoutMs: deadline.leftMs };
+    return { ...copyOptions(options), timeoutMs: deadline.leftMs };
   }
 
   async #decided(deadline: Deadline, what: string): Promise<void> {

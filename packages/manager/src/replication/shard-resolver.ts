@@ -7,6 +7,7 @@ import { type CallOptions, type Clock, ClusterError, type Logger } from '@cluste
 import { throwIfAborted } from '@cluster/core/support';
 import type { SessionMark, ShardKey, ShardOptions, ShardSelector, SqlParams } from '@cluster/transactions';
 import {
+  copyOptions,
   hasShardKey,
   type IgnoresShardOption,
   mainParticipant,
@@ -184,7 +185,7 @@ export class ShardResolver {
     if (!isByKey) return work(options);
     const selector = { group: options.group, name: options.participant, shardKey: options.shardKey };
     const known = this.#sufficient(selector, this.#options.catalogue(call));
-    if (known !== null) return work({ ...options, group: resolveShard(selector, known).group });
+    if (known !== null) return work({ ...copyOptions(options), group: resolveShard(selector, known).group });
     const later = this.#deferred(options);
     return this.resolve(call, selector, options).then(({ group }) => work({ ...later(), group }));
   }
@@ -193,7 +194,7 @@ export class ShardResolver {
   #deferred<Given extends Options>(options: Given): () => Given {
     const { session } = options;
     const given = {
-      ...withCapturedParams(options),
+      ...withCapturedParams(copyOptions(options)),
       ...(session && { session: { clientId: session.clientId, sequence: session.sequence } }),
     };
     const deadline = this.#deadline(options);

@@ -1,5 +1,6 @@
 /** Named parameters of SQL statements. */
 import { transactionsError } from '../errors.ts';
+import { copyOptions } from './call-options.ts';
 import { sqlTokens } from './sql-tokens.ts';
 import { checkedValue, checkParams, isParams } from './sql-values.ts';
 import type { SqlParams, SqlValue } from './sql.ts';
@@ -59,7 +60,7 @@ export function withCapturedParams<Options extends { readonly params?: SqlParams
   const copy = Array.isArray(params)
     ? Array.from(params, captured)
     : Object.fromEntries(Object.entries(params).map(([name, value]) => [name, captured(value)]));
-  return { ...options, params: copy };
+  return { ...copyOptions(options), params: copy };
 }
 
 /** Whether the statement has a parameter of this name. */

@@ -4,6 +4,7 @@
  */
 import { addCallerFrames } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
+import { copyOptions, shardOptionIn } from '@cluster/transactions/database';
 import { calls } from '../../arguments.ts';
 import type { SqlSuccess } from '../../results.ts';
 import { initialCounters } from '../../script.ts';
@@ -105,7 +106,10 @@ class InProcessClient implements LibsqlClient {
 
   constructor(cluster: SqlCluster, options: LibsqlClientOptions) {
     this.#cluster = cluster;
-    const given = { ...options };
+    const given = copyOptions(options);
+    // A misspelled `shardKey` may be inherited too.
+    const option = shardOptionIn(options);
+    if (option !== null) Reflect.set(given, option, Reflect.get(options, option));
     this.#selector = () => selectorIn('libsqlClient', cluster, given);
     // What cannot be refused yet fails each call.
     Promise.resolve(this.#selector()).catch(() => undefined);
