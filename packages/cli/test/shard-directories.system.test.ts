@@ -45,7 +45,7 @@ test.each(['0.8', '0.7'])(
     await cluster.node('a').stop();
     if (release === '0.7')
       for (const file of ['acme/group.json', 'bolt/group.json', 'first/group.json', 'a/shards.json'])
-        rmSync(cluster.path(file));
+        for (const name of [file, file.replace(/(\w+)\.json/, '_cluster.$1')]) rmSync(cluster.path(name));
     for (const groups of [{ bolt: 3 }, { acme: 4, bolt: 3 }, { acme: 3, bolt: 5 }])
       await expect(start(groups)).rejects.toMatchObject(foreign);
     await expect(start({ bolt: 4 }, 'acme')).rejects.toMatchObject(foreign);
@@ -169,4 +169,14 @@ test('a shard that the settings omit after the restore of a 0.7 backup is retire
   const warnings: string[] = [];
   await verifyBackup(file, { onWarning: (message) => void warnings.push(message) });
   expect(warnings).toEqual(['The backup omits the retired shard shard-4 (group 4).']);
+});
+
+test('a new shard does not get the group of one whose name only looks invented', async () => {
+  const cluster = await startCluster([], (dataDir) => ({ ...alone, dataDir }));
+  const start = (groups: Record<string, number>) => cluster.startNode('a', listed(cluster, groups));
+  await fill(await start({ 'shard-3': 3, bolt: 4 }));
+  await cluster.node('a').stop();
+  for (let attempt = 0; attempt < 2; attempt++)
+    await expect(start({ carol: 3, bolt: 4 })).rejects.toThrow('holds the data of shard shard-3');
+  await expectRows(await start({ 'shard-3': 3, bolt: 4 }));
 });

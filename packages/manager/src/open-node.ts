@@ -207,7 +207,11 @@ async function openNode(
       shards: databases.flatMap(({ group, name }) => (group === mainGroup ? [] : { group, name })),
     };
     const catalogueFile = await CatalogueFile.open(folder, declared, logger);
-    await folder.databases?.claim(databases.flatMap(({ group, isCounted }) => (isCounted ? group : [])));
+    const claim = async (): Promise<void> =>
+      folder.databases?.claim(databases.flatMap(({ group, isCounted }) => (isCounted ? group : [])));
+    // Only the main log decides about such a directory. Once recorded, it would pass the next start.
+    const claimsLater = catalogueFile.unprovenReplaced.length > 0;
+    if (!claimsLater) await claim();
     if (parts.placement !== undefined) await folder.raiseFormat?.();
     const tombstones = await openTombstoneFile(folder.disk, logger, bootId);
     const directory = new MemberDirectory(config.peers);
@@ -338,6 +342,7 @@ async function openNode(
       () => log?.stop(),
       () => shardHost.stop(),
     );
+    if (claimsLater) await claim();
     const shards = new Map(shardsIn(opened));
     throwIfAborted(signal);
     const quorum = await replaceableQuorum(

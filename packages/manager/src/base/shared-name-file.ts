@@ -1,8 +1,9 @@
 /**
- * A state file whose name was not reserved before 0.8, so a program may have a file of its own there. That file is never changed: ours then
- * gets a name with the reserved prefix. Otherwise it keeps the name under which 0.8 finds it after a downgrade.
+ * A state file whose name was not reserved before 0.8, so a program may have a file of its own there. That file is never changed, and the
+ * program may replace or delete ours. So ours always has a name with the reserved prefix. If the shared name is free, it also has that,
+ * under which 0.8 finds it after a downgrade.
  */
-import { type Disk, toPromise } from '@cluster/core';
+import { type Disk, plainEqual, toPromise } from '@cluster/core';
 import { codeOf } from '../errors.ts';
 import { readStateFile, replaceStateFile, reservedPrefix } from './state-file.ts';
 
@@ -35,17 +36,23 @@ export class SharedNameFile<T> {
 
   /** The shared name takes precedence, because 0.8 writes only that. */
   async read(): Promise<SharedNameContents<T>> {
-    const shared = await this.#readAt(this.#name);
-    return { ...shared, value: shared.value ?? (await this.#readAt(this.#reservedName)).value };
+    const { occupant, value } = await this.#readAt(this.#name);
+    return { occupant, value: value ?? (await this.#readAt(this.#reservedName)).value };
   }
 
   /** Calls must not overlap. @param mayTakeName false leaves the shared name free, if it is. */
   async replace(bytes: Uint8Array, mayTakeName = true): Promise<void> {
+    await this.#writeAt(this.#reservedName, bytes);
     const { occupant } = await this.#readAt(this.#name);
-    const isShared = occupant === 'ours' || (occupant === 'none' && mayTakeName);
-    const name = isShared ? this.#name : this.#reservedName;
-    await replaceStateFile(this.#disk, name, bytes, `${this.#reservedName}.new`);
-    if (isShared) await this.#unlink(this.#reservedName);
+    if (occupant === 'ours' || (occupant === 'none' && mayTakeName)) await this.#writeAt(this.#name, bytes);
+  }
+
+  /** Updates the reserved copy, which is missing or outdated after 0.8 has run. It must not overlap with `replace`. */
+  async syncReserved(): Promise<void> {
+    const { value, bytes } = await this.#readAt(this.#name);
+    if (value === null || bytes === undefined) return;
+    if (!plainEqual(value, (await this.#readAt(this.#reservedName)).value))
+      await this.#writeAt(this.#reservedName, bytes);
   }
 
   async remove(): Promise<void> {
@@ -53,18 +60,22 @@ export class SharedNameFile<T> {
     if ((await this.#readAt(this.#name)).occupant === 'ours') await this.#unlink(this.#name);
   }
 
-  async #readAt(name: string): Promise<SharedNameContents<T>> {
+  async #readAt(name: string): Promise<SharedNameContents<T> & { readonly bytes?: Uint8Array }> {
     try {
       const bytes = await readStateFile(this.#disk, name, bytesMax);
       if (bytes === null) return { value: null, occupant: 'none' };
       const value = this.#parse(JSON.parse(new TextDecoder().decode(bytes)));
-      return { value, occupant: value === null ? 'foreign' : 'ours' };
+      return { value, bytes, occupant: value === null ? 'foreign' : 'ours' };
     } catch (error) {
       if (codeOf(error) === 'DISK_WRONG_KIND') return { value: null, occupant: 'foreign' };
       if (error instanceof SyntaxError || codeOf(error) === 'DISK_PERMISSION')
         return { value: null, occupant: 'unreadable' };
       throw error;
     }
+  }
+
+  #writeAt(name: string, bytes: Uint8Array): Promise<void> {
+    return replaceStateFile(this.#disk, name, bytes, `${this.#reservedName}.new`);
   }
 
   #unlink(name: string): Promise<void> {

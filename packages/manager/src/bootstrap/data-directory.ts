@@ -42,11 +42,16 @@ export async function markJoined(disk: Disk, hasVoterList: boolean): Promise<voi
 }
 
 /** Deletes logs that were never written to. After a crash halfway, the next start does the same. */
-export async function deleteLogs(disk: Disk, hasJoined: boolean, hasVoterList: boolean): Promise<void> {
+export async function deleteLogs(
+  disk: Disk,
+  hasJoined: boolean,
+  hasVoterList: boolean,
+  hasHadShards: boolean,
+): Promise<void> {
   if (hasJoined) await markJoined(disk, hasVoterList);
   await deleteLogsIn(
     disk,
-    Object.values(raftGroups).map(({ folder }) => folder),
+    Object.values(raftGroups).flatMap((one) => (one !== raftGroups.shards || hasHadShards ? one.folder : [])),
   );
   if (!hasJoined && (await hasJoinedOthers(disk, hasVoterList)))
     await toPromise<void>((done) => disk.remove(markerOf(hasVoterList), done));

@@ -102,7 +102,7 @@ export async function openLocalLogs(
       const initial = { alone: [nodeId], waiting: [], configured: listed }[as];
       hasJoined = initial.length === 0;
       await shardHost.discard();
-      await catalogue.discard(() => deleteLogs(disk, hasJoined, hasVoterList));
+      await catalogue.discard((hasHadShards) => deleteLogs(disk, hasJoined, hasVoterList, hasHadShards));
       logs.startOver(initial, term);
       return open();
     },
@@ -136,6 +136,7 @@ export async function openLocalLogs(
   const open = async (): Promise<CompleteLog | null> => {
     const data = await logs.openMain(machineOf(machines[0] as ReplicatedMachine));
     try {
+      catalogue.checkReplaced();
       if (data !== null) await shardHost.start(data);
       return data;
     } catch (error) {

@@ -51,6 +51,7 @@ export async function checkDatabaseDirectories(
   const hasShards = claims.some(({ group }) => group !== mainGroup);
   const empty: typeof claims = [];
   const unmarked: typeof claims = [];
+  const underSharedName: string[] = [];
   for (const { group, marker } of claims) {
     const directory = dirname(marker);
     const { value: marked, occupant } = await readMarker(marker);
@@ -78,6 +79,7 @@ export async function checkDatabaseDirectories(
       });
     if (marked !== group && claims.filter((other) => other.marker === marker).length === 1)
       unmarked.push({ group, marker });
+    if (marked === group && occupant === 'ours') underSharedName.push(marker);
   }
   // A node must be able to start on a full disk.
   const warn =
@@ -99,6 +101,11 @@ export async function checkDatabaseDirectories(
   };
   const claim = async (later: readonly number[] = []): Promise<void> => {
     await Promise.all(unmarked.filter(({ group }) => !later.includes(group)).map(mark));
+    await Promise.all(
+      underSharedName.map((marker) =>
+        markerFile(marker).syncReserved().catch(warn('cannot record the Raft group in a database directory')),
+      ),
+    );
     await recordDirectories(
       dataDir,
       recorded,

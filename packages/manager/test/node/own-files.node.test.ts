@@ -72,7 +72,7 @@ test.each([
 
 test('the catalogue is where 0.8 reads it, until the program takes that name', async () => {
   const file = await open(listed);
-  expect(Object.keys(files())).toEqual(['shards.json']);
+  expect(Object.keys(files())).toEqual(['_cluster.shards', 'shards.json']);
   write('shards.json', '[]');
   file.store(listed);
   await file.written;
@@ -81,6 +81,20 @@ test('the catalogue is where 0.8 reads it, until the program takes that name', a
   const later = { catalogue: { ...listed, shards: [{ group: 3, name: 'apex' }] }, isConfirmed: true };
   write('shards.json', JSON.stringify(later));
   expect(await readCatalogueFile(fileDisk(root))).toEqual(later);
+  write('wal/1', '');
+  await open(later.catalogue);
+  rmSync(join(root, 'shards.json'));
+  expect(await readCatalogueFile(fileDisk(root))).toEqual(later);
+});
+
+test('the catalogue survives a program that overwrites shards.json, also for a recovery', async () => {
+  const file = await open(countedRecord(2));
+  file.store(countedRecord(2));
+  await file.written;
+  write('shards.json', '[]');
+  expect((await planRecovery([root])).seeds).toEqual([catalogueSeed(countedRecord(2))]);
+  write('wal/1', '');
+  expect((await open(countedRecord(2))).confirmed).toEqual(countedRecord(2));
 });
 
 test.each(['catalogue', 'shards'])(
@@ -142,6 +156,13 @@ test.each(['[{"name":"acme"}]', '{"group":4,"name":"admins"}', '{"a":1}\n{"a":2}
     await expect(check({ 4: 'acme' }, 'other')).rejects.toMatchObject({ code: 'MANAGER_DATA_FOREIGN' });
   },
 );
+
+test('a marker of 0.8 survives a program that overwrites it', async () => {
+  write('acme/group.json', '{"group":3}');
+  await (await check({ 3: 'acme' })).claim([]);
+  write('acme/group.json', '[]');
+  await expect(check({ 4: 'acme' }, 'other')).rejects.toMatchObject({ code: 'MANAGER_DATA_FOREIGN' });
+});
 
 test('a node without shards leaves the name group.json free', async () => {
   write('main/rows', '');

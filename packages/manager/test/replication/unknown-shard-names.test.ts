@@ -1,5 +1,6 @@
 // Releases before 0.8 report the groups of their shards, but not the names.
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { CatalogueFile } from '../../src/replication/catalogue/catalogue-file.ts';
 import { nextCatalogue } from '../../src/replication/catalogue/catalogue-plan.ts';
 import { numberedShard, type ShardInfo } from '../../src/replication/catalogue/catalogue.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
@@ -22,6 +23,18 @@ function clusterWith(shards: () => readonly ShardInfo[]): SimulatedCluster {
   return cluster;
 }
 
+/** From now on, group 3 has a new directory. @returns what records the directories. */
+function replaceDirectory(): () => Promise<void> {
+  const open = CatalogueFile.open.bind(CatalogueFile);
+  const claim = vi.fn(async (): Promise<void> => undefined);
+  const databases = { replaced: [3], claim, bind: async () => undefined, unclaim: async () => undefined };
+  const spy = vi
+    .spyOn(CatalogueFile, 'open')
+    .mockImplementation((directory, ...rest) => open(Object.assign(directory, { databases }), ...rest));
+  onTestFinished(() => spy.mockRestore());
+  return claim;
+}
+
 test('a learner starts with the names that 0.8 has invented, and replaces them', async () => {
   const cluster = clusterWith(() => own);
   const { world } = cluster;
@@ -32,7 +45,9 @@ test('a learner starts with the names that 0.8 has invented, and replaces them',
   await world.settle(cluster.at('n2').stop());
   const disk = world.diskOf('n2');
   disk.writeFile('shards.json', Buffer.from(JSON.stringify({ catalogue: invented, isConfirmed: true })));
+  const claim = replaceDirectory();
   await cluster.start('n2');
+  expect(claim).toHaveBeenCalledOnce();
   await world.pass(2000);
   expect(await world.settle(cluster.at('n2').shards())).toEqual(own);
   expect(
@@ -52,4 +67,9 @@ test('names that only look invented cannot be exchanged', async () => {
   shards = named('shard-3', 'shard-4');
   await cluster.start('n1');
   expect(await cluster.world.settle(cluster.at('n1').shards())).toEqual(shards);
+
+  const claim = replaceDirectory();
+  shards = named('acme', 'shard-4');
+  await expect(cluster.start('n1')).rejects.toThrow('which holds the data of shard shard-3');
+  expect(claim).not.toHaveBeenCalled();
 });

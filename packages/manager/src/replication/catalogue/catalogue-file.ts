@@ -13,7 +13,7 @@ import {
 } from '@cluster/core';
 import { decodeJson, encodeJson } from '@cluster/core/support';
 import * as z from 'zod';
-import { SharedNameFile } from '../../base/shared-name-file.ts';
+import { reservedNameOf, SharedNameFile } from '../../base/shared-name-file.ts';
 import { readStateFile } from '../../base/state-file.ts';
 import { codeOf, managerError } from '../../errors.ts';
 import { catalogueRecordSchema } from '../../messaging/catalogue-schemas.ts';
@@ -33,6 +33,8 @@ import {
   type CatalogueRecord,
   isShardGroup,
   mayBeUnnamed,
+  noShards,
+  type ShardInfo,
   shardIn,
 } from './catalogue.ts';
 
@@ -49,6 +51,13 @@ export type StoredCatalogue = z.output<typeof contentsSchema>;
 /** @param conflict as of `countConflict`. */
 export const shardsMismatch = (node: string, conflict: string): ClusterError =>
   managerError('MANAGER_SHARDS_MISMATCH', `${node} ${conflict}.`);
+
+export const shardReplaced = ({ group, name }: ShardInfo, former: string): ClusterError =>
+  managerError(
+    'MANAGER_SHARDS_MISMATCH',
+    `This node lists shard ${name} with a new directory as group ${group}, which holds the data of shard ${former}.`,
+    { advice: 'Give a new shard an unused group. To rename a shard, keep its directory, or move it.' },
+  );
 
 /** @returns null if the bytes are missing or corrupt. The main log has the catalogue too. */
 export function decodeStoredCatalogue(bytes: Uint8Array | null | undefined): StoredCatalogue | null {
@@ -125,6 +134,8 @@ async function storedShards(directory: NodeFolder): Promise<readonly number[]> {
 export class CatalogueFile {
   /** The shards that a release before 0.8 has stored here, and that the settings omit. After a restore, nothing else tells of them. */
   unlisted: readonly number[] = [];
+  /** Whether the settings or a stored catalogue have had shards, also retired ones. Otherwise a Raft log in their directory may be a program's. */
+  hasHadShards = false;
   /** Null until the cluster has confirmed a catalogue with shards. */
   confirmed: CatalogueRecord | null = null;
   /** The catalogue before the loss or recovery of the main log, until this node has joined the main group again. */
@@ -134,6 +145,8 @@ export class CatalogueFile {
    * so only the main log can tell whether they count.
    */
   unprovenConflict: string | null = null;
+  /** The shards that have a new directory, and another name than a stored one of that kind. */
+  readonly unprovenReplaced: ShardInfo[] = [];
   /** `confirmed` with the names that are in the file. */
   #stored: CatalogueRecord | null = null;
   readonly #disk: Disk;
@@ -153,6 +166,14 @@ export class CatalogueFile {
     const { disk } = directory;
     const file = new CatalogueFile(disk, declared, logger);
     const { value: stored, occupant } = await fileOn(disk).read();
+    await fileOn(disk)
+      .syncReserved()
+      .catch((error: unknown) =>
+        logger.log('warn', `cannot copy ${fileName} to ${reservedNameOf(fileName)}`, {
+          error: describeError(error),
+        }),
+      );
+    file.hasHadShards = declared.shards.length > 0 || allShardsOf(stored?.catalogue ?? noShards).length > 0;
     // Counted shards must not look like an array because their file is corrupt, or the program has replaced it.
     const isMissing = stored === null && (occupant === 'none' || declared.count === null);
     let conflict: string | null = null;
@@ -195,13 +216,11 @@ export class CatalogueFile {
     for (const { group, name } of declared.shards) {
       const former = shardIn(file.#stored?.shards ?? [], group)?.name ?? name;
       if (former === name) continue;
-      if (directory.databases?.replaced.includes(group) === true)
-        throw managerError(
-          'MANAGER_SHARDS_MISMATCH',
-          `This node lists shard ${name} with a new directory as group ${group}, which holds the data of shard ${former}.`,
-          { advice: 'Give a new shard an unused group. To rename a shard, keep its directory, or move it.' },
-        );
-      if (!mayBeUnnamed({ group, name: former }))
+      const isReplaced = directory.databases?.replaced.includes(group) === true;
+      if (mayBeUnnamed({ group, name: former })) {
+        if (isReplaced) file.unprovenReplaced.push({ group, name });
+      } else if (isReplaced) throw shardReplaced({ group, name }, former);
+      else
         logger.log(
           'warn',
           `group ${group} is renamed from ${former} to ${name}, and keeps its data: a new shard needs a new group`,
@@ -219,6 +238,7 @@ export class CatalogueFile {
     if (allShardsOf(catalogue).length === 0 || plainEqual(catalogue, this.#stored)) return;
     this.confirmed = this.#stored = catalogue;
     this.former = null;
+    this.hasHadShards = true;
     this.#write({ catalogue, isConfirmed: true }).catch((error: unknown) =>
       this.#logger.log(
         'warn',

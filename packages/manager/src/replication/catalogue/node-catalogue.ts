@@ -12,7 +12,7 @@ import { whyUnfounded } from '../founding/placed-plan.ts';
 import type { MainLogView } from '../founding/ports.ts';
 import { type Annotations, catalogueIn, floorsIn, foundedShards } from './catalogue-annotations.ts';
 import { CatalogueEngine } from './catalogue-engine.ts';
-import { type CatalogueFile, shardsMismatch } from './catalogue-file.ts';
+import { type CatalogueFile, shardReplaced, shardsMismatch } from './catalogue-file.ts';
 import {
   countConflict,
   describeSetting,
@@ -27,6 +27,7 @@ import {
   silentVoters,
 } from './catalogue-plan.ts';
 import {
+  allShardsOf,
   type Catalogue,
   type CatalogueRecord,
   describeShards,
@@ -146,8 +147,9 @@ export class NodeCatalogue implements CatalogueComponent {
   }
 
   /** Forgets the catalogue, and then lets bootstrap delete the Raft logs. */
-  async discard(deleteLogs: () => Promise<void>): Promise<void> {
-    const discarded = this.#options.file.clear().then(deleteLogs);
+  async discard(deleteLogs: (hasHadShards: boolean) => Promise<void>): Promise<void> {
+    const { file } = this.#options;
+    const discarded = file.clear().then(() => deleteLogs(file.hasHadShards));
     this.#discarded = discarded.catch(() => undefined);
     this.#areNamesChecked = false;
     this.#reset();
@@ -478,6 +480,21 @@ export class NodeCatalogue implements CatalogueComponent {
       retired,
       ...(replicas !== null && { replicas }),
     };
+  }
+
+  /**
+   * As `#checkStoredNames`, for shards with a new directory. Call it once the main log is open, and before a shard writes to that directory.
+   * @throws ClusterError `MANAGER_SHARDS_MISMATCH`
+   */
+  checkReplaced(): void {
+    const { file, nodeId } = this.#options;
+    for (const shard of file.unprovenReplaced.splice(0)) {
+      const view = this.#view;
+      const recorded = view && catalogueIn(view.annotations);
+      const ofVoter = view?.voters.includes(nodeId) === true ? numberedShard(shard.group) : undefined;
+      const former = recorded === null ? ofVoter : shardIn(allShardsOf(recorded), shard.group);
+      if (former !== undefined && former.name !== shard.name) throw shardReplaced(shard, former.name);
+    }
   }
 
   /** The main log has the names that the voters have reported. Without them, only a voter has stored real ones. */
