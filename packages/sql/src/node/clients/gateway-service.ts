@@ -59,6 +59,10 @@ class GatewayService {
     const work = async (): Promise<GatewayResponse> => {
       if (request.type === 'describeInTransaction')
         return { columns: await transaction.describe(request.sql) };
+      if (request.type === 'limit') {
+        transaction.statementsMax = request.statementsMax ?? Infinity;
+        return {};
+      }
       if (request.type !== 'run') return transaction[request.type]().then(() => ({}));
       const [step] = readScript([request.script]).steps;
       return { result: step === undefined ? noRows : await transaction.run(step) };

@@ -15,7 +15,12 @@ import {
   readResponse,
   withoutError,
 } from './gateway-wire.ts';
-import { isWrite, type OpenTransaction, type TransactionOptions } from './open-transaction.ts';
+import {
+  isWrite,
+  type OpenTransaction,
+  statementsDefault,
+  type TransactionOptions,
+} from './open-transaction.ts';
 import { SqliteError } from './sqlite-error.ts';
 import { randomId, sleep, type SqlPorts } from '../ports.ts';
 
@@ -46,7 +51,7 @@ export class Gateway {
       id = randomId(this.#ports.random);
       return { type: 'begin', id, script, isImmediate, client, timeoutMs };
     });
-    return new ForwardedTransaction(this.#host, nodeId, id, state, isImmediate);
+    return new ForwardedTransaction(this.#host, nodeId, id, options, isImmediate);
   }
 
   /** @throws SqliteError if the statement does not compile */
@@ -79,6 +84,8 @@ class ForwardedTransaction implements OpenTransaction {
   readonly #nodeId: string;
   readonly #id: string;
   readonly #state: TransactionOptions['state'];
+  readonly #statementsMax: number;
+  #statements = 0;
   #hasWritten = false;
   readonly #isImmediate: boolean;
   /** Whether its client may have seen writes that are not committed. */
@@ -88,7 +95,7 @@ class ForwardedTransaction implements OpenTransaction {
     host: DatabaseHost,
     nodeId: string,
     id: string,
-    state: TransactionOptions['state'],
+    { state, statementsMax = statementsDefault }: TransactionOptions,
     isImmediate: boolean,
   ) {
     this.#isImmediate = isImmediate;
@@ -96,9 +103,15 @@ class ForwardedTransaction implements OpenTransaction {
     this.#nodeId = nodeId;
     this.#id = id;
     this.#state = state;
+    this.#statementsMax = statementsMax;
   }
 
   async run(step: Step): Promise<SqlSuccess> {
+    // Few transactions get this far, so the others save the round trip.
+    if (this.#statements++ === statementsDefault && this.#statementsMax > statementsDefault) {
+      const statementsMax = this.#statementsMax === Infinity ? null : this.#statementsMax;
+      await this.#call({ type: 'limit', id: this.#id, statementsMax });
+    }
     this.#hasWritten ||= isWrite(step);
     this.#isProvisional ||= this.#hasWritten || (this.#isImmediate && step.kind === 'sql');
     const script = packScript({ steps: [step], counters: initialCounters, foreignKeys: 'on' });
@@ -136,9 +149,9 @@ class ForwardedTransaction implements OpenTransaction {
     try {
       response = await call(this.#host, this.#nodeId, request);
     } catch (cause) {
-      // The handler of 0.6 or older throws for this request, and the transaction stays open.
+      // A handler that predates these requests throws, and the transaction stays open.
       const hasThrown = ClusterError.is(cause) && cause.code === 'TRANSPORT_REMOTE_ERROR';
-      if (hasThrown && request.type === 'describeInTransaction') return {};
+      if (hasThrown && (request.type === 'describeInTransaction' || request.type === 'limit')) return {};
       this.abandon();
       throw this.#lost(request, cause);
     }

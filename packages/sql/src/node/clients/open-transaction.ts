@@ -17,11 +17,13 @@ export interface OpenTransaction {
   abandon(): void;
 }
 
+export const statementsDefault = 10_000;
+
 export interface TransactionOptions {
   readonly client: string | null;
   readonly foreignKeys: ForeignKeys;
   readonly timeoutMs: number;
-  /** Default 10,000. Only a transaction on this node's replica can have more. */
+  /** Default 10,000. A replica before 0.9 allows no more to a gateway. */
   readonly statementsMax?: number | undefined;
   /** Of the connection. The transaction updates them. */
   readonly state: { counters: Counters };

@@ -17,14 +17,20 @@ import { timeAndSeed } from '../transactions/new-seed.ts';
 import { toSeen } from '../transactions/seen-results.ts';
 import type { Sealed, SeenStep, SpeculationCall } from '../transactions/worker/speculation.ts';
 import type { ClusterAccess } from './cluster.ts';
-import { isRead, isWrite, type OpenTransaction, type TransactionOptions } from './open-transaction.ts';
+import {
+  isRead,
+  isWrite,
+  type OpenTransaction,
+  statementsDefault,
+  type TransactionOptions,
+} from './open-transaction.ts';
 import { SqliteError, succeeded } from './sqlite-error.ts';
 
-const statementsDefault = 10_000;
 /** While a statement runs, the time limit is checked at most this often. */
 const busyCheckMs = 20;
 
 export class LocalTransaction implements OpenTransaction {
+  statementsMax: number;
   readonly #access: ClusterAccess;
   readonly #replica: LocalReplica;
   readonly #options: TransactionOptions;
@@ -70,6 +76,7 @@ export class LocalTransaction implements OpenTransaction {
     this.#access = access;
     this.#replica = replica;
     this.#options = options;
+    this.statementsMax = options.statementsMax ?? statementsDefault;
     this.#counters = options.state.counters;
     this.#id = replica.newTransaction(() =>
       this.#control.abort('its node has stopped or installed a snapshot'),
@@ -105,7 +112,7 @@ export class LocalTransaction implements OpenTransaction {
 
   async run(step: Step): Promise<SqlSuccess> {
     this.#checkOpen();
-    const { statementsMax = statementsDefault } = this.#options;
+    const { statementsMax } = this;
     if (++this.#statements > statementsMax)
       throw transactionsError(
         'MANAGER_TRANSACTION_TOO_LARGE',
