@@ -18,6 +18,8 @@ export interface Caller {
   readonly isRouted: boolean;
   /** The session mark of the query. */
   readonly mark?: BoundMark | undefined;
+  /** The ID of its session, if a client has named it. */
+  readonly sessionOfClient?: number | undefined;
 }
 
 /** Checks the permissions of a sender. Null: the message is allowed. */
@@ -95,7 +97,7 @@ export class Callers {
 
   /** Runs work for a client. */
   during<T>(client: string, work: () => Promise<T>): Promise<T> {
-    const caller = { actor: identityOf('client', client), isRouted: false, mark: this.current?.mark };
+    const caller = { ...this.current, actor: identityOf('client', client), isRouted: false };
     return this.#context === undefined ? work() : this.#context.run(caller, work);
   }
 
@@ -120,7 +122,8 @@ export class Callers {
     const actor = actorOf(message, context);
     if (this.#context === undefined && actor !== this.#self) return handle();
     const mark = markOf(message, actor) ?? undefined;
-    const caller = { actor, isRouted: message.routed, mark };
+    const sessionOfClient = actor.startsWith('client/') ? mark?.clientId : undefined;
+    const caller = { actor, isRouted: message.routed, mark, sessionOfClient };
     if (message.session !== null) this.#owners.set(message.session, mark?.owner ?? '');
     const run = (work: typeof handle): ReturnType<Serve> =>
       this.#context === undefined ? work() : this.#context.run(caller, work);

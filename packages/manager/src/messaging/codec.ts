@@ -14,6 +14,7 @@ import {
   type MessageOf,
   messageSchemas,
   sessionSchema,
+  wideQuerySchema,
 } from './messages.ts';
 import { codecHashOf, RecordPacker } from './record-codec.ts';
 
@@ -39,6 +40,8 @@ export const messageCodecHash = codecHashOf({ codecVersion, structureNames, stru
 export interface MessageCodecOptions {
   /** Largest encoded message, in bytes. Default 16 MiB. */
   readonly bytesMax?: number;
+  /** Lifts the limits of a `Query` on its statement, parameters and key. @internal */
+  readonly isWide?: boolean;
 }
 
 /** What the codec knows of a kind of message. */
@@ -67,7 +70,10 @@ function kindOf(schema: z.ZodObject): Kind {
 /** A kind is compiled when it is first used, because most nodes use few. */
 const kinds = new Map<string, Kind>();
 
-function kindNamed(name: MessageKind): Kind {
+let wideQuery: Kind | undefined;
+
+function kindNamed(name: MessageKind, isWide: boolean): Kind {
+  if (isWide && name === 'Query') return (wideQuery ??= kindOf(wideQuerySchema));
   let kind = kinds.get(name);
   if (kind !== undefined) return kind;
   if (!Object.hasOwn(messageSchemas, name))
@@ -79,8 +85,10 @@ function kindNamed(name: MessageKind): Kind {
 /** Encodes and decodes messages, and validates what peers send. */
 export class MessageCodec {
   readonly #packer: RecordPacker;
+  readonly #isWide: boolean;
 
-  constructor({ bytesMax = 16 * 1024 * 1024 }: MessageCodecOptions = {}) {
+  constructor({ bytesMax = 16 * 1024 * 1024, isWide = false }: MessageCodecOptions = {}) {
+    this.#isWide = isWide;
     this.#packer = new RecordPacker({ structures: structureFields, bytesMax, copyBytes: true });
   }
 
@@ -96,7 +104,7 @@ export class MessageCodec {
    * @throws ClusterError as `encode`.
    */
   pack(message: ClusterMessageInput, headBytes = 0, isLent = false): Uint8Array {
-    const { input, schema, defaults } = kindNamed(message.kind);
+    const { input, schema, defaults } = kindNamed(message.kind, this.#isWide);
     const checked = z.validate(input, message) ? message : parsed(schema, message);
     try {
       return this.#packer.pack(toRecord(checked, message.kind, defaults), isLent, headBytes);
@@ -118,7 +126,7 @@ export class MessageCodec {
     } catch (error) {
       throw refused(kind, describeError(error));
     }
-    const { complete, schema } = kindNamed(kind);
+    const { complete, schema } = kindNamed(kind, this.#isWide);
     if (z.validate(complete, value)) return value as MessageOf<K>;
     const checked = schema.safeParse(value);
     if (!checked.success) throw refused(kind, why(checked.error));

@@ -30,7 +30,7 @@ import * as drain from './drain-schemas.ts';
 import * as health from './health-schemas.ts';
 import { floorRequestSchema, historyRequestSchema, replicaHistorySchema } from './lineage-schemas.ts';
 import { sessionSchema } from './messages.ts';
-import { rowsPage, rowsRequest, workRequest, workResponse } from './query-wire.ts';
+import { rowsPage, rowsRequest, wideWorkRequest, workRequest, workResponse } from './query-wire.ts';
 import { knownNodesSchema, nodeIdsSchema, tombstonesSchema } from './removal-schemas.ts';
 import * as targets from './target-schemas.ts';
 import { clientId, sessionOwner } from './writer-wire.ts';
@@ -49,6 +49,14 @@ const binary = { request: raw, response: raw };
 /** For a report with an item per Raft group. It has room for 256 shards with 31 voters each, whatever their names. */
 const perGroupBytesMax = 4 * kibi * kibi;
 const outcome = json('response to a membership change', schemas.outcomeSchema, 32 * kibi);
+/** `rest` names the next part of a response, and is null in the last. */
+const responsePart = withPayload(json('response part', z.object({ rest: index.nullable() })));
+const groupRead = {
+  request: withPayload(
+    json('read', ofGroup.extend({ consistency: z.enum(['linearizable', 'lease', 'stale']) })),
+  ),
+  response: result(raw),
+};
 const heartbeat = json('heartbeat', schemas.heartbeatSchema, 128 * kibi);
 const voterReport = json('voter report', schemas.voterReportSchema, perGroupBytesMax);
 const placedVoterReport = json('voter report', schemas.placedVoterReportSchema, perGroupBytesMax);
@@ -250,14 +258,7 @@ export const controlMessages = {
     response: flag,
   }),
   /** Runs `read()` for such a node. The payload is a `Query`, and the result a `QueryResult`. */
-  groupRead: since('0.4', {
-    id: extended(3),
-    from: nodes,
-    request: withPayload(
-      json('read', ofGroup.extend({ consistency: z.enum(['linearizable', 'lease', 'stale']) })),
-    ),
-    response: result(raw),
-  }),
+  groupRead: since('0.4', { id: extended(3), from: nodes, ...groupRead }),
   /** Exchanges the state of the sender's replicas: `replication/voter-reports.ts`. */
   voterReport: since('0.4', { id: extended(4), from: nodes, request: voterReport, response: voterReport }),
   /** Compares a sample of the rows at one Raft log index: `divergence/divergence-samples.ts`. */
@@ -603,6 +604,44 @@ export const controlMessages = {
     from: nodes,
     request: empty,
     response: json('list of shards', z.array(identity), 64 * kibi),
+  }),
+  /**
+   * A `Query` without its released limits, and its response: `forwarded-calls.ts`. Group 0 is the default database of its actor.
+   * `client`: the sender's application writes for this client, in a session of either.
+   */
+  forwardedQuery: since('0.9', {
+    id: extended(130),
+    from: nodes,
+    request: withPayload(json('forwarded query', ofGroup.extend({ client: identity.nullable() }))),
+    response: result(raw),
+  }),
+  /** As `groupRead`, without the released limits of a `Query`. */
+  forwardedRead: since('0.9', { id: extended(131), from: nodes, ...groupRead }),
+  /** As `transactionWork`, without them. */
+  forwardedWork: since('0.9', {
+    id: extended(132),
+    from: nodes,
+    request: wideWorkRequest,
+    response: workResponse,
+  }),
+  /** As `rows`, without them, and for a `client` or the sender's application: `queries/reads/forwarded-rows.ts`. */
+  forwardedRows: since('0.9', {
+    id: extended(133),
+    from: nodes,
+    request: withPayload(
+      json(
+        'forwarded stream',
+        ofGroup.extend({ client: identity.nullable(), snapshotTimeoutMs: z.number().min(0).nullable() }),
+      ),
+    ),
+    response: responsePart,
+  }),
+  /** The next part of a page of `forwardedRows`. */
+  forwardedRowsPart: since('0.9', {
+    id: extended(134),
+    from: nodes,
+    request: json('part number', index),
+    response: responsePart,
   }),
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 

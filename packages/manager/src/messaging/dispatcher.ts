@@ -300,9 +300,9 @@ export class Dispatcher {
     return this.#codec.decode(kind, bytes, 1);
   }
 
-  #decode<K extends MessageKind>(kind: K, bytes: Uint8Array): MessageOf<K> {
+  #decode<K extends MessageKind>(kind: K, bytes: Uint8Array, codec = this.#codec): MessageOf<K> {
     try {
-      return this.#codec.decode(kind, bytes);
+      return codec.decode(kind, bytes);
     } catch (error) {
       this.#onRefused();
       throw error;
@@ -356,8 +356,9 @@ export class Dispatcher {
     bytes: Uint8Array,
     context: PeerContext,
     instead?: (message: MessageOf<K>) => Answer,
+    codec?: MessageCodec,
   ): ReturnType<ByteResponder> {
-    const request = this.#decode(kind, bytes);
+    const request = this.#decode(kind, bytes, codec);
     const mayBeWrite = 'session' in request && request.session !== null;
     const answer = instead === undefined ? this.#handle(request, context) : instead(request);
     if (!isPromise(answer)) return this.#respond(answer, false, mayBeWrite);

@@ -54,7 +54,11 @@ export async function requestQuery(
 ): Promise<MessageOf<'QueryResult'>> {
   const { failFast, priority, signal, timeoutMs, traceparent } = options;
   const call = { failFast: failFast !== false, priority, signal, timeoutMs, traceparent };
-  const response = await messenger.request(to, messageTypeIds.Query, codec.pack(message), call);
+  return queryResultOf(to, await messenger.request(to, messageTypeIds.Query, codec.pack(message), call));
+}
+
+/** Decodes the response of node `to` to a `Query`. */
+export function queryResultOf(to: string, response: Uint8Array): MessageOf<'QueryResult'> {
   if (response[0] === messageTypeIds.QueryResult) return codec.decode('QueryResult', response, 1);
   throw managerError(
     'MANAGER_MESSAGE_REFUSED',

@@ -19,8 +19,10 @@ const sqlValue = z.custom<SqlValue>(isSqlValue, `must be ${sqlValueTypes}`);
 /** UTF-8 would replace a lone surrogate with another character. */
 const isWellFormed = (value: SqlValue): boolean => typeof value !== 'string' || value.isWellFormed();
 const halved = 'contains a lone surrogate';
-const statement = z.string().min(1).max(1_000_000).refine(isWellFormed, halved);
-const parameters = z.array(sqlValue.refine(isWellFormed, halved)).max(32_766);
+/** The released limits of a `Query`. */
+export const queryMax = { sql: 1_000_000, params: 32_766, key: 1024 } as const;
+const statement = z.string().min(1).max(queryMax.sql).refine(isWellFormed, halved);
+const parameters = z.array(sqlValue.refine(isWellFormed, halved)).max(queryMax.params);
 
 export const sessionSchema = z.strictObject({
   clientId: z.number().int().min(1),
@@ -48,11 +50,18 @@ export const querySchema = z.strictObject({
   /** The identity on whose behalf the sender acts; accepted only from nodes. Null = the sender itself. */
   actor: z.string().min(1).max(160).nullable().default(null),
   /** The data that the query concerns, for locality; null = unknown. */
-  key: z.string().max(1024).nullable().default(null),
+  key: z.string().max(queryMax.key).nullable().default(null),
   /** True: execute here. False: the receiver is a gateway and may route it on. */
   routed: z.boolean().default(false),
   /** How long the sender still waits. */
   timeoutMs: z.number().int().min(1).max(3_600_000).default(10_000),
+});
+
+/** A `Query` that a node forwards. It may be anything that `query()` accepts, because the database has the limits. */
+export const wideQuerySchema = querySchema.extend({
+  sql: z.string().refine(isWellFormed, halved),
+  params: z.array(sqlValue.refine(isWellFormed, halved)).default([]),
+  key: z.string().nullable().default(null),
 });
 
 export const queryResultSchema = z.strictObject({

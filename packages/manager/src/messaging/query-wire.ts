@@ -3,12 +3,27 @@ import { ClusterError, type Outcome } from '@cluster/core';
 import { failureOf } from '@cluster/core/support';
 import type { PartKey, Statement, StatementResult } from '@cluster/transactions';
 import { partName } from '@cluster/transactions/database';
+import { messageTimeoutMs } from '../deadline.ts';
 import { asClusterError, managerError } from '../errors.ts';
 import { MessageCodec } from './codec.ts';
 import type { Body } from './control.ts';
-import type { MessageOf } from './messages.ts';
+import { type MessageOf, queryMax } from './messages.ts';
 
 const codec = new MessageCodec();
+/** For the `forwarded…` messages. Only the transport limits their size. */
+export const wideCodec = new MessageCodec({ bytesMax: Infinity, isWide: true });
+
+/** Half of a released message, which leaves room for its other fields. */
+const smallBytesMax = 8 * 1024 * 1024;
+
+/** Whether a released message may be unable to carry this statement. */
+export function needsWideCodec({ key, params, sql }: Statement & { readonly key?: string | null }): boolean {
+  if (sql === '' || sql.length > queryMax.sql || params.length > queryMax.params) return true;
+  let bytes = 3 * sql.length;
+  for (const value of params)
+    bytes += typeof value === 'string' ? 3 * value.length : value instanceof Uint8Array ? value.length : 0;
+  return bytes > smallBytesMax || (key?.length ?? 0) > queryMax.key;
+}
 
 /** The maximum length of `<transaction>/<participant>` in messages about transactions. */
 const partNameMax = 128;
@@ -21,8 +36,10 @@ export function parsePartName(name: string): PartKey | null {
     : { id: name.slice(0, slash), participant: name.slice(slash + 1) };
 }
 
+export type Work = PartKey & { readonly statement: Statement; readonly timeoutMs: number };
+
 /** A statement for a remote participant: the length of its part name, that name, and a `Query`. */
-export const workRequest: Body<PartKey & { readonly statement: Statement; readonly timeoutMs: number }> = {
+const workRequestOf = (queries: MessageCodec): Body<Work> => ({
   encode: ({ statement: { sql, params }, timeoutMs, ...key }) => {
     const name = new TextEncoder().encode(partName(key));
     // With a longer name the vote would fail, so the first statement fails early.
@@ -31,7 +48,12 @@ export const workRequest: Body<PartKey & { readonly statement: Statement; readon
         'MANAGER_CONFIG_INVALID',
         `The nodeId of this node is ${name.length - partNameMax} characters too long for transactions with ${key.participant} at another node.`,
       );
-    const query = codec.encode({ kind: 'Query', sql, params: [...params], timeoutMs: Math.ceil(timeoutMs) });
+    const query = queries.encode({
+      kind: 'Query',
+      sql,
+      params: [...params],
+      timeoutMs: messageTimeoutMs(timeoutMs),
+    });
     const bytes = new Uint8Array(1 + name.length + query.length);
     bytes[0] = name.length;
     bytes.set(name, 1);
@@ -43,10 +65,13 @@ export const workRequest: Body<PartKey & { readonly statement: Statement; readon
     const key = parsePartName(new TextDecoder().decode(bytes.subarray(1, end)));
     if (key === null)
       throw managerError('MANAGER_MESSAGE_REFUSED', 'The statement does not name a transaction.');
-    const { sql, params, timeoutMs } = codec.decode('Query', bytes.subarray(end));
+    const { sql, params, timeoutMs } = queries.decode('Query', bytes.subarray(end));
     return { ...key, statement: { sql, params }, timeoutMs };
   },
-};
+});
+
+export const workRequest = workRequestOf(codec);
+export const wideWorkRequest = workRequestOf(wideCodec);
 
 export const workResponse: Body<Outcome<StatementResult> & { readonly nodeId: string }> = {
   encode: ({ nodeId, ...outcome }) => {
@@ -72,7 +97,7 @@ export const workResponse: Body<Outcome<StatementResult> & { readonly nodeId: st
   },
 };
 
-/** `minIndex`: the stream ID, or 0 for a new stream. `routed`: the reader closes the stream. */
+/** `minIndex`: the stream ID, or 0 for a new stream. `routed`: the reader closes the stream. `timeoutMs`: for this page. */
 export type RowsRequest = Pick<MessageOf<'Query'>, 'minIndex' | 'params' | 'routed' | 'sql' | 'timeoutMs'>;
 
 export const rowsRequest: Body<RowsRequest> = {
@@ -88,10 +113,11 @@ export const rowsPage: Body<RowsPage> = {
     try {
       return codec.encode({ kind: 'QueryResult', ...page });
     } catch (error) {
-      // The page is too large. As a failure, the error keeps its code.
+      // The page is too large. As a failure, the error keeps its code. The reader closes the stream.
       return codec.encode({
         kind: 'QueryResult',
         nodeId: page.nodeId,
+        index: page.index,
         failure: failureOf(asClusterError(error)),
       });
     }

@@ -16,7 +16,13 @@ import { LocalReads, type LocalReadsOptions } from './reads/local-reads.ts';
 import { type ReadRequest, ReadRouter, type ReadRouterOptions } from './reads/read-router.ts';
 import { ReplicaChoice, type ReplicaChoiceOptions, type RouteRequest } from './reads/replica-choice.ts';
 import { classifyStatement, type Statement } from './statement.ts';
-import { isClient, type Write, WritePipeline, type WritePipelineOptions } from './writes/write-pipeline.ts';
+import {
+  isClient,
+  type Write,
+  WritePipeline,
+  type WritePipelineOptions,
+  type Writing,
+} from './writes/write-pipeline.ts';
 
 export interface GroupQueriesOptions
   extends
@@ -35,6 +41,8 @@ export interface GroupQueriesOptions
 interface Origin extends Pick<RouteRequest, 'ownerId'> {
   /** The identity for which it is executed. Default: this node. */
   readonly actor?: string | undefined;
+  /** As in `Writing`. */
+  readonly node?: string | undefined;
   /** Another node has chosen this one: a read runs here. */
   readonly isRouted?: boolean | undefined;
   /** The writes of the caller, which a read sees by default; absent: the caller checks that itself. */
@@ -139,14 +147,20 @@ export class GroupQueries {
     deadline: Deadline,
   ): Promise<QueryResult> {
     const { clock, metrics } = this.options;
-    const { actor = this.#self, own } = origin;
+    const { actor = this.#self, node, own } = origin;
     const startMs = clock.nowMs();
     try {
       deadline.checkFirst('MANAGER_QUERY_TIMEOUT');
       const before = own?.index ?? 0;
       const result = await (statement.readOnly
         ? this.#read(statement, options, origin, deadline.ofRead())
-        : this.write(statement, options, actor, own === undefined ? 'network' : 'application', deadline));
+        : this.write(
+            statement,
+            options,
+            { actor, node },
+            own === undefined ? 'network' : 'application',
+            deadline,
+          ));
       if (!statement.readOnly) own?.written(result, before);
       metrics.queryTook(clock.nowMs() - startMs);
       return result;
@@ -159,7 +173,7 @@ export class GroupQueries {
   write(
     statement: Statement,
     options: Options,
-    actor: string,
+    { actor, node }: Writing,
     source: Write['source'],
     deadline: Deadline,
   ): Promise<QueryResult> {
@@ -167,7 +181,7 @@ export class GroupQueries {
     const { priority, session } = options;
     const database = requireDatabase(this.options.database, 'query');
     return this.#writes.write(
-      { database, sql, params, idempotencyKey, session, priority, actor, source },
+      { database, sql, params, idempotencyKey, session, priority, actor, node, source },
       deadline,
     );
   }

@@ -11,6 +11,7 @@ import type { KnownVoters } from '../membership/known-voters.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { requestControl } from '../messaging/control.ts';
+import { ForwardedQueries } from '../messaging/forwarded-calls.ts';
 import { inGroup, requestQuery } from '../messaging/group-calls.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
@@ -51,6 +52,7 @@ export class QueryPaths {
   /** A node before 0.6 rejects a bound client session. The sender then opens another one. */
   readonly boundSessions: UniversalSupport;
   readonly #options: QueryPathsOptions;
+  readonly #forwarded: ForwardedQueries;
   readonly #budget: RetryBudget;
   /** By group. Each is created on first use. */
   readonly #paths = new Map<number, QueryPath>();
@@ -60,6 +62,7 @@ export class QueryPaths {
     const { balancer, context, knownVoters, messenger } = options;
     const { clock, config, database, nodeId } = context;
     this.boundSessions = new UniversalSupport(context, messenger, controlMessages.boundSessionSupport);
+    this.#forwarded = new ForwardedQueries(messenger);
     this.load = new LoadMeter(
       database,
       context.utilization,
@@ -110,7 +113,10 @@ export class QueryPaths {
   }
 
   /** Sends a query without a group, so it runs on the default database of its actor. */
-  readonly send: RemotePort['query'] = async (to, message, { priority, signal, timeoutMs }) => {
+  readonly send: RemotePort['query'] = (to, message, call) =>
+    this.#forwarded.send(mainGroup, to, message, call, () => this.#dispatch(to, message, call));
+
+  readonly #dispatch: RemotePort['query'] = async (to, message, { priority, signal, timeoutMs }) => {
     const response = await this.#options.dispatcher.send(to, message, {
       failFast: true,
       priority,
@@ -146,7 +152,8 @@ export class QueryPaths {
     const requester = isMain ? messenger : inGroup(messenger, group);
     const send: RemotePort['query'] = isMain
       ? this.send
-      : (to, message, call) => requestQuery(requester, to, message, call);
+      : (to, message, call) =>
+          this.#forwarded.send(group, to, message, call, () => requestQuery(requester, to, message, call));
     const hosts = (): readonly string[] => (isMain ? knownVoters.hosts() : replicas.hostsOf(group));
     const standsInForHost = (): boolean => replicas.route(group, 'addressed').mayForward;
     const remote = new RemoteQueries({

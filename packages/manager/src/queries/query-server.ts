@@ -13,11 +13,12 @@ import { Deadline } from '../deadline.ts';
 import { asClusterError, askAnother, managerError, resultUndeliverable } from '../errors.ts';
 import { toNodeInfo } from '../membership/node-info.ts';
 import type { MembershipPort } from '../membership/ports.ts';
-import { lazySignalOf } from '../messaging/cancellation.ts';
+import { isCancelled, lazySignalOf } from '../messaging/cancellation.ts';
 import { errorForSender, handleControl } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { type ClusterMessageInput, type MessageOf, messageTypeIds } from '../messaging/messages.ts';
 import type { PeerContext } from '../messaging/ports.ts';
+import { wideCodec } from '../messaging/query-wire.ts';
 import { actorOf, boundOwner, type BoundSession, markOf } from '../messaging/session-owner.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import { mainGroup } from '../replication/durable-state.ts';
@@ -31,9 +32,11 @@ import { GroupCallServer } from './group-call-server.ts';
 import type { GroupQueries } from './group-queries.ts';
 import type { Endpoint } from './ports.ts';
 import type { QueryPaths, QueryPathsOptions } from './query-paths.ts';
+import { serveForwardedRows } from './reads/forwarded-rows.ts';
 import type { ReplicaReads } from './reads/replica-reads.ts';
 import { RowStreams } from './reads/row-streams.ts';
 import { isWrite } from './statement.ts';
+import type { Writing } from './writes/write-pipeline.ts';
 
 type Query = MessageOf<'Query'>;
 type Response = ClusterMessageInput | Promise<ClusterMessageInput>;
@@ -47,11 +50,15 @@ export interface QueryServerOptions extends QueryPathsOptions {
   readonly assertOpen: (what: string) => void;
 }
 
-/** Runs a query in its group. A failed statement is an ordinary response. */
+/**
+ * Runs a query in its group. A failed statement is an ordinary response.
+ * @param client for which the application of the sending node writes.
+ */
 export async function serveQuery(
   queries: GroupQueries,
   message: Query,
   peer: PeerContext,
+  client: string | null = null,
 ): Promise<ClusterMessageInput> {
   const { clock, load, nodeId } = queries.options;
   const actor = actorOf(message, peer);
@@ -64,6 +71,7 @@ export async function serveQuery(
         queries,
         message,
         actor,
+        client === null ? { actor } : { actor: client, node: identityOf(peer.role, peer.from) },
         new Deadline(clock, message.timeoutMs, lazySignalOf(peer)),
       );
     } finally {
@@ -93,6 +101,7 @@ function execute(
   queries: GroupQueries,
   message: Query,
   actor: string,
+  writing: Writing,
   deadline: Deadline,
 ): Promise<QueryResult> {
   const { consistency, minIndex, routed } = message;
@@ -108,7 +117,7 @@ function execute(
     );
   if (!routed)
     return queries.execute(statement, { consistency, minIndex, session, key }, { actor }, deadline);
-  if (!statement.readOnly) return queries.write(statement, { session }, actor, 'routed', deadline);
+  if (!statement.readOnly) return queries.write(statement, { session }, writing, 'routed', deadline);
   const barrierMs = queries.options.attemptTimeoutMs;
   const read = { sql: statement.sql, params, consistency, minIndex, key, caller: actor, barrierMs };
   return queries.local.read(read, deadline.ofRead());
@@ -119,6 +128,7 @@ export class QueryServer {
   isLeaving = false;
   readonly #options: QueryServerOptions;
   readonly #rowStreams: RowStreams;
+  readonly #dropParts: () => void;
   readonly #writerOpens: TokenBuckets;
 
   constructor(options: QueryServerOptions) {
@@ -126,20 +136,30 @@ export class QueryServer {
     const { context, reads } = options;
     const { perSecond, burst, clientsMax } = context.config.sessionOpens;
     this.#writerOpens = new TokenBuckets({ perSecond, burst }, clientsMax);
-    this.#rowStreams = new RowStreams(context.clock, context.nodeId, (sql, params, reader, named) => {
+    this.#rowStreams = new RowStreams(context.clock, context.nodeId, ({ params, sql, timeoutMs }, reader) => {
       options.assertOpen('rows');
-      const group = named ?? this.groupOf(reader);
-      if (group !== undefined) return reads.rows(sql, params, { group }, reader);
+      const group = reader.group ?? this.groupOf(reader.sender);
+      if (group !== undefined)
+        return reads.rows(
+          sql,
+          params,
+          { group, timeoutMs: reader.snapshotTimeoutMs },
+          { ...reader, timeoutMs },
+        );
       throw managerError(
         'MANAGER_NO_ENDPOINT',
         'This node has no replica of the database that the client uses.',
       );
     });
+    this.#dropParts = serveForwardedRows(context, options.messenger, this.#rowStreams, (peer, group) =>
+      this.#refusalOfGroup(peer, group),
+    );
     this.#handleMessages();
   }
 
   stop(): void {
     this.#rowStreams.close();
+    this.#dropParts();
   }
 
   get #hasDatabase(): boolean {
@@ -183,6 +203,24 @@ export class QueryServer {
         (await dispatcher.receive('Query', bytes, peer, isDefault ? undefined : serve)) ?? new Uint8Array(0)
       );
     });
+    handleControl(messenger, controlMessages.forwardedQuery, async ({ client, group, payload }, peer) => {
+      const refusal = this.#refusalOfGroup(peer, group);
+      if (refusal !== null) return { failure: failureOf(refusal) };
+      const serve = (message: Query): Response =>
+        group === mainGroup
+          ? this.#serve(message, peer, client)
+          : this.#serveIn(group, message, peer, client);
+      // As in a released message, a query for the main database leads through the application's handler.
+      const isBuiltIn = group !== mainGroup || (this.#hasDatabase && !dispatcher.hasHandler('Query'));
+      const response = await dispatcher.receive(
+        'Query',
+        payload,
+        peer,
+        isBuiltIn ? serve : undefined,
+        wideCodec,
+      );
+      return { value: response ?? new Uint8Array(0) };
+    });
     server.handle(controlMessages.openSession, (owner, peer, group) => this.#openWriter(owner, peer, group));
     server.handle(controlMessages.openBoundSession, (owner, peer, group) =>
       this.#openBound(owner, peer, group),
@@ -217,7 +255,12 @@ export class QueryServer {
     });
     server.handle(controlMessages.rows, (request, peer, group) => {
       const refusal = guard.refusalOfRead(peer, group === undefined ? undefined : this.#nameOf(group));
-      return this.#rowStreams.answer(request, identityOf(peer.role, peer.from), refusal, group);
+      const reader = {
+        sender: identityOf(peer.role, peer.from),
+        group,
+        isCancelled: () => isCancelled(peer),
+      };
+      return this.#rowStreams.answer(request, reader, refusal);
     });
   }
 
@@ -278,22 +321,27 @@ export class QueryServer {
     return { kind: 'QueryResult', nodeId: this.#options.context.nodeId, failure: failureOf(error) };
   }
 
-  #serveIn(group: number, message: Query, peer: PeerContext): Response {
+  #serveIn(group: number, message: Query, peer: PeerContext, client: string | null = null): Response {
     const { context, guard, paths } = this.#options;
     const refusal = this.isLeaving
       ? askAnother(context.nodeId)
       : guard.refusalOfStatement(peer, message, this.#nameOf(group));
     if (refusal !== null) return this.#failed(refusal);
     const isMisrouted = peer.role === 'client' && this.#isElsewhere(group);
-    return serveQuery(paths.of(group).queries, isMisrouted ? { ...message, routed: false } : message, peer);
+    return serveQuery(
+      paths.of(group).queries,
+      isMisrouted ? { ...message, routed: false } : message,
+      peer,
+      client,
+    );
   }
 
   /** Serves a query for the default database of its actor. */
-  #serve(message: Query, peer: PeerContext): Response {
+  #serve(message: Query, peer: PeerContext, client: string | null = null): Response {
     const { context, paths, replicas } = this.#options;
     if (this.isLeaving) return this.#failed(askAnother(context.nodeId));
     const group = this.groupOf(actorOf(message, peer));
-    if (group === mainGroup) return serveQuery(paths.of(group).queries, message, peer);
+    if (group === mainGroup) return serveQuery(paths.of(group).queries, message, peer, client);
     if (group !== undefined && this.#isElsewhere(group))
       return serveQuery(paths.of(group).queries, { ...message, routed: false }, peer);
     if (group === undefined || replicas.serving(group) === null)

@@ -15,17 +15,18 @@ import {
   type ProposerOptions,
   withCommand,
 } from './proposals/proposer.ts';
+import { lockWaitMs } from './proposals/writer.ts';
 import type { Shard } from './shard.ts';
 
 const verdictPollMs = 50;
-/** The time that a write in an explicit session reserves for its commit, at the end of its wait for the write lock. */
-const commitReserveMs = 250;
 
 /** The session mark of a caller. An earlier attempt with it may have been applied. */
 export interface CallerMark {
   readonly session: SessionMark;
   /** Whether the caller is another process, which retries with the same mark after a timeout. */
   readonly isRetried: boolean;
+  /** Whether it is the application of another node, which learns of the write lock as this node's would. */
+  readonly isOfNode?: boolean;
 }
 
 interface ReplicaDetour extends Detour {
@@ -211,7 +212,7 @@ export class Replica {
   #proposeAs(
     source: CommandSource,
     deadline: Deadline,
-    { isRetried, session }: CallerMark,
+    { isOfNode, isRetried, session }: CallerMark,
   ): Promise<Committed> {
     const { shard } = this;
     const proposeNow = (): Promise<Committed> =>
@@ -219,10 +220,11 @@ export class Replica {
     if (shard === undefined) return proposeNow();
     const propose = (): Promise<Committed> => shard.gate.pass(deadline, proposeNow);
     const { leftMs } = deadline;
-    const waitMs = isRetried ? leftMs : Math.max(leftMs / 2, leftMs - commitReserveMs);
+    const timesOut = isRetried && isOfNode !== true;
+    const waitMs = timesOut ? leftMs : lockWaitMs(leftMs);
     return this.#released({ leftMs: waitMs }).then(propose, async (cause: unknown) => {
       if (isInterruption(cause)) throw cause;
-      if (isRetried) throw deadline.error('MANAGER_QUERY_TIMEOUT', cause);
+      if (timesOut) throw deadline.error('MANAGER_QUERY_TIMEOUT', cause);
       const committed = await propose();
       if (this.heldError(committed.result) !== null) throw cause;
       return committed;

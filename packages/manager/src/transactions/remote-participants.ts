@@ -14,8 +14,10 @@ import type { MessengerComponent } from '../messaging/ports.ts';
 import { codeOf, managerError } from '../errors.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import { unlessOutdated } from '../messaging/forwarded-calls.ts';
 import type { ClusterMessageInput } from '../messaging/messages.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
+import { needsWideCodec } from '../messaging/query-wire.ts';
 
 export interface TransportParticipantsOptions {
   readonly nodeId: string;
@@ -77,8 +79,11 @@ export class TransportParticipants implements RemoteParticipants {
       const work = { ...key, statement, timeoutMs };
       const options = { timeoutMs, failFast: true };
       try {
-        const reply = await tryControl(messenger, to, controlMessages.transactionWork, work, options);
-        const outcome = orThrow(reply);
+        const { forwardedWork, transactionWork } = controlMessages;
+        const outcome =
+          (needsWideCodec(statement)
+            ? unlessOutdated(await tryControl(messenger, to, forwardedWork, work, options))
+            : null) ?? orThrow(await tryControl(messenger, to, transactionWork, work, options));
         hasResponse = true;
         if (!outcome.ok) throw outcome.error;
         return outcome.value;

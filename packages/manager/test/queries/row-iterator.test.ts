@@ -44,3 +44,14 @@ test('return() between two fetches waits until the cursor is released', async ()
   await rows.return(undefined);
   expect(cursor.isOpen).toBe(false);
 });
+
+test('the signal releases the cursor between two fetches, and the next one reports it', async () => {
+  const controller = new AbortController();
+  const { cursor, rows } = slowRows(controller.signal);
+  await rows.next();
+  controller.abort();
+  await settle();
+  expect(cursor.isOpen).toBe(false);
+  await expect(rows.next()).rejects.toMatchObject({ code: expect.stringMatching(/_ABORTED$/) });
+  expect(await rows.next()).toMatchObject({ done: true });
+});

@@ -11,7 +11,9 @@ let closed = 0;
 let streams: RowStreams;
 beforeEach(() => {
   closed = 0;
-  streams = new RowStreams(clock, 'n', async function* (_sql, [count]): AsyncGenerator<readonly SqlValue[]> {
+  streams = new RowStreams(clock, 'n', async function* ({ params: [count] }): AsyncGenerator<
+    readonly SqlValue[]
+  > {
     try {
       if (count === null) throw managerError('MANAGER_ARGUMENT_INVALID', 'There is no such table.');
       for (let i = 0; i < Number(count); i++) yield [i, 'x'.repeat(i % 7 === 0 ? 5000 : 1)];
@@ -26,7 +28,7 @@ const messenger = {
   request: async (to: string, _type: number, bytes: Uint8Array): Promise<Uint8Array> => {
     asked.push(to);
     if (to === 'dead') throw managerError('MANAGER_NO_ENDPOINT', 'It is dead.');
-    return rowsPage.encode(await streams.answer(rowsRequest.decode(bytes), 'reader'));
+    return rowsPage.encode(await streams.answer(rowsRequest.decode(bytes), { sender: 'reader' }));
   },
 };
 const read = (count: number | null, nodes = ['n']): AsyncGenerator<readonly SqlValue[]> =>
@@ -72,7 +74,7 @@ it('a statement error is reported immediately, and no other node is tried', asyn
 it('one reader with many open cursors leaves room for another', async () => {
   const question = { sql: 'SELECT', params: [5000], minIndex: 0, routed: false, timeoutMs: 1000 };
   const open = async (reader: string): Promise<string> => {
-    const { failure } = await streams.answer(question, reader);
+    const { failure } = await streams.answer(question, { sender: reader });
     return failure?.code ?? 'open';
   };
   const greedy: string[] = [];
@@ -82,5 +84,31 @@ it('one reader with many open cursors leaves room for another', async () => {
   expect(await open('client/other')).toBe('open');
   await clock.advance(61_000);
   expect(await open('client/greedy')).toBe('open');
+  streams.close();
+});
+
+it('a slow query sends the rows that it has, and a stream ends if its reader has stopped waiting', async () => {
+  const slow = new RowStreams(clock, 'n', async function* (): AsyncGenerator<readonly SqlValue[]> {
+    try {
+      for (;;) yield [await new Promise<number>((resolve) => clock.setTimer(100, () => resolve(1)))];
+    } finally {
+      closed++;
+    }
+  });
+  const question = { sql: 'SELECT', params: [], minIndex: 0, routed: false, timeoutMs: 1000 };
+  const pages = [false, true].map((is) => slow.answer(question, { sender: 'reader', isCancelled: () => is }));
+  for (let row = 0; row < 3; row++) await settle().then(() => clock.advance(100));
+  expect((await pages[0])?.rows).toHaveLength(3);
+  await settle();
+  expect(closed).toBe(1);
+  slow.close();
+});
+
+it('only the process that has opened a stream can continue it', async () => {
+  const question = { sql: 'SELECT', params: [5000], minIndex: 0, routed: false, timeoutMs: 1000 };
+  const { index } = await streams.answer(question, { sender: 'node/a', client: 'client/web' });
+  const next = { ...question, minIndex: index ?? 0 };
+  expect((await streams.answer(next, { sender: 'client/web' })).failure).not.toBeNull();
+  expect((await streams.answer(next, { sender: 'node/a', client: 'client/web' })).failure).toBeNull();
   streams.close();
 });

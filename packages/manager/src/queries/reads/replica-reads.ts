@@ -7,16 +7,19 @@ import { logMissing, managerError } from '../../errors.ts';
 import { MessageCodec } from '../../messaging/codec.ts';
 import { handleControl, settled, unwrap } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
-import { inGroup } from '../../messaging/group-calls.ts';
+import { unlessOutdated } from '../../messaging/forwarded-calls.ts';
+import type { ClusterMessageInput } from '../../messaging/messages.ts';
 import { orThrow, tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
+import { needsWideCodec, type RowsRequest, wideCodec } from '../../messaging/query-wire.ts';
 import { Silence } from '../../messaging/silence.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import { isInterruption, type Replica } from '../../replication/replica.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import { databaseError, requireDatabase, rowsToSend } from '../database-error.ts';
 import type { ReadOptions } from '../options.ts';
-import { type RowsOptions, rowsOfNodes } from './row-streams.ts';
+import { forwardedRows } from './forwarded-rows.ts';
+import type { Reader, RowsOptions } from './row-streams.ts';
 import { executeRead, rejectAsBehind } from './local-reads.ts';
 import { classifyStatement } from '../statement.ts';
 
@@ -45,19 +48,24 @@ export class ReplicaReads {
     this.#options = options;
     const { context, messenger, replicas } = options;
     this.#silence = new Silence(context.clock, messenger, context.config.attemptTimeoutMs);
-    handleControl(messenger, controlMessages.groupRead, ({ group, consistency, payload }, { signal }) =>
-      settled(context.nodeId, async () => {
-        const { sql, params, timeoutMs } = this.#codec.decode('Query', payload);
-        const deadline = new Deadline(context.clock, timeoutMs, signal).ofRead();
-        const found = await this.#readHere(
-          replicas.requireServing(group),
-          { sql, params, consistency },
-          deadline,
-        ).catch((error: unknown) => Promise.reject(databaseError(error)));
-        const result = { nodeId: context.nodeId, columns: [...found.columns], rows: rowsToSend(found) };
-        return this.#codec.encode({ kind: 'QueryResult', ...result });
-      }),
-    );
+    const codecs = [
+      [controlMessages.groupRead, this.#codec],
+      [controlMessages.forwardedRead, wideCodec],
+    ] as const;
+    for (const [message, codec] of codecs)
+      handleControl(messenger, message, ({ group, consistency, payload }, { signal }) =>
+        settled(context.nodeId, async () => {
+          const { sql, params, timeoutMs } = codec.decode('Query', payload);
+          const deadline = new Deadline(context.clock, timeoutMs, signal).ofRead();
+          const found = await this.#readHere(
+            replicas.requireServing(group),
+            { sql, params, consistency },
+            deadline,
+          ).catch((error: unknown) => Promise.reject(databaseError(error)));
+          const result = { nodeId: context.nodeId, columns: [...found.columns], rows: rowsToSend(found) };
+          return this.#codec.encode({ kind: 'QueryResult', ...result });
+        }),
+      );
   }
 
   async read(text: string, params: Params, options: Omit<ReadOptions, 'params'>): Promise<QueryRows> {
@@ -92,8 +100,13 @@ export class ReplicaReads {
     }
   }
 
-  /** The rows of a database for the application, or for another process. @param reader its identity. */
-  async *rows(sql: string, params: Params, options: RowsOptions, reader?: string): Rows {
+  /** The rows of a database for the application, or for another process. */
+  async *rows(
+    sql: string,
+    params: Params,
+    options: RowsOptions,
+    reader?: Reader & Pick<RowsRequest, 'timeoutMs'>,
+  ): Rows {
     const { context, messenger, replicas } = this.#options;
     const { group = mainGroup, signal, timeoutMs } = options;
     const locator = replicas.locate(group);
@@ -103,9 +116,20 @@ export class ReplicaReads {
     const release = replica?.handoff.hold();
     if (!replica || !release) {
       // A forwarded request is never forwarded again.
-      if (reader?.startsWith('node/') === true) throw replicas.notServing(group);
-      const requester = group === mainGroup ? messenger : inGroup(messenger, group);
-      return yield* rowsOfNodes(requester, locator.candidates(), { sql, params, signal, timeoutMs });
+      if (reader?.sender.startsWith('node/') === true) throw replicas.notServing(group);
+      const stream = {
+        sql,
+        params,
+        group,
+        signal,
+        client: reader?.sender ?? null,
+        timeoutMs: reader?.timeoutMs ?? timeoutMs,
+      };
+      return yield* forwardedRows(
+        { context, messenger, silence: this.#silence },
+        locator.candidates(),
+        stream,
+      );
     }
     let hasBegun = false;
     try {
@@ -115,7 +139,7 @@ export class ReplicaReads {
       await replica.barrier({ timeoutMs: deadline.leftMs, signal });
       await replica.decided(deadline);
       hasBegun = true;
-      for await (const row of database.rows(sql, params, reader ?? replicas.self)) {
+      for await (const row of database.rows(sql, params, reader?.client ?? reader?.sender ?? replicas.self)) {
         throwIfAborted(signal);
         yield row;
       }
@@ -156,20 +180,24 @@ export class ReplicaReads {
     deadline: Deadline,
   ): Promise<QueryRows> {
     const { messenger, replicas } = this.#options;
+    const { forwardedRead, groupRead } = controlMessages;
     return replicas
       .requireRemote(group, 'read')
       .failover.call(deadline, { seeksLeader: consistency !== 'stale', isHedged: false }, async (to) => {
         const timeoutMs = messageTimeoutMs(deadline.leftMs);
-        const payload = this.#codec.encode({ kind: 'Query', sql, params: [...params], timeoutMs });
-        const response = await this.#silence.unlessSilent(to, deadline.signal, (signal) =>
-          tryControl(
-            messenger,
-            to,
-            controlMessages.groupRead,
-            { group, consistency, payload },
-            { timeoutMs, signal, priority, failFast: true },
-          ).then(orThrow),
-        );
+        const query: ClusterMessageInput = { kind: 'Query', sql, params: [...params], timeoutMs };
+        const body = (codec: MessageCodec): Parameters<typeof groupRead.request.encode>[0] => ({
+          group,
+          consistency,
+          payload: codec.encode(query),
+        });
+        const response = await this.#silence.unlessSilent(to, deadline.signal, async (signal) => {
+          const call = { timeoutMs, signal, priority, failFast: true };
+          const wide = needsWideCodec({ sql, params })
+            ? unlessOutdated(await tryControl(messenger, to, forwardedRead, body(wideCodec), call))
+            : null;
+          return wide ?? orThrow(await tryControl(messenger, to, groupRead, body(this.#codec), call));
+        });
         const { columns, rows } = this.#codec.decode('QueryResult', unwrap(response));
         return { columns, rows };
       });

@@ -17,6 +17,8 @@ export function endingPromptly<Row>(
   const waiting: ((result: Result | Promise<Result>) => void)[] = [];
   let removeListener: (() => void) | undefined;
   let isAbandoned = false;
+  /** An abort between two fetches, which the next call reports. */
+  let unreported: Error | undefined;
 
   const abandon = (): void => {
     isAbandoned = true;
@@ -24,9 +26,9 @@ export function endingPromptly<Row>(
     for (const resolve of waiting.splice(0)) resolve({ done: true, value: undefined });
   };
   const abort = (): void => {
-    // Between two fetches, the generator notices the signal itself.
-    if (signal === undefined || waiting.length === 0) return;
-    waiting.shift()?.(Promise.reject(aborted(signal)));
+    if (signal === undefined) return;
+    if (waiting.length === 0) unreported = aborted(signal);
+    else waiting.shift()?.(Promise.reject(aborted(signal)));
     abandon();
   };
   const fetched = (result: Result): void => {
@@ -38,14 +40,19 @@ export function endingPromptly<Row>(
     waiting.shift()?.(Promise.reject(reason));
   };
   const end = (): void => {
+    unreported = undefined;
     removeListener?.();
     if (waiting.length > 0) abandon();
   };
 
   return Object.assign(rows, {
     next(): Promise<Result> {
+      const error = unreported;
+      unreported = undefined;
+      if (error !== undefined) return Promise.reject(error);
       if (isAbandoned) return Promise.resolve({ done: true, value: undefined });
-      removeListener ??= onAbort(signal, abort);
+      // The generator reports a signal that was aborted before its start.
+      if (signal?.aborted === false) removeListener ??= onAbort(signal, abort);
       own.next.call(rows).then(fetched, failed);
       return new Promise((resolve) => void waiting.push(resolve));
     },

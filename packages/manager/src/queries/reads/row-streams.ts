@@ -1,10 +1,13 @@
 /**
  * Streams results of any size from a replica to a gateway or client. The reader requests one page at a time, which gives
  * backpressure.
+ *
+ * A reader that cancels lets its request in flight finish, because only the response names the stream that it has to close.
  */
 import { type CallOptions, type Clock, ClusterError, type TimerHandle } from '@cluster/core';
-import { failureOf, formatDuration, Shares } from '@cluster/core/support';
+import { abortable, aborted, failureOf, formatDuration, Shares, throwIfAborted } from '@cluster/core/support';
 import type { SqlParams, SqlValue, ShardKey } from '@cluster/transactions';
+import { messageTimeoutMs } from '../../deadline.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import { asClusterError, managerError } from '../../errors.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
@@ -27,30 +30,46 @@ type Row = readonly SqlValue[];
 
 const pageRows = 1000;
 const pageBytes = 512 * 1024;
+/** A slow query sends the rows that it has after this time, so that its reader can see them, or cancel it. */
+const pageMs = 250;
 /** How long a reader may take from one page to the next. */
-const idleMs = 60_000;
+export const idleMs = 60_000;
 const streamsMax = 64;
 /** How long a node may take for a page, by default. */
 const pageTimeoutMs = 30_000;
 
-/** @param reader the reader, by the name in its certificate. @param group undefined: its default database. */
-export type ReadRows = (
-  sql: string,
-  params: readonly SqlValue[],
-  reader: string,
-  group: number | undefined,
-) => AsyncIterable<Row>;
+/** The process that requests a stream, and for whom it does. */
+export interface Reader {
+  /** The identity in its certificate. Only it can continue the stream. */
+  readonly sender: string;
+  /** The client for which a node forwards the stream; null: for its own application. Absent: the sender reads for itself, or does not say. */
+  readonly client?: string | null;
+  /** Undefined: the default database of the sender. */
+  readonly group?: number | undefined;
+  readonly snapshotTimeoutMs?: number | undefined;
+  /** Whether the sender no longer waits for the page. */
+  readonly isCancelled?: () => boolean;
+}
+
+export type ReadRows = (request: RowsRequest, reader: Reader) => AsyncIterable<Row>;
+
+interface Stream {
+  readonly rows: AsyncIterator<Row>;
+  /** Whose share it takes. Null: a node's application is not limited, as it would not be on this node. */
+  readonly holder: string | null;
+}
 
 /** The streams that other processes read from this node. */
 export class RowStreams {
   /** The streams that wait for their next page request. */
-  readonly #waiting = new Map<string, { readonly rows: AsyncIterator<Row>; readonly timer: TimerHandle }>();
-  /** All open streams, by their readers. */
+  readonly #waiting = new Map<string, { readonly stream: Stream; readonly timer: TimerHandle }>();
+  /** The open streams, by their holders. */
   readonly #shares = new Shares(streamsMax);
   readonly #clock: Clock;
   readonly #nodeId: string;
   readonly #read: ReadRows;
   #last = 0;
+  #isClosed = false;
 
   constructor(clock: Clock, nodeId: string, read: ReadRows) {
     this.#clock = clock;
@@ -59,31 +78,23 @@ export class RowStreams {
   }
 
   /** Serves one page. @param refusal why the reader may not read. It is sent as the page's failure, which keeps its code. */
-  async answer(
-    request: RowsRequest,
-    reader: string,
-    refusal: ClusterError | null = null,
-    group?: number,
-  ): Promise<RowsPage> {
-    const { sql, params, minIndex, routed: isOver } = request;
+  async answer(request: RowsRequest, reader: Reader, refusal: ClusterError | null = null): Promise<RowsPage> {
+    const { minIndex, routed: isOver } = request;
     const page = { nodeId: this.#nodeId, rows: [], index: null, failure: null };
     try {
       if (refusal !== null) throw refusal;
       const number = minIndex === 0 ? ++this.#last : minIndex;
-      const rows =
-        minIndex === 0 ? this.#begin(sql, params, reader, group) : this.#take(`${reader} ${number}`);
-      let isLast = true;
+      const name = `${reader.sender} ${number}`;
+      const stream = minIndex === 0 ? this.#begin(request, reader) : this.#take(name);
+      let isKept = false;
       try {
-        if (isOver) {
-          await rows.return?.();
-          return page;
-        }
-        const next = await pageOf(rows);
-        ({ isLast } = next);
-        if (!isLast) this.#keep(number, rows, reader);
-        return { ...page, rows: next.found, index: isLast ? null : number };
+        if (isOver) return page;
+        const { found, isLast } = await pageOf(stream.rows, this.#clock);
+        isKept = !isLast && !this.#isClosed && reader.isCancelled?.() !== true;
+        return { ...page, rows: found, index: isLast ? null : number };
       } finally {
-        if (isLast) this.#shares.remove(reader);
+        if (isKept) this.#keep(name, stream);
+        else this.#end(stream);
       }
     } catch (error) {
       return { ...page, failure: failureOf(asClusterError(error)) };
@@ -92,25 +103,23 @@ export class RowStreams {
 
   /** Ends all streams. */
   close(): void {
-    for (const name of this.#waiting.keys()) void this.#take(name).return?.();
+    this.#isClosed = true;
+    for (const name of this.#waiting.keys()) this.#end(this.#take(name));
   }
 
-  #begin(
-    sql: string,
-    params: readonly SqlValue[],
-    reader: string,
-    group: number | undefined,
-  ): AsyncIterator<Row> {
-    if (!this.#shares.fits(reader))
+  #begin(request: RowsRequest, reader: Reader): Stream {
+    const { sender, client: holder = sender } = reader;
+    if (holder !== null && !this.#shares.fits(holder))
       throw managerError(
         'MANAGER_OVERLOADED',
-        `${reader} has reached its fair share of ${this.#shares.of(reader)} open result streams on this node.`,
+        `${holder} has reached its fair share of ${this.#shares.of(holder)} open result streams on this node.`,
       );
-    this.#shares.add(reader);
-    return this.#read(sql, params, reader, group)[Symbol.asyncIterator]();
+    const rows = this.#read(request, reader)[Symbol.asyncIterator]();
+    if (holder !== null) this.#shares.add(holder);
+    return { rows, holder };
   }
 
-  #take(name: string): AsyncIterator<Row> {
+  #take(name: string): Stream {
     const found = this.#waiting.get(name);
     if (found === undefined)
       throw managerError(
@@ -119,84 +128,105 @@ export class RowStreams {
       );
     found.timer.cancel();
     this.#waiting.delete(name);
-    return found.rows;
+    return found.stream;
   }
 
-  #keep(number: number, rows: AsyncIterator<Row>, reader: string): void {
-    const name = `${reader} ${number}`;
-    const timer = this.#clock.setTimer(idleMs, () => {
-      this.#waiting.delete(name);
-      this.#shares.remove(reader);
-      void rows.return?.();
-    });
-    this.#waiting.set(name, { rows, timer });
+  #keep(name: string, stream: Stream): void {
+    const timer = this.#clock.setTimer(idleMs, () => this.#end(this.#take(name)));
+    this.#waiting.set(name, { stream, timer });
+  }
+
+  #end({ holder, rows }: Stream): void {
+    if (holder !== null) this.#shares.remove(holder);
+    rows.return?.().catch(() => undefined);
   }
 }
 
 async function pageOf(
   rows: AsyncIterator<Row>,
+  clock: Clock,
 ): Promise<{ readonly found: SqlValue[][]; readonly isLast: boolean }> {
   const found: SqlValue[][] = [];
+  const dueMs = clock.nowMs() + pageMs;
   for (let bytes = 0; found.length < pageRows && bytes < pageBytes;) {
     const next = await rows.next();
     if (next.done === true) return { found, isLast: true };
     found.push([...next.value]);
+    if (clock.nowMs() >= dueMs) break;
     for (const value of next.value)
       bytes += typeof value === 'string' || value instanceof Uint8Array ? value.length + 3 : 9;
   }
   return { found, isLast: false };
 }
 
+export interface StreamedQuery extends CallOptions {
+  readonly sql: string;
+  readonly params: readonly SqlValue[];
+}
+
+/** Requests one page from a node. */
+export type AskPage = (request: RowsRequest, timeoutMs: number) => Promise<RowsPage>;
+
+/** Uses the released message. */
+export const pagesOf =
+  (messenger: Pick<MessengerComponent, 'request'>, to: string): AskPage =>
+  async (request, timeoutMs) =>
+    orThrow(await tryControl(messenger, to, controlMessages.rows, request, { timeoutMs, failFast: true }));
+
+/** As `rowsOf`, for a client. */
+export const rowsOfNodes = (
+  messenger: Pick<MessengerComponent, 'request'>,
+  nodes: readonly string[],
+  query: StreamedQuery,
+): AsyncGenerator<Row> =>
+  rowsOf(
+    nodes.map((to) => pagesOf(messenger, to)),
+    query,
+  );
+
 /**
  * Streams a result from the first node that responds.
  * @throws ClusterError `MANAGER_NO_ENDPOINT`, the database's error, or `MANAGER_QUERY_FAILED` when the node fails meanwhile
  */
-export async function* rowsOfNodes(
-  messenger: Pick<MessengerComponent, 'request'>,
-  nodes: readonly string[],
-  {
-    sql,
-    params,
-    signal,
-    timeoutMs = pageTimeoutMs,
-  }: { readonly sql: string; readonly params: readonly SqlValue[] } & CallOptions,
+export async function* rowsOf(
+  nodes: Iterable<AskPage>,
+  { sql, params, signal, timeoutMs = pageTimeoutMs }: StreamedQuery,
 ): AsyncGenerator<Row> {
-  const ask = async (to: string, minIndex: number, isOver = false): Promise<RowsPage> => {
-    const call = { timeoutMs: isOver ? pageTimeoutMs : timeoutMs, failFast: true, signal };
-    const request = {
-      sql,
-      params: minIndex === 0 ? [...params] : [],
-      minIndex,
-      routed: isOver,
-      timeoutMs: pageTimeoutMs,
-    };
-    const page = orThrow(await tryControl(messenger, to, controlMessages.rows, request, call));
-    if (page.failure !== null) throw new ClusterError(page.failure);
-    return page;
+  const request = {
+    sql,
+    params: [...params],
+    minIndex: 0,
+    routed: false,
+    timeoutMs: messageTimeoutMs(timeoutMs),
   };
   let failure = managerError('MANAGER_NO_ENDPOINT', 'No replica is known to read from.');
-  for (const node of nodes) {
-    let page: RowsPage;
+  for (const ask of nodes) {
+    // A released message cannot be without a statement.
+    const later = { ...request, sql: 'next', params: [] };
+    let latest: Promise<RowsPage> | undefined;
+    let hasBegun = false;
     try {
-      page = await ask(node, 0);
-    } catch (error) {
-      signal?.throwIfAborted();
-      failure = asClusterError(error);
-      if (failure.fault === 'caller') throw failure;
-      continue;
-    }
-    let isRead = false;
-    try {
-      for (;;) {
-        yield* page.rows;
-        if (page.index === null) break;
-        page = await ask(node, page.index);
+      for (let next = request; ;) {
+        const page = await abortable(signal, aborted, () => (latest = ask(next, timeoutMs)));
+        if (page.failure !== null) throw new ClusterError(page.failure);
+        hasBegun = true;
+        for (const row of page.rows) {
+          throwIfAborted(signal);
+          yield row;
+        }
+        if (page.index === null) return;
+        next = { ...later, minIndex: page.index };
       }
-      isRead = true;
+    } catch (error) {
+      failure = asClusterError(error);
+      if (hasBegun || failure.fault === 'caller') throw error;
     } finally {
-      if (!isRead && page.index !== null) void ask(node, page.index, true).catch(() => undefined);
+      latest
+        ?.then(({ index }) =>
+          index === null ? null : ask({ ...later, minIndex: index, routed: true }, pageTimeoutMs),
+        )
+        .catch(() => undefined);
     }
-    return;
   }
   throw failure;
 }

@@ -20,6 +20,8 @@ export interface RemoteCall {
   readonly priority?: Priority | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs: number;
+  /** As in `QueryToSend`. */
+  readonly client?: string | undefined;
 }
 
 export interface RemotePort {
@@ -36,6 +38,8 @@ export interface QueryToSend {
   readonly consistency: 'stale' | 'linearizable';
   /** The identity on whose behalf this process acts; null = itself. */
   readonly actor: string | null;
+  /** The client for which this node's application writes. The write takes that client's share, and may use a session of either. */
+  readonly client?: string | undefined;
   readonly key: string | null;
   readonly minIndex: number;
   readonly routed: boolean;
@@ -157,6 +161,7 @@ export class RemoteQueries {
       { seeksLeader, isWrite: true, isRelayed },
       async (to, { hasOthers, mayBeApplied, signal, timeoutMs }) => {
         const result = await this.#options.port.query(to, queryMessage(query, session, timeoutMs), {
+          client: query.client,
           priority,
           signal,
           timeoutMs,

@@ -39,12 +39,18 @@ export interface WritePipelineOptions {
   readonly noVoters: (what: string) => ClusterError;
 }
 
-export interface Write extends Omit<Statement, 'readOnly'> {
+/** Who writes. */
+export interface Writing {
+  /** The identity for which the write is executed. */
+  readonly actor: string;
+  /** The node whose application makes the call. It may act for a client, and use a client session of its own meanwhile. */
+  readonly node?: string | undefined;
+}
+
+export interface Write extends Omit<Statement, 'readOnly'>, Writing {
   readonly database: Database;
   readonly session: SessionMark | undefined;
   readonly priority?: Priority | undefined;
-  /** The identity for which it is executed. */
-  readonly actor: string;
   /** `application`: of this process. `network`: its sender retries it. `routed`: the same, and it must not be forwarded again. */
   readonly source: 'application' | 'network' | 'routed';
 }
@@ -82,8 +88,7 @@ export class WritePipeline {
           : encodeIdempotent(write, idempotencyKey, deadline);
       const first = encode();
       source = this.#encodedAfterWaits(first instanceof Promise ? await first : first, encode);
-      // The application may act for a client, and may also use a client session of its own meanwhile.
-      const actors = write.source === 'application' ? [actor, this.#self] : [actor];
+      const actors = write.node === undefined ? [actor] : [actor, write.node];
       if (session !== undefined) await replica.proposer.authorize(session, actors, deadline);
     } catch (error) {
       // The check of a replica that goes out of use is cancelled, or fails with its database.
@@ -127,6 +132,7 @@ export class WritePipeline {
       routed: true,
       // With its own client session, this node acts under its own identity.
       actor: session === undefined || actor === this.#self ? null : actor,
+      client: write.node !== undefined && isClient(actor) ? actor : undefined,
     } as const;
     return remote.write(query, session, priority, deadline, source !== 'application');
   }
@@ -172,7 +178,8 @@ export class WritePipeline {
         throw rejectedAt(error, index);
       }
     };
-    const mark = session && { session, isRetried: write.source !== 'application' };
+    const isOfNode = write.node !== undefined || !isClient(actor);
+    const mark = session && { session, isRetried: write.source !== 'application', isOfNode };
     const propose = (): Promise<QueryResult> => replica.proposeFor(source, deadline, mark, decode);
     try {
       return await (this.#queue !== null && isClient(actor)

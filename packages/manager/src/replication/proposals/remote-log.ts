@@ -160,7 +160,7 @@ export function serveRemoteLogs(
         await replica.proposer.authorize(withOwner(session, owner), identityIn(owner), deadline);
       const { index, term, result } = await (owner === null
         ? replica.proposer.proposeAs(payload, session, deadline)
-        : replica.propose(payload, deadline, { session, isRetried: true }));
+        : replica.propose(payload, deadline, { session, isRetried: true, isOfNode: true }));
       return { index, term, isHeld: replica.heldError(result) !== null, payload: result };
     }),
   );

@@ -15,6 +15,8 @@ import type { BoundMark, BoundSession } from '../../messaging/session-owner.ts';
 /** How long one request for a client session may take. */
 export const openTimeoutMs = 60_000;
 const heldPauseMs = 5;
+/** The time that a write with a caller's mark reserves for its commit, at the end of its wait for the write lock. */
+const commitReserveMs = 250;
 /** How often a writer with an unbound session asks whether the cluster has been upgraded. */
 const bindRetryMs = 5000;
 const releaseTimeoutMs = 10_000;
@@ -24,9 +26,12 @@ const releaseRetryMs = 1000;
 /** Releases the cached results of a session up to this mark. Resolves to false if the cluster does not support that yet. */
 export type Release = (upTo: BoundMark, deadline: Deadline) => Promise<boolean>;
 
+/** How long such a write waits for the lock. */
+export const lockWaitMs = (leftMs: number): number => Math.max(leftMs / 2, leftMs - commitReserveMs);
+
 /**
  * Retries the work while a transaction holds the write lock.
- * @param released waits for the end of that transaction. False: this node knows of none.
+ * @param released waits for the end of that transaction. False: this node knows of none. Absent: the work waits, at another node.
  */
 export async function untilFree<T>(
   deadline: Deadline,
@@ -34,11 +39,14 @@ export async function untilFree<T>(
   released?: (deadline: Deadline) => Promise<boolean>,
 ): Promise<T> {
   for (;;) {
+    const { leftMs } = deadline;
     try {
       return await work();
     } catch (error) {
       const isHeld = ClusterError.is(error) && error.code === 'MANAGER_DATA_HELD';
       if (!isHeld || deadline.leftMs <= heldPauseMs || deadline.signal?.aborted === true) throw error;
+      // That node has waited as long as it could. Another attempt would end with an unknown outcome.
+      if (released === undefined && leftMs - deadline.leftMs >= lockWaitMs(leftMs) - heldPauseMs) throw error;
       if ((await released?.(deadline)) !== true) await deadline.sleep(heldPauseMs);
     }
   }

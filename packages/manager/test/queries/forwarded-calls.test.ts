@@ -1,0 +1,145 @@
+// What crosses the hop from a node without the shard to a host: whole nodes in virtual time.
+import type { Database, SqlValue } from '@cluster/transactions';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import type { PortableClient } from '../../src/client/client.ts';
+import { controlMessages } from '../../src/messaging/control-messages.ts';
+import { extended } from '../../src/messaging/extended-types.ts';
+import { tryControl } from '../../src/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../src/messaging/ports.ts';
+import { PlacedCluster } from '../placed-cluster.ts';
+import { simulatedClient } from '../simulated-client.ts';
+import type { Manager } from '../simulated-cluster.ts';
+
+const group = 3;
+const { forwardedQuery, forwardedRead, forwardedRows, forwardedWork } = controlMessages;
+let cluster: PlacedCluster;
+let hosts: readonly string[];
+let other: Manager;
+/** It reaches only `other`. */
+let client: PortableClient;
+let clientMessenger: MessengerComponent;
+/** The callers of the open cursors at the hosts. */
+const cursors: unknown[] = [];
+
+const settle = <T>(call: Promise<T>): Promise<T> => cluster.world.settle(call);
+const codeOf = async (call: Promise<unknown>): Promise<string> => (await cluster.outcome(call)).code;
+
+beforeAll(async () => {
+  const clients = { web: { databases: ['shard-3'] } };
+  cluster = await PlacedCluster.started(4, { count: 1, replicas: 3 }, { clients });
+  hosts = cluster.hostsOf(group);
+  other = cluster.at(['n1', 'n2', 'n3', 'n4'].find((name) => !hosts.includes(name)) ?? '');
+  for (const host of hosts)
+    Object.assign(cluster.databaseOf(host, group), {
+      async *rows(_sql, _params, caller): AsyncGenerator<readonly SqlValue[]> {
+        cursors.push(caller);
+        try {
+          for (let row = 0; row < 1100; row++) yield [row];
+        } finally {
+          cursors.splice(cursors.indexOf(caller), 1);
+        }
+      },
+    } satisfies Partial<Database>);
+  client = await simulatedClient(
+    cluster,
+    'web',
+    [other.nodeId],
+    (messenger) => (clientMessenger = messenger),
+  );
+});
+
+/** Until the end of the test, the hosts reject the messages of 0.9 as unknown. */
+function downgradeHosts(): void {
+  for (const message of [forwardedQuery, forwardedRead, forwardedRows, forwardedWork]) {
+    const { id } = message;
+    Object.assign(message, { id: extended(60_000) });
+    onTestFinished(() => void Object.assign(message, { id }));
+  }
+}
+
+describe.each(['0.9', '0.8'])('with hosts of %s', (release) => {
+  beforeEach(() => (release === '0.8' ? downgradeHosts() : undefined));
+
+  it.each([
+    ['a node', () => other],
+    ['a client', () => client],
+  ])('a stream of %s closes at the host, whenever it is cancelled', async (_who, reader) => {
+    for (const afterMs of [0, 1, 2, 5, 10, 20, 40, 80, 180]) {
+      const cancel = new AbortController();
+      const rows = reader().rows('GET a', { group, signal: cancel.signal });
+      const read = rows.next().then(() => cluster.world.wait(200).then(() => rows.next()));
+      void cluster.world.wait(afterMs).then(() => cancel.abort());
+      expect(await codeOf(read)).toMatch(/_ABORTED$/);
+      await cluster.world.pass(1000);
+      expect([afterMs, cursors]).toEqual([afterMs, []]);
+    }
+  });
+
+  it('a stream reaches the database under the name of its client, if the host can learn it', async () => {
+    const caller = release === '0.9' ? 'client/web' : `node/${other.nodeId}`;
+    const rows = client.rows('GET a', { group });
+    await settle(rows.next());
+    expect(cursors).toEqual([caller]);
+    await settle(rows.return(undefined));
+    await cluster.world.pass(200);
+  });
+
+  it('a long statement is served, or refused before it runs', async () => {
+    const name = 'a'.repeat(1_000_000);
+    const calls = [() => other.query(`GET ${name}`, { group }), () => other.read(`GET ${name}`, { group })];
+    for (const call of calls)
+      expect(await codeOf(call())).toBe(release === '0.9' ? 'ok' : 'MANAGER_MESSAGE_INVALID');
+  });
+});
+
+it("a node's own streams have no limit, and leave a client its share", async () => {
+  const own = Array.from({ length: 100 }, () => other.rows('GET a', { group }));
+  const streams = [...own, client.rows('GET a', { group })];
+  await settle(Promise.all(streams.map((rows) => rows.next())));
+  expect(cursors).toHaveLength(101);
+  await settle(Promise.all(streams.map((rows) => rows.return(undefined))));
+  await cluster.world.pass(200);
+  expect(cursors).toEqual([]);
+});
+
+it('a client cannot name another one, or read a forbidden database', async () => {
+  const payload = new Uint8Array(0);
+  const named = { group, client: 'client/admin', snapshotTimeoutMs: null, payload };
+  for (const reply of [
+    tryControl(clientMessenger, other.nodeId, forwardedRows, named, {}),
+    tryControl(clientMessenger, other.nodeId, forwardedQuery, named, {}),
+  ])
+    expect(await settle<unknown>(reply)).toMatchObject({ error: { remoteCode: 'TRANSPORT_NOT_AUTHORIZED' } });
+  expect(await codeOf(client.rows('GET a', { group: 0 }).next())).toBe('MANAGER_RIGHT_MISSING');
+});
+
+it('a write behind a lock fails as on a host, in time, and is applied if the lock is released', async () => {
+  const host = cluster.at(hosts[0] ?? '');
+  for (const node of [host, other]) {
+    const session = { clientId: await settle(node.openSession({ group })), sequence: 1 };
+    await settle(node.query('ADD a 1', { group }));
+    const holder = await settle(host.transactions.begin());
+    await settle(holder.query('BEGIN IMMEDIATE', { participant: 'shard-3' }));
+    const failed = [await cluster.outcome(node.query('ADD a 1', { group, timeoutMs: 1000 }))];
+    failed.push(await cluster.outcome(node.query('ADD a 1', { group, timeoutMs: 100, session })));
+    expect(failed.map(({ code }) => code)).toEqual(['MANAGER_DATA_HELD', 'MANAGER_DATA_HELD']);
+    expect(failed[0]?.tookMs).toBeGreaterThanOrEqual(750);
+    expect(failed[0]?.tookMs).toBeLessThan(1010);
+    const waiting = node.query('ADD a 1', { group });
+    await cluster.world.pass(300);
+    await settle(holder.abort());
+    expect(await codeOf(waiting)).toBe('ok');
+  }
+});
+
+it('a stream starts although the first host is frozen, and fails at its timeout without a quorum', async () => {
+  const leaderId = (await settle(other.status())).shards?.[0]?.leaderId ?? '';
+  cluster.world.pause(leaderId);
+  const rows = other.rows('GET a', { group, timeoutMs: 20_000 });
+  expect(await codeOf(rows.next())).toBe('ok');
+  await settle(rows.return(undefined));
+  cluster.world.pause(hosts.find((host) => host !== leaderId) ?? '');
+  await cluster.world.pass(100);
+  const { code, tookMs } = await cluster.outcome(other.rows('GET a', { group, timeoutMs: 1500 }).next());
+  expect([code, tookMs < 1600]).toEqual(['MANAGER_QUERY_TIMEOUT', true]);
+});
