@@ -99,7 +99,13 @@ const plan: ValueRule = {
   },
   expected: 'the result of planShardRecovery()',
 };
-const recovering = { signal: rules.signal, backup: rules.callable, from: rules.name };
+const recovering = {
+  signal: rules.signal,
+  backup: rules.callable,
+  from: rules.name,
+  empty: rules.flag,
+  overwrite: rules.flag,
+};
 const strategy = rules.oneOf(routingStrategies);
 
 export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {

@@ -736,7 +736,7 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Plans the recovery of a counted shard that has lost its quorum for good. It changes nothing. Call it on a member of the main group.
+   * Plans the recovery of a counted shard that has lost its quorum for good, or with `overwrite` its restore. It changes nothing. Call it on a member of the main group.
    * @throws ClusterError `MANAGER_RECOVERY_REFUSED`, `MANAGER_NO_LEADER`, `MANAGER_NOT_VOTER`, `RAFT_BACKUP_DAMAGED`
    */
   async planShardRecovery(group: number, options: ShardRecoveryOptions = {}): Promise<ShardRecoveryPlan> {

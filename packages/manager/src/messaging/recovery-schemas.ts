@@ -39,3 +39,15 @@ export const recoveryStepSchema = z.discriminatedUnion('step', [
   step.extend({ step: z.enum(['record', 'install']) }),
 ]);
 export type RecoveryStep = z.output<typeof recoveryStepSchema>;
+
+/**
+ * The steps that 0.8 lacks. `log` is the log ID of the generation that is being replaced, and `recovery` that of the next.
+ * - `check`: fails unless the node has the disk space to set its replica aside.
+ * - `pause`: closes the replica until `stop` or `resume` of the same recovery, a timeout, or a restart.
+ * - `stop`: sets the replica aside. It fails unless the replica has been paused ever since.
+ */
+export const extendedRecoveryStepSchema = z.discriminatedUnion('step', [
+  z.object({ step: z.literal('check'), group }),
+  step.extend({ step: z.enum(['pause', 'stop', 'resume']), recovery: log }),
+]);
+export type ExtendedRecoveryStep = z.output<typeof extendedRecoveryStepSchema>;

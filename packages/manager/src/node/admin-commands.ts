@@ -49,6 +49,8 @@ const bodies = {
     group: group.unwrap(),
     backup: z.string().optional(),
     from: z.string().optional(),
+    empty: z.boolean().optional(),
+    overwrite: z.boolean().optional(),
     confirm: z.string().optional(),
   }),
   trace: z.strictObject({
@@ -97,9 +99,12 @@ export function adminCommands(manager: PortableManager): Readonly<Record<string,
       const response = await database?.serveConnection?.(Buffer.from(request, 'base64'), null);
       return { response: response === undefined ? null : Buffer.from(response).toString('base64') };
     }),
-    '/recover-shard': call(bodies.recover, async ({ backup, confirm, from, ...shard }) => {
-      const options = { from, backup: backup === undefined ? undefined : () => createReadStream(backup) };
-      const plan = await manager.planShardRecovery(shard.group, options);
+    '/recover-shard': call(bodies.recover, async ({ backup, confirm, group: shard, ...choices }) => {
+      const options = {
+        ...choices,
+        backup: backup === undefined ? undefined : () => createReadStream(backup),
+      };
+      const plan = await manager.planShardRecovery(shard, options);
       const risks = JSON.stringify([premisesOf(plan), plan.revokes, plan.withoutQuorum]);
       const code = createHash('sha256').update(risks).digest('hex').slice(0, 8);
       const recovered = confirm === code;

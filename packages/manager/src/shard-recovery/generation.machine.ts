@@ -1,6 +1,7 @@
 /**
  * How a host replaces its replica of one shard: it sets aside a replica of another generation, and installs a staged log whose ID has been
  * recorded. It follows the catalogue without a coordinator. A recovery also makes it fence the current generation.
+ * If that generation has a quorum, the fence pauses between closing the replica and setting it aside: see `quorum-stop.ts`.
  *
  * The catalogue is always confirmed while the replica is locked, and after its log ID was read. A generation runs only after it was
  * recorded, so a replica that differs from such a catalogue cannot be the newer of the two.
@@ -28,7 +29,8 @@ interface Comparison {
 export type GenerationEvent =
   /** The replica or the staged logs may disagree with the catalogue. */
   | { readonly type: 'SUSPECTED' }
-  | { readonly type: 'LOCKED'; readonly purpose: 'reconcile' | 'fence' }
+  | { readonly type: 'LOCKED'; readonly purpose: 'reconcile' | 'fence' | 'pause' }
+  | { readonly type: 'STOP_REQUESTED' | 'RESUME_REQUESTED' }
   | { readonly type: 'LOCK_FAILED' }
   | ({ readonly type: 'COMPARED' } & Comparison)
   /** `isConfirmed`: by the catalogue. A node outside the main group can only compare the log ID. */
@@ -51,6 +53,8 @@ interface GenerationContext {
   /** The comparison of the current attempt; null for a fence. */
   readonly comparison: Comparison | null;
   readonly isFence: boolean;
+  /** The fence is of a shard that may continue. */
+  readonly pauses: boolean;
   /** The delay of the next attempt; null if none is due. */
   readonly dueInMs: number | null;
 }
@@ -62,6 +66,8 @@ interface Args {
 
 /** A failed attempt may have copied a whole database. */
 const retryMs = { unconfirmed: 1000, failed: 30_000 };
+/** How long a shard is unavailable if its coordinator fails after the pause. */
+const pauseMs = 20_000;
 
 /** A replica that could not be opened, or has committed nothing, has its log ID only on disk. */
 const isUnknown = ({ hasFailedToOpen, uncommitted }: Comparison): boolean =>
@@ -77,7 +83,8 @@ function isOfOtherGeneration({ comparison }: GenerationContext, stored: string |
 export const generationMachine = setup({
   types: { context: {} as GenerationContext, events: {} as GenerationEvent },
   guards: {
-    isFence: ({ event }) => event.type === 'LOCKED' && event.purpose === 'fence',
+    isFence: ({ event }) => event.type === 'LOCKED' && event.purpose !== 'reconcile',
+    pauses: ({ context }) => context.pauses,
     isUnfounded: ({ event }) => event.type === 'COMPARED' && event.recorded === null,
     mayBeOutdated: ({ event }) =>
       event.type === 'COMPARED' &&
@@ -98,7 +105,7 @@ export const generationMachine = setup({
     coordinatorRetries: ({ context }) => context.isFence,
     isDue: ({ context }) => context.dueInMs !== null,
   },
-  delays: { backoff: ({ context }) => context.dueInMs ?? 0 },
+  delays: { backoff: ({ context }) => context.dueInMs ?? 0, pauseTimeout: pauseMs },
   actions: {
     scheduleNow: assign({ dueInMs: 0 }),
     scheduleRetry: assign({
@@ -106,8 +113,12 @@ export const generationMachine = setup({
         context.dueInMs ?? (event.type === 'FAILED' ? retryMs.failed : retryMs.unconfirmed),
     }),
     clearSchedule: assign({ dueInMs: null }),
-    beginFence: assign({ isFence: true, comparison: null }),
-    beginReconciliation: assign({ isFence: false, comparison: null, dueInMs: null }),
+    beginFence: assign({
+      isFence: true,
+      pauses: ({ event }) => event.type === 'LOCKED' && event.purpose === 'pause',
+      comparison: null,
+    }),
+    beginReconciliation: assign({ isFence: false, pauses: false, comparison: null, dueInMs: null }),
     noteComparison: assign({
       comparison: ({ event }) => {
         if (event.type !== 'COMPARED') return null;
@@ -121,6 +132,7 @@ export const generationMachine = setup({
     refuseFence: effect(),
     discardOlderLogs: effect(),
     closeReplica: effect(),
+    reportPaused: effect(),
     setReplicaAside: effect(),
     deleteReplica: effect(),
     installStagedLog: effect(),
@@ -137,7 +149,7 @@ export const generationMachine = setup({
     code: 'MANAGER_RECOVERY_UNFINISHED',
     on: { FAILED: 'its disk or its database has failed' },
   }),
-  context: { comparison: null, isFence: false, dueInMs: null },
+  context: { comparison: null, isFence: false, pauses: false, dueInMs: null },
   initial: 'unlocked',
   states: {
     unlocked: {
@@ -213,7 +225,9 @@ export const generationMachine = setup({
           description: 'Stopping the replica, and reading its stored log ID.',
           entry: 'closeReplica',
           on: {
+            FAILED: { guard: 'pauses', target: 'reopening' },
             CLOSED: [
+              { guard: 'pauses', target: 'paused' },
               { guard: 'isInstalled', target: 'unstaging' },
               { guard: 'isStillNeeded', target: 'reopening' },
               { guard: 'hasData', target: 'settingAside' },
@@ -221,15 +235,23 @@ export const generationMachine = setup({
             ],
           },
         },
+        paused: {
+          description:
+            'The replica is closed and unchanged. The coordinator waits until that holds for a majority.',
+          entry: 'reportPaused',
+          on: { STOP_REQUESTED: 'settingAside', RESUME_REQUESTED: 'reopening' },
+          after: { pauseTimeout: 'reopening' },
+        },
         settingAside: {
           description: 'Durably copying the replica to the directory `set-aside`.',
           entry: 'setReplicaAside',
-          on: { SET_ASIDE: 'deleting' },
+          on: { SET_ASIDE: 'deleting', FAILED: { guard: 'pauses', target: 'reopening' } },
         },
         deleting: {
           description: 'The replica is empty or was copied. Writing its tombstone, and removing its files.',
           entry: 'deleteReplica',
           on: {
+            FAILED: { guard: 'pauses', target: 'reopening' },
             DELETED: [
               { guard: 'isStaged', target: 'installing' },
               { guard: 'hostsEveryShard', target: 'opening' },
@@ -254,7 +276,8 @@ export const generationMachine = setup({
           on: { OPENED: 'cleaning' },
         },
         reopening: {
-          description: 'The stored log is not of another generation. The replica starts again, if it can.',
+          description:
+            'The stored log is not of another generation, or its pause has ended. The replica starts again, if it can.',
           entry: 'reopenReplica',
           on: { OPENED: 'cleaning' },
         },

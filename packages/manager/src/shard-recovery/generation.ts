@@ -10,7 +10,7 @@ import { mainGroup } from '../replication/durable-state.ts';
 import type { HeldReplica, ShardFiles, ShardHostComponent } from '../replication/hosting/ports.ts';
 import type { CompleteLog } from '../replication/ports.ts';
 import { type GenerationEvent, generationMachine } from './generation.machine.ts';
-import { LogCopy, SetAside, type SetAsideEntry, type StagedLog } from './set-aside-adapter.ts';
+import { LogCopy, reservedBytes, SetAside, type SetAsideEntry, type StagedLog } from './set-aside-adapter.ts';
 
 export interface GenerationOptions {
   readonly context: CompleteContext;
@@ -27,10 +27,24 @@ interface Fence {
   readonly log: string;
 }
 
+type ReplicaReport = Pick<SurvivorReport, 'has' | 'replicas'>;
+
+/** A fence that waits for its coordinator once the replica is closed. */
+interface Pause {
+  /** The log ID that the coordinator has staged. */
+  readonly recovery: string;
+  readonly onPaused: (report: ReplicaReport) => void;
+  /** Settles with the attempt. */
+  ended?: Promise<void>;
+  /** Whether the replica was a voter in a configuration that is not joint, when it closed. */
+  wasVoter?: boolean;
+}
+
 /** What the steps share while the replica is locked. */
 interface Attempt {
   readonly replica: HeldReplica;
   readonly fence: Fence | null;
+  readonly pause: Pause | null;
   readonly unlock: () => void;
   /** The staged logs of earlier generations are void. */
   generation: number;
@@ -44,8 +58,6 @@ type Steps = Partial<Record<Effect['type'], (attempt: Attempt) => Promise<Genera
 
 const confirmMs = 5000;
 const quorumProbeMs = 3000;
-/** The most that a copy leaves free for the other groups. */
-const reservedBytes = 32 * 1024 * 1024;
 const noExtent: ReplicaExtent = { log: null, lastIndex: 0, lastTerm: 0, voters: [], isCorrupt: false };
 
 export class Generation {
@@ -56,6 +68,10 @@ export class Generation {
   /** Most shards never need one. */
   #driver: Driver<GenerationEvent, Effect> | null = null;
   #attempt: Attempt | null = null;
+  /** Set only while the machine is in `paused`. */
+  #paused: Pause | null = null;
+  /** The last recovery that was cancelled. Its pause may still be waiting for the lock. */
+  #cancelled: string | null = null;
   /** The catalogue's log ID and the replica's, when they were last compared. */
   #compared: string | null = null;
   #mayHaveStaged = false;
@@ -78,6 +94,9 @@ export class Generation {
   stop(): void {
     this.#isStopped = true;
     this.#driver?.stop();
+    // No step is in flight that would unlock it.
+    if (this.#paused !== null) this.#attempt?.unlock();
+    this.#paused = null;
   }
 
   /** Finds what was set aside or staged before this node started. */
@@ -96,7 +115,7 @@ export class Generation {
     this.#dispatch({ type: 'SUSPECTED' });
   }
 
-  async report(): Promise<Pick<SurvivorReport, 'has' | 'replicas'>> {
+  async report(): Promise<ReplicaReport> {
     const [{ shardHost }, log] = [this.#options, this.#log];
     const hasQuorum =
       log.status().lastIndex > 0 &&
@@ -113,10 +132,7 @@ export class Generation {
       const extent = isInMemory ? this.#runningExtent : await this.#close(replica);
       // Its state must remain `failed`, unless it opens now.
       if (!isInMemory && state === 'failed') await replica.open().catch(() => undefined);
-      const { admission, isLogIncomplete, leaderId } = log.status();
-      // The majority of a fork has a leader, and will never serve.
-      const isOfFork = leaderId !== null && log.isSuperseded?.() === true;
-      const canVote = state === 'open' && admission === 'member' && !isLogIncomplete && !isOfFork;
+      const canVote = state === 'open' && this.#isAdmitted;
       return {
         replicas: extent.lastIndex > 0 ? [{ ...extent, directory: null }, ...kept] : kept,
         has: hasQuorum ? 'quorum' : canVote ? 'vote' : 'nothing',
@@ -129,6 +145,49 @@ export class Generation {
       await this.#setAside.stage(staged, (log) => write(log, this.#setAside));
       this.#noteStaged();
     });
+  }
+
+  /** Discards a staged log that will never be recorded. */
+  unstage(log: string): Promise<void> {
+    return this.#options.shardHost.exclusively(this.#group, async () => {
+      for (const entry of await this.#stagedLogs())
+        if (entry.log === log) await this.#setAside.discard(entry);
+    });
+  }
+
+  /** @throws ClusterError `MANAGER_RECOVERY_UNFINISHED` if the disk has no space to set the replica aside. */
+  async checkSpace(): Promise<void> {
+    const { shardHost } = this.#options;
+    const [bytes, free] = [await shardHost.sizeOf(this.#group), await shardHost.freeBytes()];
+    if (free < bytes + Math.min(bytes, reservedBytes))
+      throw managerError(
+        'MANAGER_RECOVERY_UNFINISHED',
+        `Setting the replica of ${numberedShard(this.#group).name} aside needs more than ${bytes} bytes of disk space, but ${free} are free.`,
+      );
+  }
+
+  /** Closes the local replica of this generation, and keeps it locked. */
+  async pause(fence: Fence, recovery: string): Promise<ReplicaReport> {
+    await this.checkSpace();
+    return new Promise((resolve, reject) => {
+      const pause: Pause = { recovery, onPaused: resolve };
+      pause.ended = this.#request(fence, pause);
+      pause.ended.then(() => resolve({ has: 'nothing', replicas: [] }), reject);
+    });
+  }
+
+  /** Resolves once the paused replica is durably set aside. */
+  async stopPaused(recovery: string): Promise<void> {
+    const pause = this.#paused;
+    if (pause?.recovery !== recovery)
+      throw managerError('MANAGER_RECOVERY_UNFINISHED', 'The replica is no longer paused.');
+    this.#dispatch({ type: 'STOP_REQUESTED' });
+    await pause.ended;
+  }
+
+  resumePaused(recovery: string): void {
+    this.#cancelled = recovery;
+    if (this.#paused?.recovery === recovery) this.#dispatch({ type: 'RESUME_REQUESTED' });
   }
 
   /** Ends the local replica of this generation. */
@@ -155,18 +214,19 @@ export class Generation {
     if ((own ?? log) !== log || isUnknown || this.#mayHaveStaged) this.#dispatch({ type: 'SUSPECTED' });
   }
 
-  async #request(fence: Fence | null): Promise<void> {
-    const { failure } = await this.#lock(fence);
+  async #request(fence: Fence | null, pause: Pause | null = null): Promise<void> {
+    const { failure } = await this.#lock(fence, pause);
     if (failure !== undefined) throw asClusterError(failure);
   }
 
   /** Holds the replica until the machine unlocks it. */
-  #lock(fence: Fence | null): Promise<Attempt> {
+  #lock(fence: Fence | null, pause: Pause | null = null): Promise<Attempt> {
     return this.#options.shardHost.exclusively(this.#group, (replica) => {
       return new Promise<Attempt>((resolve) => {
-        const attempt: Attempt = { replica, fence, generation: 0, unlock: () => resolve(attempt) };
+        const attempt: Attempt = { replica, fence, pause, generation: 0, unlock: () => resolve(attempt) };
         this.#attempt = attempt;
-        this.#advance(attempt, { type: 'LOCKED', purpose: fence === null ? 'reconcile' : 'fence' });
+        const purpose = fence === null ? 'reconcile' : pause === null ? 'fence' : 'pause';
+        this.#advance(attempt, { type: 'LOCKED', purpose });
       });
     });
   }
@@ -215,7 +275,14 @@ export class Generation {
       return void this.#lock(null).catch(() => this.#dispatch({ type: 'LOCK_FAILED' }));
     const attempt = this.#attempt;
     assert(attempt !== null, 'a replica is locked throughout an attempt to replace it');
-    if (type === 'refuseFence')
+    this.#paused = type === 'reportPaused' ? attempt.pause : null;
+    if (this.#paused?.recovery === this.#cancelled) this.#dispatch({ type: 'RESUME_REQUESTED' });
+    else if (this.#paused !== null)
+      this.#paused.onPaused({
+        has: this.#paused.wasVoter === true ? 'vote' : 'nothing',
+        replicas: [{ ...(this.#closed as ReplicaExtent), directory: null }],
+      });
+    else if (type === 'refuseFence')
       attempt.failure = managerError('MANAGER_ROSTER_CHANGED', 'Another recovery has replaced the shard.');
     else if (type === 'reportFailure')
       this.#options.context.logger.log('warn', 'cannot replace a replica of another generation', {
@@ -263,21 +330,20 @@ export class Generation {
       if (staged.every((entry) => entry.generation < generation)) this.#mayHaveStaged = false;
       return { type: 'DISCARDED', hasReplica: this.#options.shardHost.stateOf(this.#group) !== 'absent' };
     },
-    closeReplica: async ({ replica }) => {
+    closeReplica: async ({ pause, replica }) => {
       const { shardHost } = this.#options;
       const wasOpen = shardHost.stateOf(this.#group) === 'open';
+      const [before, wasAdmitted] = [this.#log.status(), this.#isAdmitted];
       const { isCorrupt, lastIndex, log } = (this.#closed = await this.#close(replica));
+      // An entry that arrived while it closed could be a configuration.
+      if (pause !== null)
+        pause.wasVoter =
+          wasOpen && wasAdmitted && before.outgoing.length === 0 && lastIndex <= before.lastIndex;
       const mayHaveData = (!wasOpen || isCorrupt) && (await shardHost.sizeOf(this.#group)) > 0;
       return { type: 'CLOSED', stored: log, hasEntries: lastIndex > 0, mayHaveData };
     },
     setReplicaAside: async ({ replica }) => {
-      const { shardHost } = this.#options;
-      const [bytes, free] = [await shardHost.sizeOf(this.#group), await shardHost.freeBytes()];
-      if (free < bytes + Math.min(bytes, reservedBytes))
-        throw managerError(
-          'MANAGER_RECOVERY_UNFINISHED',
-          `Setting the replica of ${numberedShard(this.#group).name} aside needs more than ${bytes} bytes of disk space, but ${free} are free.`,
-        );
+      await this.checkSpace();
       this.#reportKept(await this.#setAside.keep(replica, this.#closed as ReplicaExtent));
       return { type: 'SET_ASIDE' };
     },
@@ -312,6 +378,13 @@ export class Generation {
       return { type: 'OPENED' };
     },
   };
+
+  get #isAdmitted(): boolean {
+    const { admission, isLogIncomplete, leaderId } = this.#log.status();
+    // The majority of a fork has a leader, and will never serve.
+    const isOfFork = leaderId !== null && this.#log.isSuperseded?.() === true;
+    return admission === 'member' && !isLogIncomplete && !isOfFork;
+  }
 
   get #hasFailedToOpen(): boolean {
     return this.#options.shardHost.stateOf(this.#group) === 'failed' && !this.#log.hasFailed();

@@ -10,6 +10,10 @@ export interface ShardRecoveryOptions extends Pick<CallOptions, 'signal'> {
   readonly backup?: (() => AsyncIterable<Uint8Array>) | undefined;
   /** Considers only the survivors with this node ID or log ID. A node ID is required if the survivors have forked histories. */
   readonly from?: string | undefined;
+  /** Starts the shard without data. It is refused while a reachable node has an intact replica of the current generation. Default: false. */
+  readonly empty?: boolean | undefined;
+  /** Restores `backup` although the shard has a quorum. A majority of its voters must be reachable, and no node is revoked. Default: false. */
+  readonly overwrite?: boolean | undefined;
 }
 
 /** A surviving replica, which may have been set aside. */
@@ -36,7 +40,10 @@ export interface ShardRecoveryPlan {
         readonly nodeId: string;
         readonly lastIndex: number;
         readonly timeMs: number | null;
-      };
+      }
+    | { readonly type: 'empty'; readonly nodeId: string; readonly lastIndex: 0; readonly timeMs: null };
+  /** Only if the shard has a quorum: its voters, of which a majority must stop. */
+  readonly stops?: readonly string[];
   /** The most advanced first. */
   readonly survivors: readonly ShardSurvivor[];
   /** The unreachable nodes that may have a replica. Their certificates are revoked. Make sure that they have stopped. */
@@ -58,6 +65,30 @@ export const refusal = (group: number, reason: string, advice: string): ClusterE
   managerError('MANAGER_RECOVERY_REFUSED', `Cannot recover ${numberedShard(group).name}: ${reason}.`, {
     advice,
   });
+
+/** @throws ClusterError `MANAGER_RECOVERY_REFUSED` */
+export function checkChoices(group: number, { backup, empty, from, overwrite }: ShardRecoveryOptions): void {
+  const [first, second] = [
+    backup !== undefined && 'a backup',
+    from !== undefined && 'a survivor',
+    empty === true && 'an empty start',
+  ].filter((source) => source !== false);
+  if (second !== undefined)
+    throw refusal(group, `both ${first} and ${second} are given`, 'Choose one of them.');
+  if (overwrite === true && backup === undefined)
+    throw refusal(group, '`overwrite` is given without a backup', 'Pass `backup` (`--backup`) too.');
+}
+
+/** @throws ClusterError `MANAGER_RECOVERY_REFUSED` */
+export function checkNoSurvivor(group: number, survivors: readonly Survivor[], log: string): void {
+  const current = survivors.filter((one) => one.log === log);
+  if (current.length > 0)
+    throw refusal(
+      group,
+      `an empty start would discard the intact replica on ${listOf(current)}`,
+      'Omit `empty` (`--empty`) to recover from it.',
+    );
+}
 
 /** Within a log, they are ordered as in an election (Raft thesis 3.6.1). Of two other generations, the later one has higher indexes. */
 export function survivorsIn(reports: SurvivorReports, current: string): readonly Survivor[] {
@@ -120,7 +151,7 @@ function noSurvivor(group: number, from: string | undefined): ClusterError {
     from === undefined
       ? 'no reachable node has an intact replica'
       : `no intact replica has the node ID or log ID ${from}`,
-    'Start a node that has one, or recover the shard from a backup.',
+    'Start a node that has one, or recover the shard from a backup. If neither is left, pass `empty` (`--empty`).',
   );
 }
 
@@ -139,12 +170,14 @@ export function hasQuorum(reports: SurvivorReports, log: string): boolean {
 }
 
 /** What determines the writes that are lost. */
-export const premisesOf = ({ generation, log, source }: ShardRecoveryPlan): string =>
+export const premisesOf = ({ generation, log, source, stops }: ShardRecoveryPlan): string =>
   JSON.stringify([
     generation,
     log,
     source.lastIndex,
-    source.type === 'backup' ? source.timeMs : [source.log, source.lastTerm],
+    source.type === 'survivor' ? [source.log, source.lastTerm] : source.timeMs,
+    ...(source.type === 'empty' ? ['empty'] : []),
+    ...(stops === undefined ? [] : ['has a quorum']),
   ]);
 
 /** Whether the current plan loses and revokes no more than the confirmed one. */

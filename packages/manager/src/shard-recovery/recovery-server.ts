@@ -7,11 +7,12 @@ import type { NodeMembership } from '../membership/node-membership.ts';
 import { handleControl, settled } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
-import type { RecoveryStep, SurvivorReport } from '../messaging/recovery-schemas.ts';
+import type { ExtendedRecoveryStep, RecoveryStep, SurvivorReport } from '../messaging/recovery-schemas.ts';
 import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
-import { cannotHost } from '../replication/hosting/ports.ts';
+import { cannotHost, type ShardHostComponent } from '../replication/hosting/ports.ts';
 import type { CompleteLog } from '../replication/ports.ts';
 import type { Shard } from '../replication/shard.ts';
+import { extendedRecoveryStep } from './extended-step.ts';
 import type { Generations } from './generations.ts';
 
 export interface RecoveryServerParts {
@@ -21,6 +22,7 @@ export interface RecoveryServerParts {
   readonly members: Pick<NodeMembership, 'nodes'>;
   readonly revocations: RevocationsComponent | null;
   readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly shardHost: ShardHostComponent;
   readonly databases: readonly Shard[];
 }
 
@@ -95,6 +97,18 @@ export function serveRecovery(parts: RecoveryServerParts, generations: Generatio
     return nodeReport();
   };
 
+  const takeExtended = async (request: ExtendedRecoveryStep): Promise<SurvivorReport> => {
+    const host = generations?.of(request.group) ?? (await cannotHost(request.group));
+    // A closed replica no longer knows its prepared transaction.
+    const before = nodeReport();
+    if (request.step === 'check') await host.checkSpace();
+    else if (request.step === 'pause') return { ...before, ...(await host.pause(request, request.recovery)) };
+    else if (request.step === 'stop') await host.stopPaused(request.recovery);
+    else host.resumePaused(request.recovery);
+    return before;
+  };
+
+  handleControl(messenger, extendedRecoveryStep, (request) => settled(nodeId, () => takeExtended(request)));
   handleControl(messenger, controlMessages.recoverySurvey, ({ group }) =>
     settled(nodeId, () => report(group)),
   );

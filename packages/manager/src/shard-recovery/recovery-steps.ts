@@ -1,18 +1,21 @@
 /** Carries out the effects of `shard-recovery.machine.ts` for one recovery. */
-import { Prng } from '@cluster/core';
+import { type ClusterError, Prng } from '@cluster/core';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, codeOf, managerError } from '../errors.ts';
-import { unwrap } from '../messaging/control.ts';
+import { type ControlMessage, unwrap } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
-import type { RecoveryStep, SurvivorReport } from '../messaging/recovery-schemas.ts';
+import type { ExtendedRecoveryStep, RecoveryStep, SurvivorReport } from '../messaging/recovery-schemas.ts';
 import { Silence } from '../messaging/silence.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import { cannotHost } from '../replication/hosting/ports.ts';
+import { extendedRecoveryStep, type StepResult } from './extended-step.ts';
 import type { Generations } from './generations.ts';
+import { QuorumStop } from './quorum-stop.ts';
 import {
   bestSurvivor,
   isCoveredBy,
+  refusal,
   type ShardRecoveryOptions,
   type ShardRecoveryPlan,
   type SurvivorReports,
@@ -27,6 +30,7 @@ import type { ShardRecoveryEvent } from './shard-recovery.machine.ts';
 const copyTimeoutMs = 24 * 3_600_000;
 const silenceMs = 10_000;
 const retryMs = 200;
+const defaultElectionMs = 500;
 
 export class RecoverySteps {
   /** The confirmed plan at first, and in the end what was done. */
@@ -39,6 +43,8 @@ export class RecoverySteps {
   readonly #next: Pick<RecoveryStep, 'generation' | 'group' | 'log'>;
   #reachable: readonly string[] = [];
   #fenced: SurvivorReports = new Map();
+  /** Only for a shard with a quorum. */
+  #quorum: QuorumStop | null = null;
 
   constructor(
     parts: SurveyParts,
@@ -56,12 +62,30 @@ export class RecoverySteps {
     this.#next = { group: plan.group, generation: plan.generation, log: LogCopy.drawLogId(plan.log, prng) };
   }
 
+  /** Why a shard with a quorum was not stopped. */
+  get shortfall(): ClusterError | undefined {
+    if (this.#quorum?.isMajority !== false) return undefined;
+    return refusal(
+      this.plan.group,
+      this.#quorum.shortfall,
+      'Retry once the voters are healthy. No generation was recorded.',
+    );
+  }
+
   async planAgain(): Promise<ShardRecoveryEvent> {
     const { plan, reachable } = await surveyShard(this.#parts, this.plan.group, this.#options);
     const isAsConfirmed = isCoveredBy(plan, this.plan);
     this.plan = plan;
     this.#reachable = reachable;
-    return { type: 'PLANNED', isAsConfirmed };
+    const { generation, group, log, stops } = plan;
+    if (stops !== undefined)
+      this.#quorum = new QuorumStop(
+        stops,
+        reachable,
+        { group, generation, log, recovery: this.#next.log },
+        (...args) => this.#askExtended(...args),
+      );
+    return { type: 'PLANNED', isAsConfirmed, hasQuorum: stops !== undefined };
   }
 
   async revokeHosts(): Promise<ShardRecoveryEvent> {
@@ -92,16 +116,49 @@ export class RecoverySteps {
       const best = bestSurvivor(group, stopped, from);
       this.plan = { ...this.plan, source: { type: 'survivor', ...withoutDetails(best) } };
       await this.#ask(best.nodeId, { ...this.#next, step: 'stage', directory: best.directory as string });
-    } else if (backup === undefined || host === undefined) await cannotHost(group);
-    else
+    } else if (host === undefined) await cannotHost(group);
+    else {
+      const [part, voter] = [
+        { index: source.lastIndex, timeMs: source.timeMs },
+        { nodeId: source.nodeId, log },
+      ];
       await host.stage({ type: 'staged', generation, log, survivor: null }, (copy) =>
-        copy.restoreFrom(
-          backup(),
-          { index: source.lastIndex, timeMs: source.timeMs },
-          { nodeId: source.nodeId, log },
-        ),
+        backup === undefined ? copy.startEmpty(voter) : copy.restoreFrom(backup(), part, voter),
       );
+    }
     return { type: 'STAGED' };
+  }
+
+  async pauseVoters(): Promise<ShardRecoveryEvent> {
+    const quorum = this.#quorum as QuorumStop;
+    await quorum.pause();
+    this.#noteInDoubt(quorum.prepared);
+    return { type: 'PAUSED', isMajority: quorum.isMajority };
+  }
+
+  async stopVoters(): Promise<ShardRecoveryEvent> {
+    const quorum = this.#quorum as QuorumStop;
+    await quorum.stop();
+    if (!quorum.isUnanimous) {
+      // A paused replica that did not count need not wait for its timeout.
+      void quorum.resume();
+      // A voter that has not stopped may be a leader, which serves reads until its lease expires.
+      const { raft } = this.#parts.context.config;
+      await this.#deadline().sleep(Number(raft['electionTimeoutMaxMs'] ?? defaultElectionMs));
+    }
+    return { type: 'STOPPED', isMajority: quorum.isMajority };
+  }
+
+  /** Only before the first attempt to record the staged log. */
+  async cancel(): Promise<ShardRecoveryEvent> {
+    const { group, log } = this.#next;
+    await this.#quorum?.resume();
+    // The next generation discards it otherwise.
+    await this.#generations
+      ?.of(group)
+      ?.unstage(log)
+      .catch(() => undefined);
+    return { type: 'CANCELLED' };
   }
 
   async recordGeneration(): Promise<ShardRecoveryEvent> {
@@ -122,22 +179,38 @@ export class RecoverySteps {
 
   async installLog(): Promise<ShardRecoveryEvent> {
     const { prepared } = await this.#ask(this.plan.source.nodeId, { ...this.#next, step: 'install' });
-    this.plan = { ...this.plan, inDoubt: [...new Set([...this.plan.inDoubt, ...prepared])] };
+    this.#noteInDoubt(prepared);
     return { type: 'INSTALLED' };
   }
 
-  async #ask(to: string, request: RecoveryStep): Promise<SurvivorReport> {
+  #noteInDoubt(prepared: readonly string[]): void {
+    this.plan = { ...this.plan, inDoubt: [...new Set([...this.plan.inDoubt, ...prepared])] };
+  }
+
+  #ask(to: string, request: RecoveryStep): Promise<SurvivorReport> {
+    return this.#send(to, controlMessages.recoveryStep, request, copyTimeoutMs, this.#options.signal);
+  }
+
+  /** A caller that aborts must not leave the shard paused. */
+  #askExtended(
+    to: string,
+    request: ExtendedRecoveryStep,
+    timeoutMs = copyTimeoutMs,
+  ): Promise<SurvivorReport> {
+    const signal = request.step === 'resume' ? undefined : this.#options.signal;
+    return this.#send(to, extendedRecoveryStep, request, timeoutMs, signal);
+  }
+
+  async #send<Request extends { readonly step: string }>(
+    to: string,
+    message: ControlMessage<Request, StepResult>,
+    request: Request,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<SurvivorReport> {
     const { context, messenger } = this.#parts;
-    const { signal } = this.#options;
     const send = async (abort: AbortSignal | undefined): Promise<SurvivorReport> =>
-      unwrap(
-        orThrow(
-          await tryControl(messenger, to, controlMessages.recoveryStep, request, {
-            timeoutMs: copyTimeoutMs,
-            signal: abort,
-          }),
-        ),
-      );
+      unwrap(orThrow(await tryControl(messenger, to, message, request, { timeoutMs, signal: abort })));
     return (to === context.nodeId ? send(signal) : this.#silence.unlessSilent(to, signal, send)).catch(
       (cause: unknown) => {
         throw managerError(

@@ -15,8 +15,11 @@ import { groupLabel, groupName } from '../replication/fault-tolerance.ts';
 import { relationOf } from '../replication/lineage/descent.ts';
 import type { CompleteLog } from '../replication/ports.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
+import { checkSpaceToRestore, votersToStop } from './quorum-stop.ts';
 import {
   bestSurvivor,
+  checkChoices,
+  checkNoSurvivor,
   hasQuorum,
   isMajority,
   refusal,
@@ -54,8 +57,9 @@ export const withoutDetails = ({ nodeId, log, lastIndex, lastTerm }: ShardSurviv
 export async function surveyShard(
   parts: SurveyParts,
   group: number,
-  { backup, from, signal }: ShardRecoveryOptions,
+  options: ShardRecoveryOptions,
 ): Promise<Survey> {
+  const { backup, empty = false, from, overwrite = false, signal } = options;
   const { catalogue, context, databases, logs } = parts;
   if (
     !databases.some((shard) => shard.group === group && shard.isCounted) ||
@@ -66,8 +70,7 @@ export async function surveyShard(
       'it is not a shard of `shards: { count, open }` in a data directory',
       'Recover or restore the whole cluster instead.',
     );
-  if (backup !== undefined && from !== undefined)
-    throw refusal(group, 'both a backup and a survivor are given', 'Choose one of them.');
+  checkChoices(group, options);
   const inBackup = backup && (await LogCopy.logsIn(backup()));
   const { generation = 0, log = null } =
     (await catalogue.confirmed(queryDeadline(context, { signal }))).foundingOf(group) ?? {};
@@ -75,13 +78,34 @@ export async function surveyShard(
   const main = (logs.get(mainGroup) as CompleteLog).status();
   const hosts = [...main.voters, ...main.learners];
   const restored = inBackup && shardInBackup(inBackup, group, log, main.log);
-  const { reports, revokes } = await askNodes(parts, group, log, hosts, signal);
+  const reports = await askNodes(parts, group, hosts, signal);
+  const isServing = hasQuorum(reports, log);
+  if (isServing && !overwrite)
+    throw refusal(
+      group,
+      'it has a quorum',
+      restored
+        ? 'To replace its data by the backup, pass `overwrite` (`--overwrite`). No state changed.'
+        : 'It needs no recovery. No state changed.',
+    );
+  const stops = isServing ? await votersToStop(parts, group, log, reports, signal) : undefined;
+  const revokes = isServing ? [] : unreachableHosts(group, log, hosts, reports);
+  if (overwrite && revokes.length > 0)
+    throw refusal(
+      group,
+      `it has no quorum, and ${revokes.join(', ')} cannot be reached`,
+      'Start those nodes, or omit `overwrite` (`--overwrite`) to revoke them.',
+    );
+  if (overwrite) await checkSpaceToRestore(parts, group, restored?.bytes ?? 0);
   const survivors = survivorsIn(reports, log);
   const running = survivors.flatMap((one) => (one.log === log && one.directory === null ? one.nodeId : []));
-  const forks = restored ? [] : await forksAmong(parts, group, running, signal);
+  if (empty) checkNoSurvivor(group, survivors, log);
+  const forks = restored || empty ? [] : await forksAmong(parts, group, running, signal);
   const source: ShardRecoveryPlan['source'] = restored
     ? { type: 'backup', nodeId: context.nodeId, lastIndex: restored.index, timeMs: restored.timeMs }
-    : { type: 'survivor', ...withoutDetails(bestSurvivor(group, survivors, from, forks)) };
+    : empty
+      ? { type: 'empty', nodeId: context.nodeId, lastIndex: 0, timeMs: null }
+      : { type: 'survivor', ...withoutDetails(bestSurvivor(group, survivors, from, forks)) };
   if (!hosts.includes(source.nodeId))
     throw refusal(
       group,
@@ -110,6 +134,7 @@ export async function surveyShard(
       generation,
       log,
       source,
+      ...(stops && { stops }),
       survivors: survivors.map(withoutDetails),
       revokes,
       withoutQuorum: [...new Set(withoutQuorum)],
@@ -137,14 +162,12 @@ function shardInBackup(
   return shard;
 }
 
-/** A survivor may have missed any number of moves, so every unreachable member of the main group may be a host. */
 async function askNodes(
   { members, messenger }: SurveyParts,
   group: number,
-  log: string,
   hosts: readonly string[],
   signal: AbortSignal | undefined,
-): Promise<{ readonly reports: SurvivorReports; readonly revokes: readonly string[] }> {
+): Promise<SurvivorReports> {
   const alive = members
     .nodes()
     .flatMap(({ id, state }) => (state === 'Alive' || messenger.isConnected(id) ? id : []));
@@ -171,8 +194,16 @@ async function askNodes(
       );
     reports.set(id, reply.value.value);
   }
-  if (hasQuorum(reports, log))
-    throw refusal(group, 'it has a quorum', 'It needs no recovery. No state changed.');
+  return reports;
+}
+
+/** A survivor may have missed any number of moves, so every unreachable member of the main group may be a host. */
+function unreachableHosts(
+  group: number,
+  log: string,
+  hosts: readonly string[],
+  reports: SurvivorReports,
+): readonly string[] {
   const listed = survivorsIn(reports, log).flatMap((one) => (one.log === log ? one.voters : []));
   const revokes = [...new Set([...hosts, ...listed])].filter((id) => !reports.has(id)).toSorted();
   for (const [witness, { connected }] of reports) {
@@ -184,7 +215,7 @@ async function askNodes(
         'Retry, or stop that node.',
       );
   }
-  return { reports, revokes };
+  return revokes;
 }
 
 /** A fork runs until it is set aside, which a full disk prevents. A node of 0.8 has no history to compare, nor has a closed replica. */

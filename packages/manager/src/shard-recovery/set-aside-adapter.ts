@@ -18,13 +18,15 @@ import type { HeldReplica, ShardFiles } from '../replication/hosting/ports.ts';
 export { type BackedUpLog, LogCopy } from '@cluster/raft';
 
 const manifestName = 'replica.json';
+/** The most that a copy leaves free for the other groups. */
+export const reservedBytes: number = 32 * 1024 * 1024;
 
 const stagedSchema = z.object({
   type: z.literal('staged'),
   log: z.string(),
   /** The generation that it is to replace. */
   generation: z.int(),
-  /** The directory of the survivor whose database it needs; null for a backup. */
+  /** The directory of the survivor whose database it needs; null for a backup or an empty start. */
   survivor: z.string().nullable(),
 });
 const reasonSchema = z.enum(['forked', 'unprovable']);

@@ -1,9 +1,11 @@
 /**
- * The recovery of one shard that has lost its quorum for good, at the node where an operator has confirmed it.
+ * The recovery of one shard at the node where an operator has confirmed it.
  *
  * The coordinator stores nothing. Its commit point is one compare-and-set in the main log, which gives the shard its next generation and
  * log ID. Every step before that destroys nothing and can be repeated, also by another coordinator. After it, the node that has staged
  * that log installs it without the coordinator, and every other staged log is void.
+ *
+ * A shard without a quorum is fenced by revoking its unreachable hosts. One with a quorum is stopped as `quorum-stop.ts` explains.
  */
 import { effect } from '@cluster/core';
 import { failures } from '@cluster/core/support';
@@ -12,19 +14,29 @@ import { setup } from 'xstate';
 export type ShardRecoveryEvent =
   | { readonly type: 'CONFIRMED' }
   /** `isAsConfirmed`: the current plan risks nothing that the operator has not seen. */
-  | { readonly type: 'PLANNED'; readonly isAsConfirmed: boolean }
-  | { readonly type: 'REVOKED' | 'FENCED' | 'STAGED' | 'RECORDED' | 'INSTALLED' }
+  | { readonly type: 'PLANNED'; readonly isAsConfirmed: boolean; readonly hasQuorum: boolean }
+  /** `isMajority`: of the current voters. */
+  | { readonly type: 'PAUSED' | 'STOPPED'; readonly isMajority: boolean }
+  | { readonly type: 'REVOKED' | 'FENCED' | 'STAGED' | 'RECORDED' | 'INSTALLED' | 'CANCELLED' }
   | { readonly type: 'STEP_FAILED'; readonly code: string };
 
-/** Replaces a shard that has lost its quorum by a new generation. */
+/** Replaces a shard by a new generation. */
 export const shardRecoveryMachine = setup({
   types: { events: {} as ShardRecoveryEvent },
-  guards: { isAsConfirmed: ({ event }) => event.type === 'PLANNED' && event.isAsConfirmed },
+  guards: {
+    isAsConfirmed: ({ event }) => event.type === 'PLANNED' && event.isAsConfirmed,
+    isConfirmedWithQuorum: ({ event }) => event.type === 'PLANNED' && event.isAsConfirmed && event.hasQuorum,
+    majorityHasPaused: ({ event }) => event.type === 'PAUSED' && event.isMajority,
+    majorityHasStopped: ({ event }) => event.type === 'STOPPED' && event.isMajority,
+  },
   actions: {
     planAgain: effect(),
     revokeHosts: effect(),
     setReplicasAside: effect(),
     stageLog: effect(),
+    pauseVoters: effect(),
+    stopVoters: effect(),
+    cancel: effect(),
     recordGeneration: effect(),
     installLog: effect(),
     reportRecovered: effect(),
@@ -45,10 +57,11 @@ export const shardRecoveryMachine = setup({
     idle: { description: 'This node coordinates no recovery of the shard.', on: { CONFIRMED: 'planning' } },
     planning: {
       description:
-        'Surveying the nodes again. A shard with a quorum, or a node of an older release, means a refusal.',
+        'Surveying the nodes again. An unexpected quorum, or a node of an older release, means a refusal.',
       entry: 'planAgain',
       on: {
         PLANNED: [
+          { guard: 'isConfirmedWithQuorum', target: 'preparing' },
           { guard: 'isAsConfirmed', target: 'revoking' },
           { target: 'idle', actions: 'reportOutdatedPlan' },
         ],
@@ -69,9 +82,37 @@ export const shardRecoveryMachine = setup({
     },
     staging: {
       description:
-        'One node writes the new Raft log, from the most advanced survivor or from the backup. It does not start it.',
+        'One node writes the new Raft log, from the most advanced survivor, from the backup, or empty. It does not start it.',
       entry: 'stageLog',
       on: { STAGED: 'recording' },
+    },
+    preparing: {
+      description:
+        'The shard still serves. This node writes the new Raft log from the backup, and does not start it.',
+      entry: 'stageLog',
+      on: { STAGED: 'pausing', STEP_FAILED: 'refusing' },
+    },
+    pausing: {
+      description: 'The voters close their replicas, which they can still reopen.',
+      entry: 'pauseVoters',
+      on: { PAUSED: [{ guard: 'majorityHasPaused', target: 'stopping' }, { target: 'refusing' }] },
+    },
+    stopping: {
+      description:
+        'A majority has paused, so the shard commits nothing. Each of them durably sets its replica aside.',
+      entry: 'stopVoters',
+      on: { STOPPED: [{ guard: 'majorityHasStopped', target: 'recording' }, { target: 'abandoning' }] },
+    },
+    refusing: {
+      description: 'No replica was set aside. The paused ones resume, and the staged log is discarded.',
+      entry: 'cancel',
+      on: { CANCELLED: { target: 'idle', actions: 'reportRefusal' } },
+    },
+    abandoning: {
+      description:
+        'Too few replicas are known to be set aside, so nothing is recorded. The others resume, and the staged log is discarded.',
+      entry: 'cancel',
+      on: { CANCELLED: { target: 'idle', actions: 'reportUnfinished' } },
     },
     recording: {
       description:

@@ -3,7 +3,6 @@ import { type ClusterError, Driver, MachineCore, type MachineEffect } from '@clu
 import { LazySignal } from '@cluster/core/support';
 import { asClusterError, managerError } from '../errors.ts';
 import { numberedShard } from '../replication/catalogue/catalogue.ts';
-import type { ShardHostComponent } from '../replication/hosting/ports.ts';
 import { Generations } from './generations.ts';
 import { refusal, type ShardRecoveryOptions, type ShardRecoveryPlan } from './recovery-plan.ts';
 import { serveRecovery } from './recovery-server.ts';
@@ -12,7 +11,6 @@ import { type SurveyParts, surveyShard } from './recovery-survey.ts';
 import { type ShardRecoveryEvent, shardRecoveryMachine } from './shard-recovery.machine.ts';
 
 export interface ShardRecoveryParts extends SurveyParts {
-  readonly shardHost: ShardHostComponent;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -100,6 +98,9 @@ export class ShardRecovery {
         REVOKED: ['revokeHosts'],
         FENCED: ['setReplicasAside'],
         STAGED: ['stageLog'],
+        PAUSED: ['pauseVoters'],
+        STOPPED: ['stopVoters'],
+        CANCELLED: ['cancel'],
         RECORDED: ['recordGeneration'],
         INSTALLED: ['installLog'],
       },
@@ -115,7 +116,8 @@ export class ShardRecovery {
   }
 
   #execute(group: number, run: Run, { type }: Effect): void {
-    const { failure: cause, reject, resolve, steps } = run;
+    const { reject, resolve, steps } = run;
+    const cause = run.failure ?? steps.shortfall;
     const { logger } = this.#parts.context;
     if (type === 'reportRefusal') return reject(cause);
     if (type === 'reportOutdatedPlan')

@@ -6,6 +6,7 @@ import { expect, it } from 'vitest';
 import { controlMessages } from '../../src/messaging/control-messages.ts';
 import type { ReplicaHistory } from '../../src/messaging/lineage-schemas.ts';
 import type { SurvivorReport } from '../../src/messaging/recovery-schemas.ts';
+import { votersToStop } from '../../src/shard-recovery/quorum-stop.ts';
 import type { ShardRecoveryOptions, ShardRecoveryPlan } from '../../src/shard-recovery/recovery-plan.ts';
 import { type SurveyParts, surveyShard } from '../../src/shard-recovery/recovery-survey.ts';
 
@@ -122,4 +123,19 @@ it.each([
   ['spare has the most advanced replica', { spare: having(2, 6) }],
 ])('refuses because %s', async (reason, responses) => {
   await expect(planOf({ a: voting, ...responses })).rejects.toThrow(reason);
+});
+
+it('refuses to stop a quorum that has a voter of 0.8, but takes no timeout for one', async () => {
+  const reports = new Map(members.map((id) => [id, voting as SurvivorReport]));
+  const stopsIf = (code: string): Promise<readonly string[]> => {
+    const request = async (to: string): Promise<Uint8Array> => {
+      if (to === 'e') throw Object.assign(new Error(code), { code });
+      return controlMessages.recoveryStep.response.encode({
+        value: { replicas: [], has: 'nothing', connected: [], prepared: [] },
+      });
+    };
+    return votersToStop({ messenger: { request } } as unknown as SurveyParts, 3, current, reports, undefined);
+  };
+  await expect(stopsIf('TRANSPORT_UNKNOWN_TYPE')).rejects.toThrow('its voter e runs a release before 0.9');
+  expect(await stopsIf('TRANSPORT_TIMEOUT')).toEqual(members);
 });

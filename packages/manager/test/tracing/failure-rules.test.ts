@@ -46,7 +46,7 @@ const routine: Readonly<Record<string, string>> = {
   'manager.founding': 'SETTLED, UNSETTLED, SURVEYED, CONFIRMED, after retry',
   // LOCK_FAILED, UNCONFIRMED: the attempt is repeated. FENCE_CHECKED: the coordinator records a refusal.
   'manager.generation':
-    'SUSPECTED, after backoff, LOCKED, LOCK_FAILED, UNCONFIRMED, COMPARED, FENCE_CHECKED, DISCARDED, CLOSED, SET_ASIDE, DELETED, INSTALLED, OPENED, UNLOCKED',
+    'SUSPECTED, after backoff, LOCKED, LOCK_FAILED, UNCONFIRMED, COMPARED, FENCE_CHECKED, DISCARDED, CLOSED, STOP_REQUESTED, RESUME_REQUESTED, after pauseTimeout, SET_ASIDE, DELETED, INSTALLED, OPENED, UNLOCKED',
   'manager.leaderBalance':
     'GROUPS_CHANGED, after poll, NO_SURPLUS, SURVEYED, OFFER_RETURNED, TRANSFERRED, after pause',
   // REFUSED: the sender's next message is verified again, as after any lost response.
@@ -65,7 +65,8 @@ const routine: Readonly<Record<string, string>> = {
   'manager.autopilot': 'OBSERVED, CHANGE_COMMITTED, after backoff',
   'manager.lifecycle': 'START, JOIN, LEAVE, STOP, OPENED, MEMBER_SEEN, JOINED, LEFT, CLOSED',
   'manager.rollingRestart': 'BEGUN, RESUMED, READY, DRAINED, RESTARTED, RETURNED, HEALTHY, after pause',
-  'manager.shardRecovery': 'CONFIRMED, PLANNED, REVOKED, FENCED, STAGED, RECORDED, INSTALLED',
+  'manager.shardRecovery':
+    'CONFIRMED, PLANNED, REVOKED, FENCED, STAGED, PAUSED, STOPPED, CANCELLED, RECORDED, INSTALLED',
   'manager.slot': 'OWNED, MOVED, WANTED, COPIED, UNWANTED, QUIET',
 };
 

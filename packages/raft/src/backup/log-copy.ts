@@ -38,6 +38,8 @@ export interface BackedUpLog {
   readonly log: string | null;
   readonly index: number;
   readonly timeMs: number | null;
+  /** The size of its snapshot, or of its commands. */
+  readonly bytes?: number;
 }
 
 const growthBytes = 64 * 1024;
@@ -78,16 +80,19 @@ export class LogCopy {
     const source = new BackupDecoder(backup, backupName);
     const logs: BackedUpLog[] = [];
     for await (const head of source.logs()) {
-      let log = 0;
+      let [log, bytes] = [0, head.snapshot?.bytes ?? 0];
       await restoreContents(source, head, {
-        append: async (entries) => void (log ||= logIdIn(entries)),
+        append: async (entries) => {
+          log ||= logIdIn(entries);
+          for (const { command } of entries) bytes += command.length;
+        },
         beginWith: async ({ meta }, image) => {
           log = meta.storages?.log ?? 0;
           while ((await toPromise<Uint8Array | null>((done) => image.next(done))) !== null);
         },
       });
       const { groupId, index, isSeed, timeMs = null } = head;
-      if (isSeed !== true) logs.push({ groupId, log: log === 0 ? null : logIdOf(log), index, timeMs });
+      if (isSeed !== true) logs.push({ groupId, log: log === 0 ? null : logIdOf(log), index, timeMs, bytes });
     }
     return logs;
   }
@@ -140,6 +145,11 @@ export class LogCopy {
       while ((await pieces.next()).done !== true);
     }
     throw source.damaged('it has changed since it was verified');
+  }
+
+  /** Writes a new log without commands. Its state machine must start empty. */
+  startEmpty(voter: NewSoleVoter): Promise<void> {
+    return this.#writeNew(1, voter, async () => undefined);
   }
 
   #writeNew(

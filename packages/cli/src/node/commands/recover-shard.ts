@@ -12,6 +12,8 @@ export interface ShardOptions {
   readonly shard?: ShardFlag;
   readonly backup?: string;
   readonly from?: string;
+  readonly empty?: boolean;
+  readonly overwrite?: boolean;
   readonly confirm?: string;
   readonly json?: boolean;
 }
@@ -24,7 +26,7 @@ const lookupMs = 30_000;
 export async function recoverShard(
   { out, err }: Pick<Context, 'err' | 'out'>,
   shard: ShardFlag,
-  { backup, confirm, data, from, json }: ShardOptions,
+  { backup, confirm, data, empty, from, json, overwrite }: ShardOptions,
 ): Promise<number> {
   const { askRunning } = await import('@cluster/manager/node');
   const { group, name } = await shardOfRunning(data, shard, lookupMs);
@@ -32,6 +34,8 @@ export async function recoverShard(
     group,
     backup: backup && resolve(backup),
     from,
+    empty,
+    overwrite,
     confirm,
   });
   const response = JSON.parse(
@@ -45,7 +49,7 @@ export async function recoverShard(
 
 function* linesOf(
   name: string,
-  { code, inDoubt, log, recovered, revokes, source, survivors, withoutQuorum }: Response,
+  { code, inDoubt, log, recovered, revokes, source, stops, survivors, withoutQuorum }: Response,
 ): Generator<string> {
   for (const one of survivors)
     yield line`${one.nodeId} has a replica up to entry ${one.lastIndex} of term ${one.lastTerm}${one.log === log ? '' : `, of another generation (log ID ${one.log})`}.`;
@@ -53,7 +57,11 @@ function* linesOf(
     source.type === 'survivor'
       ? `${source.nodeId}${source.log === log ? '' : ', whose replica is of another generation'}`
       : `the backup${source.timeMs === null ? '' : ` of ${new Date(source.timeMs).toISOString()}`}`;
-  yield line`${name} ${recovered ? 'was' : 'will be'} recovered from ${origin}. Writes after entry ${source.lastIndex} are lost, even if they were acknowledged.`;
+  yield source.type === 'empty'
+    ? line`${name} ${recovered ? 'was' : 'will be'} started empty. All its data is lost, including its schema.`
+    : line`${name} ${recovered ? 'was' : 'will be'} recovered from ${origin}. Writes after entry ${source.lastIndex} are lost, even if they were acknowledged.`;
+  if (stops !== undefined && !recovered)
+    yield line`Warning: ${name} has a quorum. Its replicas on ${stops.join(', ')} will be stopped, and all its tenants lose their writes since the backup. No node is revoked.`;
   if (revokes.length > 0)
     yield recovered
       ? line`Revoked: ${revokes.join(', ')}. To use such a node again, run \`cluster readmit node/<id>\`.`

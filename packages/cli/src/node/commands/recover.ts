@@ -58,6 +58,20 @@ export const recoverCommand: MakeCommand = ({ out, err }, done) =>
       ).conflicts('to'),
     )
     .addOption(
+      new Option('--overwrite', 'with --shard and --backup: restore it although it has a quorum').conflicts([
+        'to',
+        'from',
+      ]),
+    )
+    .addOption(
+      new Option('--empty', 'with --shard: start it without data, if no replica is left').conflicts([
+        'to',
+        'from',
+        'backup',
+        'overwrite',
+      ]),
+    )
+    .addOption(
       new Option('--confirm <code>', 'with --shard: carry out the plan that has this code').conflicts('to'),
     )
     .action(async (dataDirs: string[], options: Options) => {
