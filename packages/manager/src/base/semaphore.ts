@@ -3,7 +3,7 @@
  * waiter is woken once: waking all of them to compete would make the cost of a burst quadratic.
  */
 import type { Clock } from '@cluster/core';
-import { FairQueue, onAbort } from '@cluster/core/support';
+import { FairQueue, onAbort, Shares } from '@cluster/core/support';
 import type { Deadline } from '../deadline.ts';
 import type { ManagerErrorCode } from '../errors.ts';
 
@@ -64,6 +64,45 @@ export class WaitQueue<T> {
     this.#woken--;
     this.wake();
   };
+}
+
+/** The permits of one user of a {@link SharedSemaphore}. */
+export interface Permits extends Pick<WaitQueue<true>, 'takeNow' | 'wait'> {
+  release(): void;
+}
+
+/** Limits the requests in flight of several users, each of which may hold as many permits as are free: see `Shares`. */
+export class SharedSemaphore {
+  readonly #clock: Clock;
+  readonly #shares: Shares;
+  /** The queues that were refused a permit since the last release. */
+  #refused = new Set<WaitQueue<true>>();
+  #users = 0;
+
+  constructor(clock: Clock, limit: number) {
+    this.#clock = clock;
+    this.#shares = new Shares(limit);
+  }
+
+  newUser(): Permits {
+    const user = String(this.#users++);
+    const queue: WaitQueue<true> = new WaitQueue(this.#clock, () => {
+      if (!this.#shares.fits(user)) {
+        this.#refused.add(queue);
+        return null;
+      }
+      this.#shares.add(user);
+      return true;
+    });
+    const release = (): void => {
+      this.#shares.remove(user);
+      const refused = this.#refused;
+      if (refused.size === 0) return;
+      this.#refused = new Set();
+      for (const one of refused) one.wake();
+    };
+    return { takeNow: () => queue.takeNow(), wait: (...call) => queue.wait(...call), release };
+  }
 }
 
 /** Limits the number of requests in flight. */

@@ -2,7 +2,7 @@
 import { type Clock, ClusterError, type Logger, MetricsRegistry } from '@cluster/core';
 import type { QueryResult } from '@cluster/transactions';
 import { ManagerMetrics, type MetricValues } from '../base/metrics.ts';
-import { Semaphore } from '../base/semaphore.ts';
+import { type Permits, SharedSemaphore } from '../base/semaphore.ts';
 import type { Deadline } from '../deadline.ts';
 import { type BalancerSettings, clientBalancer } from '../queries/balancer-adapter.ts';
 import { databaseError } from '../queries/database-error.ts';
@@ -15,8 +15,8 @@ import { type Classifier, classifyStatement } from '../queries/statement.ts';
 import type { ClientTargets } from './client-targets.ts';
 import { ClusterView, type ClusterViewOptions } from './cluster-view.ts';
 
-/** The share of one client in the default `maxPendingQueries`. */
-const readsMax = 2048;
+/** The default `inboundCallsMax`. One database gets half, which is the share of one client in the default `maxPendingQueries`. */
+const readsMax = 4096;
 /** The defaults of `retryRatio` and `retriesPerSecond` on a node. */
 const retryBudget = { ratio: 0.2, perSecond: 10 };
 const knownWritesMax = 1000;
@@ -40,6 +40,7 @@ export interface ClientReadsOptions extends Omit<ClusterViewOptions, 'balancer'>
 export interface ReadPath {
   readonly choice: ReplicaChoice;
   readonly router: ReadRouter;
+  readonly inFlight: Permits;
   readonly shard: Pick<ClientTargets, 'hosts'>;
 }
 
@@ -50,7 +51,7 @@ export class ClientReads {
   readonly #metrics: ManagerMetrics;
   readonly #options: ClientReadsOptions;
   readonly #budget: RetryBudget;
-  readonly #inFlight: Semaphore;
+  readonly #inFlight: SharedSemaphore;
   /** Statements that a node has classified as writes. */
   readonly #knownWrites = new Set<string>();
 
@@ -62,13 +63,13 @@ export class ClientReads {
     this.registry = metrics;
     this.#metrics = new ManagerMetrics(metrics);
     this.view = new ClusterView({ ...options, balancer });
-    this.#inFlight = new Semaphore(clock, readsMax);
+    this.#inFlight = new SharedSemaphore(clock, readsMax);
     this.#budget = new RetryBudget(retryBudget, clock.nowMs());
   }
 
   /**
    * @param send sends a query to one database.
-   * @param triesAll some nodes may never serve it, so a read also tries replicas that are not yet known to be reachable.
+   * @param triesAll it is selected by its group. Some nodes may never serve it, so a read also tries replicas that are not yet known to be reachable.
    */
   pathFor(send: RemotePort['query'], triesAll: boolean, shard: ReadPath['shard']): ReadPath {
     const { attemptTimeoutMs, clock, messenger } = this.#options;
@@ -87,7 +88,7 @@ export class ClientReads {
       attemptTimeoutMs,
       balancer,
       send,
-      budget: this.#budget,
+      budget: triesAll ? this.#budget.forShard(clock.nowMs()) : this.#budget,
       metrics: this.#metrics,
       choice,
       pick: ({ key, only, sessionId, sql }, exclude) => {
@@ -102,7 +103,7 @@ export class ClientReads {
       ping: (to, call) => messenger.ping(to, call),
       onUnreachable: (nodeId) => this.view.unreachable(nodeId),
     });
-    return { choice, router, shard };
+    return { choice, router, inFlight: this.#inFlight.newUser(), shard };
   }
 
   /**
@@ -110,7 +111,7 @@ export class ClientReads {
    * @returns null if a node has rejected the statement as a write.
    */
   async read(
-    { router, shard }: ReadPath,
+    { inFlight, router, shard }: ReadPath,
     request: Omit<ReadRequest, 'caller' | 'isFinalHop' | 'only'>,
     isLocal: boolean,
     deadline: Deadline,
@@ -118,7 +119,7 @@ export class ClientReads {
     const { consistency, key, minIndex, own, params, priority, sessionId, sql } = request;
     this.view.refresh();
     const ofRead = deadline.ofRead();
-    const permits = priority === 'High' || priority === 'Critical' ? null : this.#inFlight;
+    const permits = priority === 'High' || priority === 'Critical' ? null : inFlight;
     if (permits?.takeNow() === null) await permits.wait(ofRead, 'MANAGER_QUERY_TIMEOUT');
     // Only the nodes have the map from keys to replicas.
     const isFinalHop = (nodeId: string): boolean =>

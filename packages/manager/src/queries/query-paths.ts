@@ -197,7 +197,7 @@ export class QueryPaths {
       metrics,
       send,
       ping: (to, call) => messenger.ping(to, call),
-      budget: this.#budget,
+      budget: isMain ? this.#budget : this.#budget.forShard(clock.nowMs()),
       load: this.load,
       queryTimeoutMs: config.queryTimeoutMs,
       attemptTimeoutMs: config.attemptTimeoutMs,

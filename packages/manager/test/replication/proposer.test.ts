@@ -201,6 +201,20 @@ describe('the retry budget', () => {
     expect(allowed).toBe(100);
   });
 
+  it('is not used up by a lost shard, and does not grow with the shards', () => {
+    const budget = new RetryBudget({ ratio: 0.2, perSecond: 10 }, 0);
+    const allowed = Array.from({ length: 256 }, () => {
+      const [shard, counts] = [budget.forShard(0), { retries: 0 }];
+      while (shard.withdraw(0)) counts.retries++;
+      return counts.retries;
+    });
+    expect(allowed.slice(0, 3)).toEqual([50, 25, 13]);
+    expect(allowed.reduce((a, b) => a + b)).toBe(100);
+    const busy = budget.forShard(0);
+    for (let i = 0; i < 6; i++) busy.deposit(0);
+    expect([busy.withdraw(0), busy.withdraw(0)]).toEqual([true, false]);
+  });
+
   it('gives no retries that were not earned when there is no floor', () => {
     const budget = new RetryBudget({ ratio: 0.2, perSecond: 0 }, 0);
     expect(budget.withdraw(0)).toBe(false);

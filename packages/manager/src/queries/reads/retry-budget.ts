@@ -17,13 +17,24 @@ export class RetryBudget {
   readonly #options: RetryBudgetOptions;
   /** Balance of each second: deposits less withdrawals. A slot is cleared when it is used for another second. */
   readonly #balance = new Float64Array(slots);
+  /** The budget from which a shard borrows. */
+  readonly #lender: RetryBudget | undefined;
   #slot: number;
 
-  constructor(options: RetryBudgetOptions, nowMs: number) {
+  constructor(options: RetryBudgetOptions, nowMs: number, lender?: RetryBudget) {
+    this.#lender = lender;
     this.#options = options;
     this.#slot = Math.floor(nowMs / slotMs);
     // After a start, a node may retry as often as later.
     this.#balance.fill((options.perSecond * slotMs) / 1000);
+  }
+
+  /**
+   * The budget of a shard. It keeps what its own reads earn, and borrows from this one while it owes less than is left here. So a lost shard
+   * cannot use up the retries of the others, and the floor does not grow with the number of shards.
+   */
+  forShard(nowMs: number): RetryBudget {
+    return new RetryBudget({ ratio: this.#options.ratio, perSecond: 0 }, nowMs, this);
   }
 
   /** Records a first attempt. */
@@ -35,9 +46,16 @@ export class RetryBudget {
   /** Whether one retry may be made now; counts it if so. */
   withdraw(nowMs: number): boolean {
     this.#advance(nowMs);
-    if (this.available < 1) return false;
+    if (this.available < 1 && !this.#borrow(nowMs)) return false;
     this.#add(-1);
     return true;
+  }
+
+  #borrow(nowMs: number): boolean {
+    const lender = this.#lender;
+    if (lender === undefined) return false;
+    lender.#advance(nowMs);
+    return lender.available + this.available >= 1 && lender.withdraw(nowMs);
   }
 
   get available(): number {

@@ -57,6 +57,7 @@ interface Stream {
   readonly rows: AsyncIterator<Row>;
   /** Whose share it takes. Null: a node's application is not limited, as it would not be on this node. */
   readonly holder: string | null;
+  readonly group: number | undefined;
 }
 
 /** The streams that other processes read from this node. */
@@ -65,6 +66,8 @@ export class RowStreams {
   readonly #waiting = new Map<string, { readonly stream: Stream; readonly timer: TimerHandle }>();
   /** The open streams, by their holders. */
   readonly #shares = new Shares(streamsMax);
+  /** The same, by holder and database. */
+  readonly #byDatabase = new Shares(Infinity);
   readonly #clock: Clock;
   readonly #nodeId: string;
   readonly #read: ReadRows;
@@ -109,14 +112,18 @@ export class RowStreams {
 
   #begin(request: RowsRequest, reader: Reader): Stream {
     const { sender, client: holder = sender } = reader;
-    if (holder !== null && !this.#shares.fits(holder))
+    const { group } = reader;
+    // Streams that wait for a lost shard may have taken the holder's share.
+    const isFirst = this.#byDatabase.of(`${holder} ${group}`) === 0 && this.#shares.hasRoom(streamsMax / 4);
+    if (holder !== null && !isFirst && !this.#shares.fits(holder))
       throw managerError(
         'MANAGER_OVERLOADED',
         `${holder} has reached its fair share of ${this.#shares.of(holder)} open result streams on this node.`,
       );
     const rows = this.#read(request, reader)[Symbol.asyncIterator]();
     if (holder !== null) this.#shares.add(holder);
-    return { rows, holder };
+    this.#byDatabase.add(`${holder} ${group}`);
+    return { rows, holder, group };
   }
 
   #take(name: string): Stream {
@@ -136,7 +143,8 @@ export class RowStreams {
     this.#waiting.set(name, { stream, timer });
   }
 
-  #end({ holder, rows }: Stream): void {
+  #end({ group, holder, rows }: Stream): void {
+    this.#byDatabase.remove(`${holder} ${group}`);
     if (holder !== null) this.#shares.remove(holder);
     rows.return?.().catch(() => undefined);
   }
