@@ -2,6 +2,7 @@
  * What a node needs from its host. Node and the simulator each provide these ports; `open-node.ts` does the rest, so a
  * simulated node runs the same code as a real one.
  */
+import type { BackupRequest } from './backup/backup.ts';
 import type { Clock, Logger, Metrics, Tracer, WallClock } from '@cluster/core';
 import type { EtcdConfig, EtcdStore, LeaseTimings } from '@cluster/leases';
 import type { Swim, SwimConfigInput } from '@cluster/swim';
@@ -43,6 +44,6 @@ export interface NodePorts {
   readonly nextTurn?: (run: () => void) => void;
   /** Serves backups to other processes on this machine. @returns a function that stops serving. */
   readonly serveBackups?: (
-    backup: (signal: AbortSignal, stale: boolean) => AsyncIterable<Uint8Array>,
+    backup: (signal: AbortSignal, request: BackupRequest) => AsyncIterable<Uint8Array>,
   ) => Promise<() => Promise<void>>;
 }

@@ -398,8 +398,8 @@ async function openNode(
     let takeBackup: TakeBackup = () => {
       throw managerError('MANAGER_BACKUP_FAILED', 'This node is still starting.');
     };
-    const endBackups = await ports.serveBackups?.(async function* (aborted, stale) {
-      yield* takeBackup({ signal: aborted, stale });
+    const endBackups = await ports.serveBackups?.(async function* (aborted, request) {
+      yield* takeBackup({ ...request, signal: aborted });
     });
     if (endBackups !== undefined) closers.push(endBackups);
 

@@ -16,6 +16,8 @@ import { concatBytes } from '../replication/snapshot-chunks.ts';
 interface StreamOptions {
   readonly signal?: AbortSignal | undefined;
   readonly stale?: boolean | undefined;
+  readonly omit?: readonly number[] | undefined;
+  readonly only?: number | undefined;
 }
 
 const chunkBytesMax = 1024 * 1024;
@@ -62,14 +64,20 @@ export class BackupStreams {
         return this.#next(from, chunks, signal);
       }),
     );
+    handleControl(messenger, controlMessages.partialBackup, (request, { from, signal }) =>
+      settled(context.nodeId, async () =>
+        this.#next(from, inMessages(take(request), context.config), signal),
+      ),
+    );
   }
 
   /** Reads a backup at the first member that can take one. If that member fails later, so does the backup. */
   async *fromMember(
     failover: Failover,
-    { signal, stale = false }: StreamOptions,
+    { omit = [], only, signal, stale = false }: StreamOptions,
   ): AsyncGenerator<Uint8Array> {
     const { context, messenger } = this.#options;
+    const call = { timeoutMs: chunkTimeoutMs, failFast: true, priority: 'Low' } as const;
     const ask = async (
       to: string,
       body: Parameters<typeof controlMessages.backupChunk.request.encode>[0],
@@ -77,20 +85,33 @@ export class BackupStreams {
     ): Promise<Chunk> =>
       unwrap(
         await this.#silence.unlessSilent(to, abort, (both) =>
-          tryControl(messenger, to, controlMessages.backupChunk, body, {
-            timeoutMs: chunkTimeoutMs,
-            signal: both,
-            failFast: true,
-            priority: 'Low',
-          }).then(orThrow),
+          tryControl(messenger, to, controlMessages.backupChunk, body, { ...call, signal: both }).then(
+            orThrow,
+          ),
         ),
       );
+    const open = async (to: string): Promise<Chunk> => {
+      if (omit.length > 0 || only !== undefined) {
+        const reply = await this.#silence.unlessSilent(to, signal, (both) =>
+          tryControl(
+            messenger,
+            to,
+            controlMessages.partialBackup,
+            { stale, omit, only },
+            { ...call, signal: both },
+          ),
+        );
+        // An export can also use the whole backup of a member before 0.9.
+        if (reply.type !== 'unsupported' || only === undefined) return unwrap(orThrow(reply));
+      }
+      return ask(to, { step: 'open', stale });
+    };
     let member = 'any voter';
     let stream: number | null = null;
     try {
       const deadline = new Deadline(context.clock, context.config.queryTimeoutMs, signal);
       let chunk = await failover.call(deadline, { seeksLeader: false, isHedged: false }, (to) =>
-        ask((member = to), { step: 'open', stale }),
+        open((member = to)),
       );
       while ((stream = chunk.stream) !== null) {
         yield chunk.payload;
@@ -102,7 +123,7 @@ export class BackupStreams {
       throw managerError(
         'MANAGER_BACKUP_FAILED',
         `Cannot stream the backup from ${member}: ${cause.message}`,
-        { cause },
+        { cause, ...(cause.code === 'MANAGER_BACKUP_FAILED' && { advice: cause.advice }) },
       );
     } finally {
       if (stream !== null)

@@ -285,6 +285,20 @@ export const controlMessages = {
     ),
     response: result(withPayload(json('backup chunk', z.object({ stream: index.nullable() })))),
   }),
+  /** Opens the stream of a backup that omits some groups. `backupChunk` continues it. */
+  partialBackup: since('0.9', {
+    id: extended(150),
+    from: nodes,
+    request: json('request for a partial backup', backup.partialBackupSchema, 4 * kibi),
+    response: result(withPayload(json('backup chunk', z.object({ stream: index.nullable() })))),
+  }),
+  /** The recent read and write rates of a node's replicas, for `status()`. */
+  shardRates: since('0.9', {
+    id: extended(151),
+    from: nodes,
+    request: empty,
+    response: json('call rates of shards', health.shardRatesSchema, perGroupBytesMax),
+  }),
   /** One step of a backup's cut, for the replicas of the receiver: `backup/remote-parts.ts`. */
   backupStep: since('0.8', {
     id: extended(70),

@@ -115,6 +115,10 @@ export const nodeDiagnosisSchema = z.object({
 });
 export type NodeDiagnosis = z.output<typeof nodeDiagnosisSchema>;
 
+/** The recent calls per second to a node's replicas. */
+export const shardRatesSchema = z.array(z.object({ group: index, reads: count, writes: count })).readonly();
+export type ShardRates = z.output<typeof shardRatesSchema>;
+
 /** A node's replicas of shards. `sizeBytes` is 0 if it is not known. */
 export const shardReportSchema = z
   .array(z.object({ group: index, name, term: index, leaderId: name.nullable(), sizeBytes: count }))

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { open, rm, stat } from 'node:fs/promises';
 import { createConnection, createServer, type Socket } from 'node:net';
 import { dirname } from 'node:path';
+import { createInterface } from 'node:readline';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
@@ -11,7 +12,8 @@ import { fileDisk, renameDurably } from '@cluster/core/node';
 import { formatDuration, throwIfAborted } from '@cluster/core/support';
 import { type BackupLog, verifyBackup } from '@cluster/raft/node';
 import { asClusterError, managerError } from '../errors.ts';
-import type { BackupOptions } from '../backup/backup.ts';
+import type { BackupRequest } from '../backup/backup.ts';
+import { partialBackupSchema } from '../messaging/backup-schemas.ts';
 import { listenInFolder, socketOfRunning, whyUnreachable } from './data-socket.ts';
 
 const mebibyte = 1024 * 1024;
@@ -66,8 +68,9 @@ export async function writeBackupFile(
   }
 }
 
-/** A client sends no request, so the socket that it connects to selects the kind of backup. */
-const socketName = (stale: boolean): string => (stale ? 'stale.sock' : 'backup.sock');
+/** The socket selects the kind of backup. Only for a partial one does the client send a request, as a line of JSON. */
+const socketNames = { whole: 'backup.sock', stale: 'stale.sock', partial: 'part.sock' } as const;
+type BackupKind = keyof typeof socketNames;
 const answers = { bytes: 1, error: 2 };
 
 /**
@@ -78,17 +81,17 @@ const answers = { bytes: 1, error: 2 };
  */
 export async function serveBackups(
   dataDir: string,
-  backup: (signal: AbortSignal, stale: boolean) => AsyncIterable<Uint8Array>,
+  backup: (signal: AbortSignal, request: BackupRequest) => AsyncIterable<Uint8Array>,
 ): Promise<() => Promise<void>> {
   if (process.platform === 'win32') return async () => undefined;
   const open = new Set<Socket>();
-  const serve = (stale: boolean): Promise<() => Promise<void>> =>
+  const serve = (kind: BackupKind): Promise<() => Promise<void>> =>
     listenInFolder(
-      createServer((socket) => send(socket, stale)),
+      createServer((socket) => send(socket, kind)),
       dataDir,
-      socketName(stale),
+      socketNames[kind],
     );
-  const send = (socket: Socket, stale: boolean): void => {
+  const send = (socket: Socket, kind: BackupKind): void => {
     open.add(socket);
     const gone = new AbortController();
     socket.on('close', () => {
@@ -97,20 +100,32 @@ export async function serveBackups(
     });
     // The reader has disconnected, so the error cannot be reported to it.
     socket.on('error', () => undefined);
-    pipeline(Readable.from(answer(backup(gone.signal, stale))), socket).catch(() => undefined);
+    async function* bytes(): AsyncGenerator<Uint8Array> {
+      yield* backup(gone.signal, kind === 'partial' ? await requestOn(socket) : { stale: kind === 'stale' });
+    }
+    pipeline(Readable.from(answer(bytes())), socket).catch(() => undefined);
   };
-  const closers = [await serve(false)];
+  const closers = [await serve('whole')];
   const close = async (): Promise<void> => {
     for (const socket of open) socket.destroy();
     await Promise.all(closers.map((one) => one()));
   };
   try {
-    closers.push(await serve(true));
+    for (const kind of ['stale', 'partial'] as const) closers.push(await serve(kind));
   } catch (error) {
     await close();
     throw error;
   }
   return close;
+}
+
+async function requestOn(socket: Socket): Promise<BackupRequest> {
+  const lines = createInterface({ input: socket })[Symbol.asyncIterator]();
+  try {
+    return partialBackupSchema.parse(JSON.parse(String((await lines.next()).value)));
+  } catch (cause) {
+    throw managerError('MANAGER_ARGUMENT_INVALID', 'The request for a partial backup is invalid.', { cause });
+  }
 }
 
 /**
@@ -133,11 +148,13 @@ async function* answer(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Ar
 }
 
 /** Options of `backupOfRunning()`. */
-export interface RunningBackupOptions extends BackupOptions {
+export interface RunningBackupOptions extends BackupRequest {
   /** How long the node may send nothing, as while it takes the snapshot. Default: no limit. */
   readonly timeoutMs?: number;
   /** As for `verifyBackup()`. */
   readonly onWarning?: (message: string) => void;
+  /** As for `verifyBackup()`. A node before 0.9 responds to `only` with a whole backup. */
+  readonly onPartial?: (groups: readonly number[]) => void;
   /** Called after the last byte, once the backup has been verified. */
   readonly onVerified?: (logs: readonly BackupLog[]) => void;
 }
@@ -152,13 +169,15 @@ export async function* backupOfRunning(
   options: RunningBackupOptions = {},
 ): AsyncGenerator<Uint8Array> {
   const copy = new PassThrough();
-  const verified = verifyBackup(copy, { onWarning: options.onWarning }).catch((cause: unknown) => {
-    throw managerError(
-      'MANAGER_BACKUP_FAILED',
-      `The node on ${dataDir} stopped or failed during the backup, which is incomplete.`,
-      { cause },
-    );
-  });
+  const verified = verifyBackup(copy, { onPartial: options.onPartial, onWarning: options.onWarning }).catch(
+    (cause: unknown) => {
+      throw managerError(
+        'MANAGER_BACKUP_FAILED',
+        `The node on ${dataDir} stopped or failed during the backup, which is incomplete.`,
+        { cause },
+      );
+    },
+  );
   // It is awaited only if the reader continues to the end.
   verified.catch(() => undefined);
   try {
@@ -173,16 +192,17 @@ export async function* backupOfRunning(
   options.onVerified?.(logs);
 }
 
-async function* received(
-  dataDir: string,
-  { stale = false, signal, timeoutMs }: RunningBackupOptions,
-): AsyncGenerator<Uint8Array> {
+async function* received(dataDir: string, options: RunningBackupOptions): AsyncGenerator<Uint8Array> {
+  const { omit = [], only, stale = false, signal, timeoutMs } = options;
+  const isPartial = omit.length > 0 || only !== undefined;
+  const kind = isPartial ? 'partial' : stale ? 'stale' : 'whole';
   const failed = (message: string, cause?: unknown): ClusterError =>
     managerError('MANAGER_BACKUP_FAILED', message, { cause });
-  const { path, folder } = await socketOfRunning(dataDir, socketName(stale)).catch((cause: unknown) => {
+  const { path, folder } = await socketOfRunning(dataDir, socketNames[kind]).catch((cause: unknown) => {
     throw failed(`${dataDir} is not a data directory.`, cause);
   });
   const socket = createConnection({ path, ...(signal && { signal }) });
+  if (isPartial) socket.write(`${JSON.stringify({ stale, omit, only })}\n`);
   const chunks = socket[Symbol.asyncIterator]() as AsyncIterableIterator<Buffer>;
   // Only the wait for the node counts, not the time that the reader takes.
   const next = async (): Promise<Buffer | undefined> => {
@@ -199,7 +219,17 @@ async function* received(
     }
   };
   try {
-    const first = await next();
+    const first = await next().catch((error: unknown) => {
+      const { code } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
+      if (!isPartial || (code !== 'ENOENT' && code !== 'ECONNREFUSED')) throw error;
+      if (only !== undefined) return null;
+      throw failed(
+        `No node of release 0.9 or later is running on ${dataDir}, which a partial backup needs.`,
+        error,
+      );
+    });
+    // A node before 0.9 has no such socket.
+    if (first === null) return yield* received(dataDir, { ...options, omit: [], only: undefined });
     if (first === undefined) throw failed('The node closed the connection.');
     if (first[0] !== answers.bytes) {
       const text = Buffer.concat([first.subarray(1), await buffer(chunks)]).toString('utf8');

@@ -55,7 +55,7 @@ it('a backup beside a lost shard fails, and names the option', async () => {
 });
 
 it('with `omit` it has the rest, and records what it lacks', async () => {
-  for (const name of [host])
+  for (const name of [host, gateway])
     expect(await backUp(name, { omit: [lost] })).toEqual({
       groups: [0, healthy],
       omits: [lost],
@@ -67,4 +67,24 @@ it('with `omit` it has the rest, and records what it lacks', async () => {
 it('`omit` takes only shards', async () => {
   await expect(backUp(host, { omit: [lost, 9] })).rejects.toMatchObject({ code: 'MANAGER_SHARD_UNKNOWN' });
   await expect(backUp(host, { omit: [0] })).rejects.toMatchObject({ code: 'MANAGER_ARGUMENT_INVALID' });
+});
+
+it('a flood of calls to the lost shard fails no call to another, on a host or a gateway', async () => {
+  for (const name of [host, gateway]) {
+    const flood = Array.from({ length: 40 }, (_, at) =>
+      cluster
+        .at(name)
+        .query(at % 2 === 0 ? 'GET a' : 'SET a 1', { group: lost, consistency: 'linearizable' })
+        .catch(({ message }: Error) => message),
+    );
+    await cluster.world.pass(2500);
+    for (const sql of ['SET b 1', 'GET b']) {
+      const { code, tookMs } = await cluster.outcome(
+        cluster.at(name).query(sql, { group: healthy, consistency: 'linearizable' }),
+      );
+      expect([code, tookMs < 500]).toEqual(['ok', true]);
+    }
+    for (const message of await cluster.world.settle(Promise.all(flood)))
+      expect(message).toContain(`shard-${lost}`);
+  }
 });

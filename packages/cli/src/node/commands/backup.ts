@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
 import { localDataDir } from '../database.ts';
 import { line } from '../safe-output.ts';
+import { type ShardFlag, shardList, shardOfRunning } from '../shard-flag.ts';
 import {
   type BackupFlags,
   interruptible,
@@ -14,6 +15,10 @@ import {
   writeToStandardOutput,
 } from '../transfer.ts';
 import { usageError } from '../usage.ts';
+
+interface Flags extends BackupFlags {
+  readonly omit?: readonly ShardFlag[];
+}
 
 export const isDirectory = (path: string): boolean =>
   statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
@@ -30,7 +35,12 @@ export const backupCommand: MakeCommand = (context, done) =>
       'data directory of a local node, in any role (default: CLUSTER_DATA_DIR, or ./cluster-data)',
     )
     .argument('[file]', 'backup file, which is replaced atomically; - for standard output')
-    .action(async (first: string, second: string | undefined, flags: BackupFlags) => {
+    .option(
+      '--omit <shards>',
+      'comma-separated names or group numbers of shards to leave out, such as a lost one',
+      shardList,
+    )
+    .action(async (first: string, second: string | undefined, flags: Flags) => {
       const [dataDir, file] = second === undefined ? [localDataDir(), first] : [first, second];
       if (isDirectory(file) || (second === undefined && first === 'verify'))
         throw usageError('Missing the name of the backup file', 'backup');
@@ -42,18 +52,31 @@ export const backupCommand: MakeCommand = (context, done) =>
 async function backUp(
   dataDir: string,
   file: string,
-  { stale, timeout, json }: BackupFlags,
+  { omit: shards = [], stale, timeout, json }: Flags,
   { out, err, terminal }: Context,
 ): Promise<void> {
   if (file === '-' && terminal !== null)
     throw usageError('A backup is binary: redirect standard output to a file or a pipe', 'backup');
   const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node');
+  const omit: number[] = [];
+  for (const shard of shards)
+    omit.push(('group' in shard ? shard : await shardOfRunning(dataDir, shard, 1000 * timeout)).group);
+  let omits: readonly number[] | undefined;
+  const onPartial = (groups: readonly number[]): void => void (omits = groups);
   let logs: readonly BackupLog[] = [];
   const onVerified = (verified: readonly BackupLog[]): void => void (logs = verified);
   const onWarning = (message: string): void => err(line`Warning: ${message}`);
   const backup = (signal?: AbortSignal): AsyncIterable<Uint8Array> =>
     withProgress(
-      backupOfRunning(dataDir, { stale, signal, timeoutMs: 1000 * timeout, onVerified, onWarning }),
+      backupOfRunning(dataDir, {
+        omit,
+        stale,
+        signal,
+        timeoutMs: 1000 * timeout,
+        onPartial,
+        onVerified,
+        onWarning,
+      }),
       err,
     );
   const bytes =
@@ -63,22 +86,27 @@ async function backUp(
           () => statSync(file).size,
         );
   (file === '-' ? err : out)(
-    json ? `${JSON.stringify({ file, bytes, logs })}\n` : line`${file}: ${bytes} bytes` + logsText(logs),
+    json
+      ? `${JSON.stringify({ file, bytes, logs, omits })}\n`
+      : line`${file}: ${bytes} bytes` + logsText(logs),
   );
 }
 
 async function verify(file: string, { json }: BackupFlags, { out, err }: Context): Promise<void> {
   const { verifyBackup } = await import('@cluster/raft/node');
+  let omits: readonly number[] | undefined;
   const logs = await withElapsedTime(
     'verifying',
     err,
     verifyBackup(file === '-' ? process.stdin : file, {
+      onPartial: (groups) => void (omits = groups),
       onWarning: (message) => err(line`Warning: ${message}`),
     }),
   );
   out(
     json
-      ? `${JSON.stringify({ file, logs })}\n`
-      : line`${file} is complete, and its checksums match` + logsText(logs),
+      ? `${JSON.stringify({ file, logs, omits })}\n`
+      : line`${file} is ${omits === undefined ? 'complete' : 'partial'}, and its checksums match` +
+          logsText(logs),
   );
 }

@@ -38,17 +38,27 @@ export const exportCommand: MakeCommand = ({ out, err }, done) =>
       const { snapshotInBackup, verifyBackup } = await import('@cluster/raft/node');
       const { stripInternalTables } = await import('@cluster/sql');
       const group = shard === undefined ? 0 : await groupOf(shard, source, 1000 * timeout);
+      let omitted: readonly { readonly groupId: number }[] = [];
+      const onPartial = (groups: readonly number[]): void =>
+        void (omitted = groups.map((groupId) => ({ groupId })));
       const onVerified = (logs: readonly BackupLog[]): void => {
-        if (shard === undefined) err(omittedShardsWarning(logs));
+        if (shard === undefined) err(omittedShardsWarning([...logs, ...omitted]));
       };
       // A pipe can be read only once.
       const isFile = (await stat(source).catch(() => null))?.isFile() === true;
-      if (shard === undefined && isFile) onVerified(await verifyBackup(source));
+      if (shard === undefined && isFile) onVerified(await verifyBackup(source, { onPartial }));
       const temporary = `${file}.${randomBytes(4).toString('hex')}`;
       try {
         await interruptible((signal) => {
           const backup = isDirectory(source)
-            ? backupOfRunning(source, { stale, signal, timeoutMs: 1000 * timeout, onVerified })
+            ? backupOfRunning(source, {
+                only: group,
+                stale,
+                signal,
+                timeoutMs: 1000 * timeout,
+                onPartial,
+                onVerified,
+              })
             : source;
           return writeBackupFile(
             temporary,
