@@ -25,6 +25,22 @@ const counterHelp = {
   log_failures: 'Failures of the local Raft log',
 } as const;
 
+const shardCounterHelp = {
+  shard_reads: "Reads executed on this node's replica of a shard",
+  shard_writes: "Writes proposed through this node's replica of a shard",
+} as const;
+
+/** Null for the main group. */
+export function shardCounter(
+  metrics: Metrics,
+  name: keyof typeof shardCounterHelp,
+  group: number | undefined,
+): Counter | null {
+  return group
+    ? metrics.counter(name, { help: shardCounterHelp[name], labels: { group: String(group) } })
+    : null;
+}
+
 export type CounterName = keyof typeof counterHelp;
 
 /** Numbers by name. Counters only rise; names carry their unit. */
@@ -48,10 +64,12 @@ export class ManagerMetrics {
   readonly #counters: Readonly<Record<CounterName, Counter>>;
   readonly #values = new Map<CounterName, number>();
   readonly #latency: { observe(value: number): void };
+  readonly #metrics: Metrics;
   #latencySumMs = 0;
   #latencyCount = 0;
 
   constructor(metrics: Metrics) {
+    this.#metrics = metrics;
     const names = Object.keys(counterHelp) as CounterName[];
     this.#counters = Object.fromEntries(
       names.map((name) => [name, metrics.counter(name, { help: counterHelp[name] })]),
@@ -62,6 +80,10 @@ export class ManagerMetrics {
   add(name: CounterName): void {
     this.#counters[name].add();
     this.#values.set(name, this.value(name) + 1);
+  }
+
+  ofShard(name: keyof typeof shardCounterHelp, group: number | undefined): Counter | null {
+    return shardCounter(this.#metrics, name, group);
   }
 
   value(name: CounterName): number {

@@ -1,5 +1,5 @@
 /** Executes reads on this node's replica of one database, once that is as fresh as each read requires. */
-import type { Clock } from '@cluster/core';
+import type { Clock, Counter } from '@cluster/core';
 import { isPromise } from '@cluster/core/support';
 import { LazySignal } from '@cluster/core/support';
 import type { Database, QueryResult, QueryRows } from '@cluster/transactions';
@@ -81,9 +81,11 @@ export class LocalReads {
   readonly #options: LocalReadsOptions;
   readonly #waits = new RecentMaximum();
   readonly #applying: AppliedWatch;
+  readonly #shardReads: Counter | null;
 
   constructor(options: LocalReadsOptions) {
     this.#options = options;
+    this.#shardReads = options.metrics.ofShard('shard_reads', options.replica?.group);
     this.#applying = new AppliedWatch(options.clock, applyPollMs, () => options.replica?.log ?? null);
   }
 
@@ -173,6 +175,7 @@ export class LocalReads {
 
   #served({ columns, rows }: QueryRows, index: number | null): QueryResult {
     this.#options.metrics.add('queries_served');
+    this.#shardReads?.add();
     return { columns, rows, rowsAffected: 0, lastInsertRowid: null, nodeId: this.#options.nodeId, index };
   }
 

@@ -1,6 +1,7 @@
 /** `read()` and `rows()`: on the local replica, or on that of another member. */
 import { throwIfAborted } from '@cluster/core/support';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
+import { shardCounter } from '../../base/metrics.ts';
 import { type CompleteContext, queryDeadline } from '../../context.ts';
 import { Deadline, messageTimeoutMs } from '../../deadline.ts';
 import { logMissing, managerError } from '../../errors.ts';
@@ -165,6 +166,7 @@ export class ReplicaReads {
       await replica.barrier({ consistency, timeoutMs: deadline.leftMs, signal: deadline.signal });
       await replica.decided(deadline);
     } else if (!replica.isFresh) await rejectAsBehind(replica);
+    shardCounter(this.#options.context.metrics, 'shard_reads', replica.group)?.add();
     try {
       return await executeRead(database, { sql, params }, deadline);
     } catch (error) {

@@ -8,7 +8,7 @@
  * 4. *Queue* it fairly among the writes of clients.
  * 5. `Replica.proposeFor` waits for the write lock, and *batches*, *numbers* and *proposes* it. `manager.propose()` enters there.
  */
-import { type Clock, ClusterError } from '@cluster/core';
+import { type Clock, ClusterError, type Counter } from '@cluster/core';
 import { notBegun } from '@cluster/core/support';
 import type { Database, QueryResult, SessionMark } from '@cluster/transactions';
 import type { ManagerMetrics } from '../../base/metrics.ts';
@@ -61,12 +61,14 @@ export const isClient = (identity: string): boolean => identity.startsWith('clie
 export class WritePipeline {
   readonly #options: WritePipelineOptions;
   readonly #self: string;
+  readonly #shardWrites: Counter | null;
   readonly #admissions: Admissions;
   readonly #queue: WriteQueue | null;
 
   constructor(options: WritePipelineOptions) {
     const { clock, nodeId, replica } = options;
     this.#options = options;
+    this.#shardWrites = options.metrics.ofShard('shard_writes', replica?.group);
     this.#self = identityOf('node', nodeId);
     this.#admissions = new Admissions({ ...options, log: replica?.log ?? null });
     this.#queue = replica && new WriteQueue(clock, replica.log);
@@ -97,6 +99,7 @@ export class WritePipeline {
       throw error;
     }
     metrics.add('writes_proposed');
+    this.#shardWrites?.add();
     return this.#propose(replica, write, source, deadline);
   }
 
