@@ -27,6 +27,8 @@ export interface NodeStatus {
   readonly votes: boolean;
   /** True for a node without a replica that can be promoted automatically; otherwise absent. */
   readonly isSpare?: boolean;
+  /** True for a learner of the main group, such as a host of placed shards, also while it is down; otherwise absent. */
+  readonly isLearner?: boolean;
   /** Null if it did not respond in time, or runs a release without this report. */
   readonly health: NodeHealth | null;
   /** Its failing health checks that are not in `health.reasons`, and its lossy links, as `name: detail`. Absent if there are none, or it runs a release before 0.8. */
@@ -177,13 +179,19 @@ export async function surveyStatus(
   );
   const voters = await reportedVoters;
   const responsive = known.flatMap(({ id, votes, health }) => (votes && health !== null ? id : []));
-  const lost = [...new Set([...voters, ...(await learners(responsive))])].filter(
+  const nonVoters = await learners(responsive);
+  const lost = [...new Set([...voters, ...nonVoters])].filter(
     (replica) => !members.some(({ id }) => id === replica),
   );
   const nodes = [
     ...known,
     ...lost.map((id) => ({ id, addr: '', state: 'Dead' as const, votes: voters.includes(id), health: null })),
-  ];
+  ].map((node: NodeStatus): NodeStatus => {
+    // A node that does not respond cannot tell that it has a replica.
+    const { isSpare: seemsSpare, ...member } = node;
+    if (nonVoters.includes(node.id) && !node.votes) return { ...member, isLearner: true };
+    return seemsSpare === true ? node : member;
+  });
   // A gateway has no Raft log from which to learn the leader.
   const leader = leaderId ?? known.find(({ health }) => health?.role === 'leader')?.id ?? null;
   return { nodeId, leaderId: leader, nodes: nodes.toSorted((a, b) => (a.id < b.id ? -1 : 1)) };

@@ -56,10 +56,12 @@ function expiryText(seconds: number | null): string {
   return days > 1 ? `${days} days` : days === 1 ? '1 day' : '<1 day';
 }
 
-function roleText({ votes, isSpare, health }: NodeStatus): string {
+function roleText({ votes, isLearner, isSpare, health, state }: NodeStatus): string {
   if (health?.role === 'leader') return 'leader';
   if (votes) return 'voter';
-  if (health?.role === 'learner') return 'learner';
+  if (health?.role === 'learner' || isLearner === true) return 'learner';
+  // It may have been a host, and it cannot be promoted now.
+  if (isSpare === true && state === 'Dead') return 'none';
   return isSpare === true ? 'spare' : 'gateway';
 }
 
