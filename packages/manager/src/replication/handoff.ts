@@ -10,11 +10,14 @@ import { Deadline } from '../deadline.ts';
 
 /** Covers the leader's last check of the voters, and the commit of the removal. */
 const lapseMs = 30_000;
-/** Three times the default time limit of a transaction. Whatever is open then fails. */
+/** Limits the wait for work that has no deadline, such as a result stream. */
 const waitMaxMs = 30_000;
 const requestMs = 1000;
 /** Lets the release of a lock, and the calls that were just admitted, reach the Raft log. */
 const pollMs = 100;
+
+/** `working`: one has not voted, and ends by its own timeout. `ending`: all have voted or aborted, so any host can finish them. */
+export type OpenTransactions = 'none' | 'working' | 'ending';
 
 export class Handoff {
   readonly #clock: Clock;
@@ -29,9 +32,13 @@ export class Handoff {
     return this.#current !== null && this.#clock.nowMs() < this.#current.lapsesMs;
   }
 
+  get #isOverdue(): boolean {
+    return this.#current !== null && this.#clock.nowMs() - this.#current.beganMs >= waitMaxMs;
+  }
+
   /** Whether a distributed transaction may begin here. */
   get takesTransactions(): boolean {
-    return this.#holds > 0 || !this.#isActive;
+    return !this.#isActive || (this.#holds > 0 && !this.#isOverdue);
   }
 
   /** Whether all calls go to other hosts. */
@@ -47,16 +54,17 @@ export class Handoff {
   }
 
   /** Begins or continues the handoff. @returns whether the replica may be removed. */
-  async request(hasTransactions: () => boolean): Promise<boolean> {
+  async request(transactions: () => OpenTransactions): Promise<boolean> {
     const nowMs = this.#clock.nowMs();
     if (!this.#isActive) this.#current = null;
     const current = (this.#current ??= { beganMs: nowMs, lapsesMs: 0, isComplete: false });
     current.lapsesMs = nowMs + lapseMs;
     const deadline = new Deadline(this.#clock, requestMs, undefined);
     while (!current.isComplete && deadline.leftMs >= pollMs) {
-      const isIdle = this.#holds === 0 && !hasTransactions();
+      const open = transactions();
+      const isIdle = this.#isOverdue ? open !== 'working' : this.#holds === 0 && open === 'none';
       await deadline.sleep(pollMs);
-      current.isComplete ||= isIdle || nowMs - current.beganMs >= waitMaxMs;
+      current.isComplete ||= isIdle;
     }
     await deadline.sleep(pollMs);
     return current.isComplete;

@@ -21,6 +21,7 @@ import { identityOf } from '../messaging/writer-wire.ts';
 import { mainGroup } from './durable-state.ts';
 import type { ReportedConfiguration } from './fault-tolerance.ts';
 import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
+import type { OpenTransactions } from './handoff.ts';
 import type { CompleteLog, LogChange } from './ports.ts';
 import { watchLongWrites } from './progress/progress-channel.ts';
 import { RemoteLog, serveRemoteLogs } from './proposals/remote-log.ts';
@@ -84,8 +85,8 @@ export class Replicas {
   /** The identity under which this node opens client sessions in Raft. */
   readonly self: string;
   readonly databases: readonly Shard[];
-  /** Whether a distributed transaction is open at the local replica. That feature sets it. */
-  hasTransactions = (_group: number): boolean => false;
+  /** The distributed transactions at the local replica. That feature sets it. */
+  transactionsAt = (_group: number): OpenTransactions => 'none';
   readonly #options: ReplicasOptions;
   readonly #groups = new Map<number, Group>();
   readonly #data: Group;
@@ -137,7 +138,7 @@ export class Replicas {
     handleControl(
       messenger,
       controlMessages.replicaHandoff,
-      ({ group }) => this.of(group)?.handoff.request(() => this.hasTransactions(group)) ?? true,
+      ({ group }) => this.of(group)?.handoff.request(() => this.transactionsAt(group)) ?? true,
     );
     serveRemoteLogs(messenger, context, (group) => this.requireServing(group));
     this.refresh();

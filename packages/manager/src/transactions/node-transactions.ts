@@ -37,6 +37,7 @@ import {
   type Vote,
 } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
+import type { OpenTransactions } from '../replication/handoff.ts';
 import type { LogChange } from '../replication/ports.ts';
 import type { Replicas } from '../replication/replicas.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
@@ -262,10 +263,10 @@ export class NodeTransactions {
     this.#shards.get(name)?.replicaLost();
   }
 
-  hasOpen(group: number): boolean {
-    return this.#options.shards.some(
-      (shard) => shard.group === group && this.#participations.openAt(shard.name).length > 0,
-    );
+  openAt(group: number): OpenTransactions {
+    const name = this.#options.shards.find((shard) => shard.group === group)?.name;
+    if (name === undefined || this.#participations.openAt(name).length === 0) return 'none';
+    return this.#participations.isWorkingAt(name) ? 'working' : 'ending';
   }
 
   metrics(): Readonly<Record<string, number>> {

@@ -46,7 +46,7 @@ export function openTransactions({
     if (shard && replicas.isCounted(group) && replicas.of(group) === null) transactions.replicaLost(shard);
     transactions.declare();
   });
-  replicas.hasTransactions = (group) => transactions.hasOpen(group);
+  replicas.transactionsAt = (group) => transactions.openAt(group);
   transactions.start();
   return transactions;
 }

@@ -257,6 +257,11 @@ export class ParticipationEngine {
     return this.#core.at(participant).map(({ id }) => id);
   }
 
+  /** Whether a transaction at a participant has not voted yet. Each of these ends at its timeout. @internal */
+  isWorkingAt(participant: string): boolean {
+    return this.#core.working().some((key) => key.participant === participant);
+  }
+
   peerLost(node: string): void {
     this.#driver.dispatch({ type: 'PEER_LOST', node });
   }
