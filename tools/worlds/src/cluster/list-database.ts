@@ -13,6 +13,7 @@ import {
   type TransactionEntry,
   transactionsError,
 } from '@cluster/transactions';
+import { lockOutcomeOf } from '@cluster/transactions/database';
 import { invariants } from './invariants.ts';
 
 /** The only statements that it knows. SQLite runs them too. */
@@ -49,6 +50,8 @@ export interface ListDatabaseOptions {
   readonly flushes: boolean;
 }
 
+type LockOutcome = ReturnType<typeof lockOutcomeOf>;
+
 const [applied, held] = [1, 2];
 const encode = (value: Contents): Uint8Array => Buffer.from(JSON.stringify(value));
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
@@ -71,10 +74,13 @@ export class ListDatabase implements Database {
     },
     encode: (entry) => packPlain(entry),
     holder: () => this.#state.holder,
+    lockOutcomes: () => this.#lockOutcomes,
   };
   readonly #options: ListDatabaseOptions;
   #phase: 'new' | 'open' | 'released' = 'new';
   #state: State;
+  /** Of the last batch. */
+  #lockOutcomes: LockOutcome[] = [];
 
   constructor(options: ListDatabaseOptions) {
     this.#options = options;
@@ -135,6 +141,7 @@ export class ListDatabase implements Database {
     if (this.#phase !== 'open') this.#fail(`gets entries while it is ${this.#phase}`);
     for (const { type, index, ...session } of batch.sessions)
       if (type === 'open') sessions[session.clientId] = { ...session, lastIndex: index, results: [] };
+    this.#lockOutcomes = [];
     const value = batch.entries.map(({ command, index, session }) => {
       const result = this.#run(command);
       const stored = session && sessions[session.clientId];
@@ -180,14 +187,17 @@ export class ListDatabase implements Database {
 
   #run(command: Uint8Array): number {
     const [state, text] = [this.#state, textOf(command)];
-    if (text.startsWith('{'))
+    const entry = text.startsWith('{') ? (unpackPlain(command) as TransactionEntry) : null;
+    const ofWrite = state.holder === null ? 'write' : 'writeRefused';
+    this.#lockOutcomes.push(entry === null ? ofWrite : lockOutcomeOf(entry, state.holder));
+    if (entry !== null)
       applyTransactionEntry(
         {
           holder: () => state.holder,
           setHolder: (holder) => void (state.holder = holder),
           execute: ({ sql }) => void execute(state.lists, sql),
         },
-        unpackPlain(command) as TransactionEntry,
+        entry,
       );
     else if (state.holder === null) execute(state.lists, text);
     else return held;

@@ -2,6 +2,7 @@
 import { listsAt } from '../cluster/contents.ts';
 import type { Machine } from '../cluster/machine.ts';
 import { pick } from '../cluster/mix.ts';
+import type { NodeProcess } from '../cluster/node-process.ts';
 import type { Fleet } from './fleet.ts';
 import { invariants } from './invariants.ts';
 import type { Action } from './workload.ts';
@@ -94,7 +95,10 @@ export const finish: Action = async (fleet, workload) => {
   workload.isActive = fleet.operator.clients.isActive = false;
   const coordinator = fleet.anyHost();
   await fleet.expect(invariants.serves, async () => {
-    const result = await coordinator.call((manager) => workload.transfer(manager, groups), 60_000);
+    const result = await coordinator.call(
+      () => workload.transfer(coordinator.process as NodeProcess, groups),
+      60_000,
+    );
     return result.ok ? null : `a transfer at ${coordinator.name}: ${result.error}`;
   });
   for (const caller of workload.callers)

@@ -27,7 +27,7 @@ export const invariants = {
   backupWorks: common.backupWorks,
   backupComplete: 'a backup has every shard at one cut',
   recoveryComplete: common.recoveryComplete,
-  movesHarmless: 'a move fails no write',
+  callsSucceed: 'a call fails only after a fault, which no move, drain or growth is',
   converges: 'after the faults, every shard has its voters and no orphan remains',
   movesStop: 'after the faults, the moves stop',
   serves: 'after the faults, every node is ready and serves every shard',

@@ -151,6 +151,12 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     breaks: [invariants.oldNodesFirst, invariants.noFailure],
     plan: during('setNumber', { replicas: 'all' }),
   },
+  lockWaitStays: {
+    name: 'move: a write that waits for the write lock fails when its replica leaves',
+    patches: patch('writes/write-pipeline.ts', 'if (isInterruption(error) &&', 'if (false &&'),
+    breaks: [invariants.callsSucceed],
+    plan: during('drain'),
+  },
   balancesForever: {
     name: 'balance: the planner makes moves that do not reduce the imbalance',
     patches: patch('planner/rebalance.ts', 'imbalanceOf(swap) < -epsilon', 'imbalanceOf(swap) < epsilon'),

@@ -55,7 +55,6 @@ const drain: Action = async (fleet) => {
   provide(fleet, fleet.mix.voters + 1);
   await fleet.expect(invariants.serves, () => readinessProblem(fleet.hosts));
   fleet.did('drain', host.name);
-  if (host.process !== null) host.process.isStopping = true;
   await remove(fleet, host);
   await host.shutDown();
   host.wipe();
@@ -84,13 +83,14 @@ const cancelDrain: Action = async (fleet) => {
   );
   provide(fleet, mix.voters + 1);
   await fleet.expect(invariants.serves, () => readinessProblem(fleet.hosts));
-  fleet.strike('cancelDrain', host.name);
+  fleet.did('cancelDrain', host.name);
   const removal = call((manager) => manager.removeNode(host.name), 180_000);
   await world.wait(50 + prng.exponential(700));
   await call((manager) => manager.cancelDrain(host.name));
   const result = await removal;
-  if (result.ok) host.wipe();
-  else fleet.did('drainCancelled', result.error);
+  if (!result.ok) return fleet.did('drainCancelled', result.error);
+  await host.shutDown();
+  host.wipe();
 };
 
 const drainTooMany: Action = async (fleet) => {

@@ -9,6 +9,8 @@ const mustHappen = [
     'append',
     'read',
     'transfer',
+    'lockedAppend',
+    'staleRead',
     'locks',
     'sessions',
     'client.query',

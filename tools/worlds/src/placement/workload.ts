@@ -13,6 +13,12 @@ import { invariants } from './invariants.ts';
 
 const thinkMs = 900;
 const inFlightMax = 4;
+const kinds = ['append', 'append', 'append', 'read', 'staleRead', 'transfer', 'transfer'] as const;
+
+type Kind = (typeof kinds)[number] | 'lockedAppend';
+
+/** The caller of an operation. */
+type Caller = Pick<Process<unknown>, 'isStopping' | 'name'>;
 
 export async function readList(api: ClientApi, group: number, key: number): Promise<string[]> {
   const { rows } = await api.query(readSql(key), { group, consistency: 'linearizable' });
@@ -29,6 +35,8 @@ export class Workload {
   readonly #keys = new Map<number, number>();
   readonly #acknowledged = new Map<number, string[]>();
   readonly #inFlight = new Set<{ readonly process: Process<ClientApi> }>();
+  /** The operations that write, with their shards and times. A transaction may be refused because of one that overlaps it. */
+  readonly #writes: { readonly groups: readonly number[]; endedMs: number }[] = [];
   #operations = 0;
 
   constructor(fleet: Fleet) {
@@ -95,13 +103,30 @@ export class Workload {
     const process = callers.find(({ name }) => name === node) ?? this.#prng.pick(callers);
     const order = sample(this.#prng, [...this.#keys.keys()], Infinity);
     const [group, other] = order.toSorted((a, b) => Number(b === preferred) - Number(a === preferred));
-    if (!this.isActive || process === undefined || group === undefined || this.inFlight >= inFlightMax)
-      return;
-    const kind = pick(this.#prng, ['append', 'append', 'read', 'transfer']);
+    if (process !== undefined && group !== undefined && this.inFlight < inFlightMax)
+      this.#begin(pick(this.#prng, kinds), process, group, other);
+  }
+
+  /** A transaction holds the write lock of a shard for a while, and every caller then uses the shard. */
+  contend(group: number): void {
+    const [{ callers }, prng] = [this, this.#prng];
+    const holder = prng.pick(callers.filter((one) => one instanceof NodeProcess));
+    if (holder === undefined || this.inFlight >= 4 * inFlightMax) return;
+    this.#begin('lockedAppend', holder, group);
+    for (const process of callers)
+      for (const kind of ['append', pick(prng, ['read', 'staleRead'] as const)] as const)
+        this.#fleet.world.after(prng.between(0, 600), () => this.#begin(kind, process, group));
+  }
+
+  #begin(kind: Kind, process: Process<ClientApi>, group: number, other?: number): void {
+    if (!this.isActive || !process.isAlive || process.isStopping) return;
     const entry = { process };
     const perform = async (): Promise<unknown> => {
-      if (kind === 'transfer' && this.hasTransfers && other !== undefined && process instanceof NodeProcess)
-        return this.transfer(process.api, [group, other]);
+      if (this.hasTransfers && process instanceof NodeProcess) {
+        if (kind === 'lockedAppend') return this.#lockedAppend(process, group);
+        if (kind === 'transfer' && other !== undefined) return this.transfer(process, [group, other]);
+      }
+      if (kind === 'staleRead') return this.#staleRead(process, group);
       return kind === 'read' ? this.read(process, group) : this.append(process, group);
     };
     const end = (): boolean => this.#inFlight.delete(entry);
@@ -110,26 +135,22 @@ export class Workload {
   }
 
   append(process: Process<ClientApi>, group: number): Promise<void> {
-    const [fleet, key] = [this.#fleet, this.keyOf(group)];
-    const { api, name } = process;
-    const beganMs = fleet.world.nowMs;
-    return this.#record('append', name, [group], async (pending) => {
+    const key = this.keyOf(group);
+    return this.#record('append', process, [group], async (pending) => {
       pending.steps.push(['append', key, pending.id]);
       try {
-        await api.query(appendSql(key, pending.id), { group });
+        await process.api.query(appendSql(key, pending.id), { group });
       } catch (error) {
         if (ClusterError.is(error) && error.retry === 'safe') this.history.end(pending, 'fail');
-        if (fleet.wasCalmSince(beganMs) && !process.isStopping)
-          fleet.world.fail(invariants.movesHarmless, `${pending.id} in group ${group}: ${errorText(error)}`);
         throw error;
       }
     });
   }
 
-  read({ api, name }: Process<ClientApi>, group: number): Promise<void> {
+  read(process: Process<ClientApi>, group: number): Promise<void> {
     const [key, expected] = [this.keyOf(group), this.acknowledgedIn(group)];
-    return this.#record('read', name, [group], async ({ id, steps }) => {
-      const list = await readList(api, group, key);
+    return this.#record('read', process, [group], async ({ id, steps }) => {
+      const list = await readList(process.api, group, key);
       if (this.keyOf(group) !== key) return;
       steps.push(['read', key, list]);
       const wrong =
@@ -142,12 +163,46 @@ export class Workload {
     });
   }
 
+  /** One of the calls whose result the history does not check. */
+  #staleRead(process: Process<ClientApi>, group: number): Promise<void> {
+    const [{ api }, sql, stale] = [
+      process,
+      readSql(this.keyOf(group)),
+      { group, consistency: 'stale' } as const,
+    ];
+    const calls: (() => Promise<unknown>)[] = [
+      () => api.query(sql, stale),
+      () => api.query(sql, { group }),
+      async () => {
+        for await (const row of api.rows(sql, { group })) void row;
+      },
+    ];
+    if (process instanceof NodeProcess)
+      calls.push(
+        () => process.api.read(sql, stale),
+        () => process.api.barrier({ group }).then(() => process.api.read(sql, stale)),
+      );
+    return this.#record('staleRead', process, [group], async () => void (await pick(this.#prng, calls)()));
+  }
+
+  /** Holds the write lock, as an interactive SQL transaction does. */
+  #lockedAppend(process: NodeProcess, group: number): Promise<void> {
+    const [key, options] = [this.keyOf(group), { participant: shardName(group) }];
+    return this.#record('lockedAppend', process, [group], (pending) =>
+      this.#transact(process.api, pending, async (transaction) => {
+        await transaction.query('BEGIN IMMEDIATE', options);
+        await process.sleep(this.#prng.between(500, 1500));
+        pending.steps.push(['append', key, pending.id]);
+        await transaction.query(appendSql(key, pending.id), options);
+      }),
+    );
+  }
+
   /** Reads one shard, and appends to all of them, by two-phase commit. */
-  transfer(manager: Manager, groups: readonly number[]): Promise<void> {
+  transfer(process: NodeProcess, groups: readonly number[]): Promise<void> {
     const keys = groups.map((group) => [group, this.keyOf(group)] as const).toSorted(([a], [b]) => a - b);
-    return this.#record('transfer', manager.nodeId, groups, async (pending) => {
-      const transaction = await manager.transactions.begin();
-      try {
+    return this.#record('transfer', process, groups, (pending) =>
+      this.#transact(process.api, pending, async (transaction) => {
         for (const [group, key] of keys) {
           const [options, element] = [{ participant: shardName(group) }, `${pending.id}/${group}`];
           if (group === groups[0]) {
@@ -158,15 +213,27 @@ export class Workload {
           pending.steps.push(['append', key, element]);
           await transaction.query(appendSql(key, element), options);
         }
-      } catch (error) {
-        this.history.end(pending, 'fail');
-        await transaction.abort();
-        throw error;
-      }
-      await transaction.commit().catch((error: unknown) => {
-        if (codeOf(error) === 'MANAGER_TRANSACTION_REFUSED') this.history.end(pending, 'fail');
-        throw error;
-      });
+      }),
+    );
+  }
+
+  /** Unlike `transactions.run()`, it never retries, and so hides no failure. */
+  async #transact(
+    manager: Manager,
+    pending: Pending,
+    work: (transaction: Awaited<ReturnType<Manager['transactions']['begin']>>) => Promise<void>,
+  ): Promise<void> {
+    const transaction = await manager.transactions.begin();
+    try {
+      await work(transaction);
+    } catch (error) {
+      this.history.end(pending, 'fail');
+      await transaction.abort();
+      throw error;
+    }
+    await transaction.commit().catch((error: unknown) => {
+      if (codeOf(error) === 'MANAGER_TRANSACTION_REFUSED') this.history.end(pending, 'fail');
+      throw error;
     });
   }
 
@@ -176,25 +243,40 @@ export class Workload {
   }
 
   async #record(
-    kind: string,
-    caller: string,
+    kind: Kind,
+    caller: Caller,
     groups: readonly number[],
     work: (pending: Pending) => Promise<void>,
   ): Promise<void> {
     if (!groups.every((group) => this.#keys.has(group))) return;
     const keys = groups.map((group) => this.keyOf(group));
-    const pending = this.history.begin(`${caller}.${++this.#operations}`);
-    const what = `  ${pending.id} (${kind} in ${groups.join()}, from ${(this.#fleet.world.nowMs / 1000).toFixed(3)})`;
+    const pending = this.history.begin(`${caller.name}.${++this.#operations}`);
+    const { world } = this.#fleet;
+    const beganMs = world.nowMs;
+    const write = { groups, endedMs: Infinity };
+    if (kind !== 'read' && kind !== 'staleRead') this.#writes.push(write);
+    const what = `  ${pending.id} (${kind} in ${groups.join()}, from ${(beganMs / 1000).toFixed(3)})`;
     try {
       await work(pending);
     } catch (error) {
       this.#fleet.note(`${what} fails: ${errorText(error).slice(0, 300)}`);
+      const isConflict =
+        kind === 'transfer' &&
+        codeOf(error) === 'MANAGER_TRANSACTION_REFUSED' &&
+        this.#writes.some(
+          (other) =>
+            other !== write && other.endedMs >= beganMs && other.groups.some((one) => groups.includes(one)),
+        );
+      if (this.#fleet.wasCalmSince(beganMs) && !caller.isStopping && !isConflict)
+        world.fail(invariants.callsSucceed, `${what.trim()}: ${errorText(error)}`);
       throw error;
+    } finally {
+      write.endedMs = world.nowMs;
     }
     if (groups.some((group, at) => this.keyOf(group) !== keys[at])) return;
     this.#fleet.note(`${what} succeeds`);
     this.history.end(pending, 'ok');
-    this.#fleet.world.counters.add(kind);
+    world.counters.add(kind);
     for (const step of pending.steps)
       if (step[0] === 'append') this.#acknowledged.get(step[1])?.push(step[2]);
   }
