@@ -152,8 +152,14 @@ export async function openLocalLogs(
     local.admit('isolated');
   if (data !== null) local.slotOf(mainGroup).follow(data);
   // A placed replica may hold the only copy of a write, also if it has outlived the main log, or cannot be opened.
+  // After a recovery, its replay needs the other hosts, which in turn wait for this node's main log.
+  const awaitsOtherHosts = (group: number): boolean =>
+    data !== null &&
+    isSoleVoter(data.status()) &&
+    local.slotOf(group).isOpen &&
+    local.slotOf(group).status().voters.length > 1;
   const isUnaccounted = (group: number): boolean =>
-    data?.status().lastIndex === 0 || shardHost.stateOf(group) === 'failed';
+    data?.status().lastIndex === 0 || shardHost.stateOf(group) === 'failed' || awaitsOtherHosts(group);
   const mayHaveEntries = (group: number): boolean =>
     !local.slotOf(group).isOpen || local.slotOf(group).status().lastIndex > 0;
   if (!catalogue.hostsEveryShard && shardHost.stored().filter(mayHaveEntries).some(isUnaccounted))
