@@ -151,9 +151,9 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     breaks: [invariants.oldNodesFirst, invariants.noFailure],
     plan: during('setNumber', { replicas: 'all' }),
   },
-  lockWaitStays: {
-    name: 'move: a write that waits for the write lock fails when its replica leaves',
-    patches: patch('writes/write-pipeline.ts', 'if (isInterruption(error) &&', 'if (false &&'),
+  handoffSkipsTransactions: {
+    name: 'move: the old host does not wait for its open transactions',
+    patches: patch('replication/handoff.ts', 'const open = transactions();', "const open = 'none';"),
     breaks: [invariants.callsSucceed],
     plan: during('drain'),
   },

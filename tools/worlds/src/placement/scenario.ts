@@ -35,7 +35,8 @@ export async function runScenario(fleet: Fleet, plan: Plan): Promise<void> {
   observer.onStep = (step, node, group) => {
     stepFaults.onStep(step, node, group);
     // The handoff of the old replica follows.
-    if (step === 'promoted' && prng.chance(0.8)) workload.contend(group);
+    if (step === 'promoted' && prng.chance(0.8))
+      world.after(prng.exponential(60), () => workload.contend(group));
     if (step !== 'opened' && prng.chance(0.5))
       world.after(prng.exponential(2), () => workload.begin(group, prng.chance(0.5) ? node : undefined));
   };

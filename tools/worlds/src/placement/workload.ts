@@ -115,7 +115,7 @@ export class Workload {
     this.#begin('lockedAppend', holder, group);
     for (const process of callers)
       for (const kind of ['append', pick(prng, ['read', 'staleRead'] as const)] as const)
-        this.#fleet.world.after(prng.between(0, 600), () => this.#begin(kind, process, group));
+        this.#fleet.world.after(prng.exponential(150), () => this.#begin(kind, process, group));
   }
 
   #begin(kind: Kind, process: Process<ClientApi>, group: number, other?: number): void {
