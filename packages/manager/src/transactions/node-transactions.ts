@@ -375,13 +375,14 @@ export class NodeTransactions {
         else lastLeases.set(node, lease.id);
       }
     });
-    handleControl(messenger, controlMessages.transactionWork, async ({ statement, timeoutMs, ...key }) => {
-      const outcome = await new Promise<Outcome<StatementResult>>((resolve) => {
-        if (this.#isMisrouted(key)) resolve({ ok: false, error: notHosted(nodeId, key.participant) });
-        else this.#participations.work(key, statement, timeoutMs, resolve);
+    for (const message of [controlMessages.transactionWork, controlMessages.forwardedWork])
+      handleControl(messenger, message, async ({ statement, timeoutMs, ...key }) => {
+        const outcome = await new Promise<Outcome<StatementResult>>((resolve) => {
+          if (this.#isMisrouted(key)) resolve({ ok: false, error: notHosted(nodeId, key.participant) });
+          else this.#participations.work(key, statement, timeoutMs, resolve);
+        });
+        return { ...outcome, nodeId };
       });
-      return { ...outcome, nodeId };
-    });
     dispatcher.setBuiltIn('TransactionPrepare', async ({ transactionId }, from) => {
       const { key, isCoordinator } = partOf(transactionId, from);
       if (!isCoordinator) throw foreign(transactionId);

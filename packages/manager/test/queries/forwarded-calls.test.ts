@@ -1,6 +1,6 @@
 // What crosses the hop from a node without the shard to a host: whole nodes in virtual time.
 import type { Database, SqlValue } from '@cluster/transactions';
-import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { PortableClient } from '../../src/client/client.ts';
 import { controlMessages } from '../../src/messaging/control-messages.ts';
 import { extended } from '../../src/messaging/extended-types.ts';
@@ -31,7 +31,8 @@ beforeAll(async () => {
   other = cluster.at(['n1', 'n2', 'n3', 'n4'].find((name) => !hosts.includes(name)) ?? '');
   for (const host of hosts)
     Object.assign(cluster.databaseOf(host, group), {
-      async *rows(_sql, _params, caller): AsyncGenerator<readonly SqlValue[]> {
+      async *rows(sql, _params, caller): AsyncGenerator<readonly SqlValue[]> {
+        if (sql === 'GET missing') throw Object.assign(new Error('No such relation.'), { code: '42P01' });
         cursors.push(caller);
         try {
           for (let row = 0; row < 1100; row++) yield [row];
@@ -113,6 +114,31 @@ it('a client cannot name another one, or read a forbidden database', async () =>
   expect(await codeOf(client.rows('GET a', { group: 0 }).next())).toBe('MANAGER_RIGHT_MISSING');
 });
 
+it("a stream fails with the code of the database's error", async () => {
+  for (const reader of [cluster.at(hosts[0] ?? ''), other, client])
+    expect(await codeOf(reader.rows('GET missing', { group }).next())).toBe('42P01');
+});
+
+it('a cancelled read stops in the database of the host', async () => {
+  const signals: (AbortSignal | undefined)[] = [];
+  for (const host of hosts) {
+    const read = vi.spyOn(cluster.databaseOf(host, group) as Database, 'read');
+    read.mockImplementation((_sql, _params, signal) => new Promise(() => void signals.push(signal)));
+    onTestFinished(() => read.mockRestore());
+  }
+  for (const read of [
+    (signal: AbortSignal) => other.query('GET a', { group, signal }),
+    (signal: AbortSignal) => other.read('GET a', { group, signal }),
+    (signal: AbortSignal) => client.query('GET a', { group, signal }),
+  ]) {
+    const cancel = new AbortController();
+    void cluster.world.wait(500).then(() => cancel.abort());
+    expect(await codeOf(read(cancel.signal))).toMatch(/_ABORTED$/);
+    await cluster.world.pass(200);
+    expect(new Set(signals.splice(0).map((signal) => signal?.aborted))).toEqual(new Set([true]));
+  }
+});
+
 it('a write behind a lock fails as on a host, in time, and is applied if the lock is released', async () => {
   const host = cluster.at(hosts[0] ?? '');
   for (const node of [host, other]) {
@@ -135,8 +161,9 @@ it('a write behind a lock fails as on a host, in time, and is applied if the loc
 it('a stream starts although the first host is frozen, and fails at its timeout without a quorum', async () => {
   const leaderId = (await settle(other.status())).shards?.[0]?.leaderId ?? '';
   cluster.world.pause(leaderId);
-  const rows = other.rows('GET a', { group, timeoutMs: 20_000 });
-  expect(await codeOf(rows.next())).toBe('ok');
+  const rows = other.rows('GET a', { group });
+  const started = await cluster.outcome(rows.next());
+  expect([started.code, started.tookMs < 10_000]).toEqual(['ok', true]);
   await settle(rows.return(undefined));
   cluster.world.pause(hosts.find((host) => host !== leaderId) ?? '');
   await cluster.world.pass(100);

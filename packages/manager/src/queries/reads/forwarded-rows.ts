@@ -51,7 +51,7 @@ export function forwardedRows(
       ? new Deadline(forwarder.context.clock, timeoutMs, undefined).ofRead()
       : null;
   return rowsOf(
-    hosts.map((to) => pagesOfHost(forwarder, to, stream, deadline)),
+    hosts.map((to) => pagesOfHost(forwarder, to, stream, deadline, to === hosts.at(-1))),
     stream,
   );
 }
@@ -61,6 +61,7 @@ function pagesOfHost(
   to: string,
   { client, group }: ForwardedStream,
   deadline: Deadline | null,
+  isLastHost: boolean,
 ): AskPage {
   const released = pagesOf(group === mainGroup ? messenger : inGroup(messenger, group), to);
   let isOutdated = false;
@@ -80,17 +81,17 @@ function pagesOfHost(
   };
   return async (request, timeoutMs) => {
     if (isOutdated) return released(request, timeoutMs);
-    if (request.minIndex !== 0 || deadline === null) return ask(request, { timeoutMs, failFast: true });
-    deadline.check('MANAGER_QUERY_TIMEOUT');
-    // A frozen host must leave time for the next one.
-    return silence
-      .unlessSilent(to, undefined, (signal) =>
-        ask(request, { timeoutMs: Math.ceil(deadline.leftMs), signal, failFast: true }),
-      )
-      .catch((error: unknown) => {
-        deadline.check('MANAGER_QUERY_TIMEOUT', error);
-        throw error;
-      });
+    if (request.minIndex !== 0) return ask(request, { timeoutMs, failFast: true });
+    deadline?.check('MANAGER_QUERY_TIMEOUT');
+    const call = { timeoutMs: Math.ceil(deadline?.leftMs ?? timeoutMs), failFast: true };
+    try {
+      if (isLastHost) return await ask(request, call);
+      // A frozen host must leave time for the next one.
+      return await silence.unlessSilent(to, undefined, (signal) => ask(request, { ...call, signal }));
+    } catch (error) {
+      deadline?.check('MANAGER_QUERY_TIMEOUT', error);
+      throw error;
+    }
   };
 }
 

@@ -145,7 +145,8 @@ export class ReplicaReads {
         yield row;
       }
     } catch (error) {
-      if (hasBegun || !replicas.route(group, 'pinned').mayForward || !replica.isBypassed) throw error;
+      if (hasBegun || !replicas.route(group, 'pinned').mayForward || !replica.isBypassed)
+        throw reader === undefined ? error : databaseError(error, database.retriesReads);
       yield* this.rows(sql, params, options, reader);
     } finally {
       release();
