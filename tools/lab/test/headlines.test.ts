@@ -34,6 +34,51 @@ const failure = (fields: object, ms = 5000): Draft => [
   { type: 'FAILURE', nodeId: 'a', ...fields },
 ];
 
+describe('the headline ranks the problems of shards by what users lose', () => {
+  const shards = (problem: string, fields: object = {}, ms = 30_000): Draft => [
+    ms,
+    'a',
+    'world',
+    { type: 'SHARDS', problem, shards: ['shard-3'], hosts: [], detail: '', durationMs: 10_000, ...fields },
+  ];
+  const revoked = failure({ what: 'node lease revoked', reason: 'it has expired' }, 33_000);
+  const missing = shards('missingReplica', { shards: ['shard-4'], hosts: ['c'] });
+  const hot = shards('hot', { detail: '900 reads and 2 writes per second' });
+
+  test('no quorum comes before a missing replica and a later revoked lease', () => {
+    expect(headline(missing, shards('noQuorum', { hosts: ['c', 'd'] }), hot, revoked)).toBe(
+      'shard-3 had no quorum without c, d for at least 10.0 s.',
+    );
+  });
+
+  test('a missing replica comes before a revoked lease', () => {
+    expect(headline(missing, revoked)).toBe('shard-4 lacked a replica on c for at least 10.0 s.');
+  });
+
+  test('a stuck move says why it waits', () => {
+    expect(headline(shards('stuckMove', { detail: 'the disk of b is full' }), revoked)).toBe(
+      'shard-3 could not move for at least 10.0 s: the disk of b is full.',
+    );
+  });
+
+  test('a hot shard comes before the overload that it causes, but not before a failure', () => {
+    const overload: Draft = [
+      31_000,
+      'a',
+      'world',
+      { type: 'SLOW', resource: 'queue', latencyMs: 2000, durationMs: 6000 },
+    ];
+    expect(headline(hot, overload)).toBe(
+      'shard-3 was hot for at least 10.0 s: 900 reads and 2 writes per second on a.',
+    );
+    expect(headline(hot, revoked)).toContain('node lease revoked');
+  });
+
+  test('a problem that has long ended hides no later incident', () => {
+    expect(headline(shards('noQuorum', {}, 12_000), revoked)).toContain('node lease revoked');
+  });
+});
+
 describe('no headline prints raw fields', () => {
   const fields = { someRatio: 0.123, rise: 4321 };
   /** The fields above, a constant, a name in camel case other than a timeout setting, a transition, or a missing value. */

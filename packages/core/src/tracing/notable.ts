@@ -71,6 +71,7 @@ function inProcess(input: Fields, node: string): Notable | null {
     };
   if (type === 'SLOW')
     return { kind: 'stall', what: `slow ${String(input['resource'])}`, reason: textOf(input['detail']) };
+  if (type === 'SHARDS') return { kind: 'stall', what: 'shard problem', reason: textOf(input['problem']) };
   if (type === 'LOSSY') return { kind: 'stall', what: 'lossy link', subject: textOf(input['peer']) };
   if (type === 'FAILURE')
     return failure(String(input['what']), input, input['nodeId'] === node ? undefined : input['nodeId']);

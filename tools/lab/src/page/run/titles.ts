@@ -112,6 +112,10 @@ function noteOf(input: TraceStep['input']): string | undefined {
       const { detail, isOver, resource } = input as Fields;
       return isOver === true ? `${spaced(brief(resource))} latency is back to normal` : brief(detail, 200);
     }
+    case 'SHARDS': {
+      const { problem, shards } = input as Fields;
+      return `${spaced(brief(problem))}: ${brief(String(shards), 200)}`;
+    }
     case 'LOSSY': {
       const { peer, packetLoss } = input as Fields;
       return `the link to ${brief(peer)} loses ${Math.round(100 * Number(packetLoss))}% of its packets`;

@@ -1,11 +1,14 @@
 /** Chooses the incident on which a trace opens, and says in one sentence what happened. */
-import { type Incident, incidentKinds, overlap } from './incident.ts';
+import { type Incident, incidentKinds, overlap, shardKinds } from './incident.ts';
 import { isResource } from './slowness.ts';
 
 /** The effects of a fault begin and end within this time of each other. */
 const slackMs = 2000;
 /** The balancer counts a request as failed only at its timeout. */
 const routingSlackMs = 10_000;
+
+/** Shards are sampled every 5 s, and a node lease is revoked some time after its node has failed. */
+const shardSlackMs = 15_000;
 
 const isUnexplained = ({ cause }: Incident): boolean => cause?.kind === 'unknown' && cause.text === '';
 
@@ -32,8 +35,28 @@ const contentionDuring = (latest: Incident, incidents: readonly Incident[]): Inc
 
 const lengthOf = ({ fromMs, toMs }: Incident): number => toMs - fromMs;
 
-/** One fault shows as several incidents. Of the latest and those that cover it, this is the most telling. */
+/** Whether users lose more by the problem of a shard than by the other incident, or that one is only its symptom. */
+function outranks({ kind }: Incident, other: Incident): boolean {
+  if (kind === 'noQuorum') return true;
+  if (kind === 'hot') return ['apply', 'lock', 'queue', 'eventLoop', 'routing'].includes(other.kind);
+  return other.kind !== 'leaderless' && !isResource(other.kind);
+}
+
+/** Ranks the latest incidents by what users lose. */
 export function headlineOf(incidents: readonly Incident[]): Incident | undefined {
+  const ofShards = shardKinds.flatMap((kind) => incidents.findLast((one) => one.kind === kind) ?? []);
+  const other = mostTelling(incidents.filter((one) => !shardKinds.some((kind) => kind === one.kind)));
+  const lastMs = Math.max(other?.fromMs ?? 0, ...ofShards.map(({ fromMs }) => fromMs));
+  const recent = ofShards.filter(({ toMs }) => toMs + shardSlackMs >= lastMs);
+  return (
+    recent.find(
+      (one) => other === undefined || other.toMs + shardSlackMs < one.fromMs || outranks(one, other),
+    ) ?? other
+  );
+}
+
+/** One fault shows as several incidents. Of the latest and those that cover it, this is the most telling. */
+function mostTelling(incidents: readonly Incident[]): Incident | undefined {
   const latest = incidents.toSorted((a, b) => a.fromMs - b.fromMs).at(-1);
   if (latest === undefined) return undefined;
   const others = incidents.filter((one) => covers(one, latest));

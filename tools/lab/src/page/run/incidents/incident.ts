@@ -46,6 +46,9 @@ export interface Cause extends Finding {
 
 export const unknownCause = (index: number, text = ''): Cause => ({ kind: 'unknown', index, text });
 
+/** The problems of placed shards, by what their users lose. */
+export const shardKinds = ['noQuorum', 'missingReplica', 'stuckMove', 'hot'] as const;
+
 /** Of several incidents with one cause, the kind that comes first describes best what happened. */
 export const incidentKinds = [
   'disk',
@@ -60,6 +63,7 @@ export const incidentKinds = [
   'verdict',
   'routing',
   'stall',
+  ...shardKinds,
 ] as const;
 
 /** Something that went wrong in a real trace. */

@@ -6,6 +6,7 @@ import { Evidence } from './evidence.ts';
 import { failureIncidents } from './failures.ts';
 import type { Incident } from './incident.ts';
 import { sessionMoves } from './routing.ts';
+import { shardIncidents } from './shard-problems.ts';
 import { slowIncidents } from './slowness.ts';
 import { stallIncidents } from './stalls.ts';
 
@@ -17,6 +18,7 @@ export function incidentsOf(log: RunLog, evidence = new Evidence(log)): readonly
   return [
     ...electionIncidents(evidence),
     ...failureIncidents(evidence),
+    ...shardIncidents(evidence),
     ...sessionMoves(evidence),
     ...slowIncidents(evidence.slow),
     ...linkIncidents(evidence.degraded),
