@@ -1,11 +1,13 @@
-# Alerts for Prometheus. They expect the label `job="db"`.
+# Alerts for Prometheus. They expect the label `job="db"`. The label `namespace` or `cluster` tells several clusters apart.
 # Raft group 0 is the main database, 1 and 2 are internal, and all others are shards.
 groups:
   - name: cluster
     rules:
       - alert: ClusterDown
         # Service discovery removes the targets of deleted pods, and then `up` is not 0 but absent.
-        expr: absent(up{job="db"} == 1)
+        expr: >
+          group by (namespace, cluster) (max_over_time(up{job="db"}[1h])) unless on (namespace, cluster) up{job="db"} == 1
+          or on () absent(up{job="db"} == 1)
         for: 1m
         annotations:
           summary: 'Prometheus reaches no node of the cluster'
@@ -24,30 +26,47 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is not ready: cluster status shows why'
       - alert: VoterMissing
-        expr: cluster_raft_is_leader{group="0"} == 1 and on (instance) cluster_check_failed{check="followers"} == 1
+        expr: cluster_raft_is_leader{group="0"} == 1 and on (namespace, cluster, instance) cluster_check_failed{check="followers"} == 1
         for: 10m
         annotations:
           summary: 'A voter is down or has a large replication lag. The cluster tolerates one failure less'
       - alert: ShardHasNoLeader
         # Without a leader of the main group, NodeNotReady fires instead of one alert for each shard. A shard that only a spare lists has no entries.
+        # If all its hosts are gone, only the margin tells.
         expr: >
-          max by (group) (cluster_raft_is_leader{group!~"0|1|2"}) == 0
-          and on (group) cluster_raft_last_index > 0
-          and on () cluster_raft_is_leader{group="0"} == 1
+          (max by (namespace, cluster, group) (cluster_raft_is_leader{group!~"0|1|2"}) == 0
+          and on (namespace, cluster, group) cluster_raft_last_index > 0
+          or max by (namespace, cluster, group) (cluster_shard_failure_margin) < 0)
+          and on (namespace, cluster) cluster_raft_is_leader{group="0"} == 1
         for: 1m
         annotations:
           summary: 'Shard {{ $labels.group }} has no leader, and accepts no writes: cluster shards shows its replicas'
+      - alert: ShardReplicaMissing
+        # The repair of a placed shard begins after five minutes. One dead host affects many shards, so they are counted.
+        expr: count by (namespace, cluster) (min by (namespace, cluster, group) (cluster_shard_replicas_missing) > 0) and on (namespace, cluster) cluster_shards_placed == 1
+        for: 15m
+        annotations:
+          summary: '{{ $value }} shards lack a replica, and tolerate fewer failures: cluster shards shows why they are not repaired'
+      - alert: ShardMoveStuck
+        # While others are in flight, a move may only be queued behind them. The range bridges a leader election.
+        expr: >
+          max by (namespace, cluster, group) (max_over_time(cluster_shard_move_waiting[2m])) == 1
+          unless on (namespace, cluster) max_over_time(cluster_shard_moving[2m]) == 1
+        for: 15m
+        annotations:
+          summary: 'A move of shard {{ $labels.group }} makes no progress: cluster shards shows what it waits for'
       - alert: ShardReplicaLags
         # Only for nodes that follow the main group: VoterMissing covers the other voters, and a spare has no replicas.
         expr: >
-          cluster_raft_commit_index{group!~"0|1|2"} < on (group) group_left max by (group) (cluster_raft_commit_index offset 5m)
-          and on (instance) cluster_raft_commit_index{group="0"} > 0
-          and on (instance) rate(cluster_raft_messages_received_total{group="0"}[5m]) > 0
+          cluster_raft_commit_index{group!~"0|1|2"} < on (namespace, cluster, group) group_left max by (namespace, cluster, group) (cluster_raft_commit_index offset 5m)
+          and on (namespace, cluster, instance) cluster_raft_commit_index{group="0"} > 0
+          and on (namespace, cluster, instance) rate(cluster_raft_messages_received_total{group="0"}[5m]) > 0
+          unless on (namespace, cluster, instance, group) cluster_shard_replica_is_learner == 1
         for: 5m
         annotations:
           summary: 'The replica of shard {{ $labels.group }} at {{ $labels.instance }} is over 5 minutes behind. The shard tolerates one failure less'
       - alert: PeerUnreachable
-        expr: max by (instance) (cluster_check_failed{check=~"members|paths"}) == 1
+        expr: max by (namespace, cluster, instance) (cluster_check_failed{check=~"members|paths"}) == 1
         for: 10m
         annotations:
           summary: '{{ $labels.instance }} cannot reach another node, or only badly: cluster paths shows which'
@@ -67,34 +86,39 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} rejects writes or is paused: its disk is full or failing, or it has no file descriptors'
       - alert: DiskSpaceLow
-        expr: cluster_disk_free_bytes / cluster_disk_size_bytes < 0.15
+        # Each shard has a directory, usually on the same disk.
+        expr: min by (namespace, cluster, instance) (cluster_disk_free_bytes / cluster_disk_size_bytes) < 0.15
         for: 5m
         annotations:
-          summary: 'The disk of {{ $labels.directory }} at {{ $labels.instance }} is over 85% full'
+          summary: 'A disk of {{ $labels.instance }} is over 85% full'
       - alert: DiskFillsUp
-        expr: predict_linear(cluster_disk_free_bytes[6h], 86400) < 0 and cluster_disk_free_bytes / cluster_disk_size_bytes < 0.5
+        expr: >
+          min by (namespace, cluster, instance) (predict_linear(cluster_disk_free_bytes[6h], 86400) < 0
+          and cluster_disk_free_bytes / cluster_disk_size_bytes < 0.5)
         for: 15m
         annotations:
-          summary: 'The disk of {{ $labels.directory }} at {{ $labels.instance }} will be full within a day'
+          summary: 'A disk of {{ $labels.instance }} will be full within a day'
       - alert: WritesBlocked
         expr: cluster_applying_seconds > 300
         annotations:
           summary: '{{ $labels.instance }} has been applying one write for 5 minutes, and all others wait'
       - alert: ReplicaStands
-        expr: delta(cluster_raft_applied_index{group!~"1|2"}[5m]) == 0 and delta(cluster_raft_commit_index{group!~"1|2"}[5m]) > 0
+        expr: >
+          delta(cluster_raft_applied_index{group!~"1|2"}[5m]) == 0 and delta(cluster_raft_commit_index{group!~"1|2"}[5m]) > 0
+          unless on (namespace, cluster, instance, group) cluster_shard_replica_is_learner == 1
         for: 5m
         annotations:
           summary: '{{ $labels.instance }} has stopped applying writes to {{ if eq $labels.group "0" }}the main database{{ else }}shard {{ $labels.group }}{{ end }}'
       - alert: SlowDisk
-        expr: histogram_quantile(0.99, sum by (instance, le) (rate(cluster_raft_flush_duration_seconds_bucket[5m]))) > 0.5
+        expr: histogram_quantile(0.99, sum by (namespace, cluster, instance, le) (rate(cluster_raft_flush_duration_seconds_bucket[5m]))) > 0.5
         for: 5m
         annotations:
           summary: 'The disk of {{ $labels.instance }} takes half a second to flush, which delays every write'
       - alert: ManyElections
         # Leader balancing moves a shard again after each restart.
         expr: >
-          sum by (group) (increase(cluster_raft_elections_total{group="0"}[15m])) > 4
-          or sum by (group) (increase(cluster_raft_elections_total{group!~"0|1|2"}[15m])) > 8
+          sum by (namespace, cluster, group) (increase(cluster_raft_elections_total{group="0"}[15m])) > 4
+          or sum by (namespace, cluster, group) (increase(cluster_raft_elections_total{group!~"0|1|2"}[15m])) > 8
         annotations:
           summary: 'Frequent leader elections in {{ if eq $labels.group "0" }}the main database{{ else }}shard {{ $labels.group }}{{ end }}: check the network and for CPU starvation'
       - alert: TransactionInDoubt
@@ -104,13 +128,13 @@ groups:
       - alert: CertificateExpires
         # A short-lived certificate is renewed when a third of its lifetime is left. Nodes before 0.7 report no lifetime.
         expr: >
-          min by (instance, part) (cluster_certificate_expires_seconds < 7 * 86400
+          min by (namespace, cluster, instance, part) (cluster_certificate_expires_seconds < 7 * 86400
           unless cluster_certificate_expires_seconds > cluster_certificate_lifetime_seconds / 4)
         annotations:
           summary: 'The {{ $labels.part }} certificate of {{ $labels.instance }} expires within a week'
       - alert: AuthorityExpires
         expr: >
-          min by (instance) (cluster_authority_expires_seconds < 90 * 86400
+          min by (namespace, cluster, instance) (cluster_authority_expires_seconds < 90 * 86400
           unless cluster_authority_expires_seconds > cluster_authority_lifetime_seconds / 4)
         annotations:
           summary: 'A CA certificate of {{ $labels.instance }} expires within 90 days'

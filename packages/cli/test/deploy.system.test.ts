@@ -7,7 +7,7 @@ import { managerConfigSchema } from '@cluster/manager';
 import { askRunning, givenSettings } from '@cluster/manager/node';
 import { startCluster } from '@cluster/manager/testing/cluster';
 import { sqlite } from '@cluster/sql';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { sourcesOf } from '../src/node/node-configuration.ts';
 
 const deploy = fileURLToPath(new URL('../../../deploy', import.meta.url));
@@ -32,8 +32,20 @@ it('they refer only to settings that exist', async () => {
 it('they refer only to metrics that a node has', async () => {
   const cluster = await startCluster();
   const dataDir = cluster.path();
-  await cluster.startNode('a', { dataDir, database: sqlite({ dir: cluster.path('sql') }) });
-  const metrics = await askRunning(dataDir, '/metrics');
+  await cluster.startNode('a', {
+    dataDir,
+    database: sqlite({ dir: cluster.path('sql') }),
+    shards: { count: 1, open: ({ dir }) => sqlite({ dir }) },
+  });
+  // The shards are sampled every five seconds.
+  const metrics = await vi.waitFor(
+    async () => {
+      const page = await askRunning(dataDir, '/metrics');
+      expect(page).toContain('cluster_shard_moving{');
+      return page;
+    },
+    { timeout: 60_000, interval: 500 },
+  );
   const named = `${read('alerts.yaml')}${read('dashboard.json')}`.match(
     /\b(cluster|process|nodejs)_[a-z_]+/g,
   );

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { TestCluster } from '@cluster/manager/testing/cluster';
+import { startCluster, TestCluster } from '@cluster/manager/testing/cluster';
 import { sqlite } from '@cluster/sql';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { runCli } from '../src/node/program.ts';
@@ -122,10 +122,33 @@ it('`export` writes one shard of a node or a backup, and `import` loads it into 
   }
 });
 
+it('`backup --omit` writes a partial file, which `restore` takes only with --empty', async () => {
+  const [file, dataDir] = [testCluster.path('partial'), testCluster.path('restored')];
+  await testCluster.node('a').query('CREATE TABLE kept (a)', { group: 3 });
+  expect((await cluster('backup', data(), file, '--omit', 'shard-4')).err).toContain('is partial');
+  expect(JSON.parse(await output('backup', 'verify', file, '--json'))).toMatchObject({ omits: [4] });
+  const restore = ['restore', file, dataDir, '--id', 'a', '--voters', 'a'];
+  expect((await cluster(...restore)).err).toContain('RAFT_BACKUP_PARTIAL');
+  expect(existsSync(dataDir)).toBe(false);
+  await output(...restore, '--empty', '4');
+  const node = await (
+    await startCluster()
+  ).startNode('a', {
+    dataDir,
+    voters: ['a'],
+    database: sqlite({ dir: join(dataDir, 'sql') }),
+    shards: { count: 2, open: ({ dir }) => sqlite({ dir }) },
+  });
+  await node.query('INSERT INTO kept VALUES (1)', { group: 3 });
+  await node.query('CREATE TABLE kept (a)', { group: 4 });
+});
+
 it('`shards` lists the shards, and finds that of a key', async () => {
   await expect
     .poll(() => output('shards', '--data', data()))
-    .toMatch(/\nshard-3 +3 +a +[\d.]+ MB +0 +a\nshard-4 +4 +a +[\d.]+ MB +0 +a\n$/);
+    .toMatch(
+      /\nshard-3 +3 +a +[\d.]+ MB +0(?: +[\d.]+){2} +a\nshard-4 +4 +a +[\d.]+ MB +0(?: +[\d.]+){2} +a\n(?:.*: hot, .*\n)?$/,
+    );
   expect(await output('status', '--data', data())).toMatch(/^2 shards, [\d.]+ MB: a leads 2$/m);
   // The check value of CRC-32C is 0xe3069283, which is odd.
   expect(await output('shards', '--data', data(), '--of', '123456789')).toBe('shard-4\n');

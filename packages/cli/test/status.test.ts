@@ -1,5 +1,6 @@
 import type { NodeActivity, ShardStatus } from '@cluster/manager';
 import { expect, it } from 'vitest';
+import { hotLine, shardTable } from '../src/node/shard-text.ts';
 import { statusText } from '../src/node/commands/operate.ts';
 
 const snapshot = { type: 'snapshot', database: 'main', to: 'd', bytes: 0, totalBytes: 2e9 } as const;
@@ -75,6 +76,16 @@ it('`status` names a slow resource, and still shows its node as ready', () => {
   expect(statusText({ nodeId: 'a', leaderId: null, nodes })).toMatch(
     / yes .*\na: slow disk: 700 ms \(for the last 12 s\)\n$/,
   );
+});
+
+it('`shards` shows the call rates, and names a hot shard', () => {
+  const shard = { hosts: [], leaderId: 'a', sizeBytes: null, failureMargin: 1 };
+  const shards = [
+    { ...shard, group: 3, name: 's3', calls: { reads: 2.5, writes: 7.5, isHot: false } },
+    { ...shard, group: 4, name: 's4', calls: { reads: 190, writes: 0, isHot: true } },
+  ];
+  expect(shardTable(shards)).toMatch(/reads\/s +writes\/s[^]* 2\.5 +7\.5[^]* 190 +0\b/);
+  expect(hotLine(shards)).toBe('s4: hot, with 95% of all calls\n');
 });
 
 it('summarises 256 shards in three lines', () => {

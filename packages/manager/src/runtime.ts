@@ -28,6 +28,7 @@ import { Callers } from './messaging/callers.ts';
 import { MessageCodec } from './messaging/codec.ts';
 import { Dispatcher } from './messaging/dispatcher.ts';
 import { InFlightCalls } from './messaging/in-flight-calls.ts';
+import { openShardWatch } from './health/open-shard-watch.ts';
 import { Deletions } from './placement/deletion/deletions.ts';
 import { openPlacement, type Placement } from './placement/planner/open-placement.ts';
 import { ClientGuard } from './queries/client-permissions.ts';
@@ -599,6 +600,7 @@ export class Runtime {
     const onBug = (error: unknown): void => lifecycle.componentFailed(asClusterError(error));
     if (this.#isQuiescenceDisabled) this.disableQuiescence();
     this.#own(this.health).serve(node);
+    this.#own(openShardWatch(context, node, onBug));
     events.watch(components);
     this.#own(
       new CommandVersions({

@@ -137,6 +137,11 @@ const alerts: Readonly<
     ['cluster_raft_is_leader{group="12"}', '0x20', '1x19 0'],
     ['cluster_raft_last_index{group="12"}', '5x20', '5x20'],
   ],
+  ShardReplicaMissing: [
+    ['cluster_shard_replicas_missing{group="12"}', '1x20', '1x10 0x9'],
+    ['cluster_shards_placed', '1x20', '1x20'],
+  ],
+  ShardMoveStuck: [['cluster_shard_move_waiting{group="12"}', '1x20', '1x10 0x9']],
   ShardReplicaLags: [
     ['cluster_raft_commit_index{group="12",instance="a"}', '9+9x20', '9+9x20'],
     ['cluster_raft_commit_index{group="12",instance="b"}', '5x20', '5+9x20'],

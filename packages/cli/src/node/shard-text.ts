@@ -7,21 +7,34 @@ const namedMax = 5;
 
 const sizeText = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`;
 
+const rateText = (perSecond = 0): string => perSecond.toFixed(perSecond > 0 && perSecond < 10 ? 1 : 0);
+
 const hostText = ({ id, state }: ShardHost): string =>
   state === 'voting' ? id : `${id} (${state === 'catchingUp' ? 'catching up' : state})`;
 
 export const shardTable = (shards: readonly ShardStatus[]): string =>
   table(
-    ['shard', 'group', 'leader', 'size', 'margin', 'hosts'],
-    shards.map(({ name, group, leaderId, sizeBytes, failureMargin, hosts }) => [
+    ['shard', 'group', 'leader', 'size', 'margin', 'reads/s', 'writes/s', 'hosts'],
+    shards.map(({ name, group, leaderId, sizeBytes, failureMargin, calls, hosts }) => [
       name,
       String(group),
       leaderId ?? 'NONE',
       sizeBytes === null ? '?' : sizeText(sizeBytes),
       String(failureMargin),
+      rateText(calls?.reads),
+      rateText(calls?.writes),
       hosts.map(hostText).join(', '),
     ]),
   );
+
+export function hotLine(shards: readonly ShardStatus[]): string {
+  const hot = shards.filter(({ calls }) => calls?.isHot === true);
+  const callsTo = (some: readonly ShardStatus[]): number =>
+    some.reduce((sum, { calls }) => sum + (calls?.reads ?? 0) + (calls?.writes ?? 0), 0);
+  return hot.length === 0
+    ? ''
+    : line`${namesText(hot)}: hot, with ${Math.round((100 * callsTo(hot)) / callsTo(shards))}% of all calls`;
+}
 
 function moveText({ from, reason, snapshot, to, waitsFor }: ShardMove): string {
   const route = `${from === null ? '' : ` from ${from}`}${to === null ? '' : ` to ${to}`}`;

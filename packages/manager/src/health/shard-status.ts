@@ -1,7 +1,7 @@
 /** The shards in `status()`. Voters and margins come from the voter reports, and leaders and sizes from one request to each replica's node. */
 import type { CallOptions, MetricsRegistry } from '@cluster/core';
 import { controlMessages } from '../messaging/control-messages.ts';
-import type { NodeActivity, ShardReport } from '../messaging/health-schemas.ts';
+import type { NodeActivity, ShardRates, ShardReport } from '../messaging/health-schemas.ts';
 import { tryControl } from '../messaging/peer-support.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import { numberedShard, type ShardInfo } from '../replication/catalogue/catalogue.ts';
@@ -17,6 +17,7 @@ import {
   type VoterSet,
 } from '../replication/fault-tolerance.ts';
 import type { Replicas } from '../replication/replicas.ts';
+import { hotShards } from './hot-shards.ts';
 import type { Pace } from './survey-pace.ts';
 
 /** A node that has a replica of a shard, or is one of its voters. */
@@ -65,6 +66,11 @@ export interface ShardStatus {
   readonly sizeBytes: number | null;
   /** How many more of its voters may fail. Negative: that many are missing for a quorum. */
   readonly failureMargin: number;
+  /**
+   * The calls per second to all its replicas, over the last 10 to 15 s. `isHot`: at least ten, and three times those of the median shard.
+   * Absent if it has had none. Nodes before 0.9 report none.
+   */
+  readonly calls?: { readonly reads: number; readonly writes: number; readonly isHot: boolean };
   /** Absent if there is none, or the leader of the main group did not respond. */
   readonly move?: ShardMove;
 }
@@ -128,14 +134,22 @@ export async function surveyShards(
   const call = { ...options, failFast: true };
   const replicas: HostedReplica[] = own.map((replica) => ({ ...replica, id: nodeId }));
   const older: string[] = [];
+  const ratesAt = async (id: string): Promise<ShardRates> => {
+    const reply = await tryControl(messenger, id, controlMessages.shardRates, undefined, call);
+    return reply.type === 'response' ? reply.value : [];
+  };
+  const rates = [...(await ratesAt(nodeId))];
   await Promise.all(
     peers.map(async (id) => {
-      const reply = await pace(() => tryControl(messenger, id, controlMessages.shardReport, undefined, call));
+      const [reply, rated] = await pace(() =>
+        Promise.all([tryControl(messenger, id, controlMessages.shardReport, undefined, call), ratesAt(id)]),
+      );
+      rates.push(...rated);
       if (reply.type === 'response') replicas.push(...reply.value.map((replica) => ({ ...replica, id })));
       else if (reply.type === 'unsupported') older.push(id);
     }),
   );
-  return Promise.all(
+  const shards = await Promise.all(
     [...groups]
       .toSorted((a, b) => a - b)
       .map(async (group) => {
@@ -152,6 +166,19 @@ export async function surveyShards(
         );
         return { ...status, leaderId: reply.type === 'response' ? reply.value.leaderId : null };
       }),
+  );
+  return withCalls(shards, rates);
+}
+
+function withCalls(shards: readonly ShardStatus[], rates: ShardRates): readonly ShardStatus[] {
+  const totals = shards.map((shard) => {
+    const own = rates.filter(({ group }) => group === shard.group);
+    const sum = (kind: 'reads' | 'writes'): number => own.reduce((all, one) => all + one[kind], 0);
+    return { shard, reads: sum('reads'), writes: sum('writes') };
+  });
+  const hot = new Set(hotShards(totals).map(({ shard }) => shard));
+  return totals.map(({ shard, reads, writes }) =>
+    reads + writes === 0 ? shard : { ...shard, calls: { reads, writes, isHot: hot.has(shard) } },
   );
 }
 

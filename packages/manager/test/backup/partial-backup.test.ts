@@ -88,3 +88,15 @@ it('a flood of calls to the lost shard fails no call to another, on a host or a 
       expect(message).toContain(`shard-${lost}`);
   }
 });
+
+it('status and metrics show the lost shard, a hot one, and a dead host as a learner', async () => {
+  for (let read = 0; read < 200; read++) await cluster.queryShard(host, healthy, 'GET b');
+  const { nodes, shards = [] } = await cluster.world.settle(cluster.at(host).status());
+  expect(shards.flatMap(({ group, calls }) => (calls?.isHot === true ? group : []))).toEqual([healthy]);
+  // Each of the 200 reads counts, on whichever replica it has run.
+  expect(shards.find(({ group }) => group === healthy)?.calls?.reads).toBeGreaterThan(200 / 16);
+  expect(nodes.filter(({ isSpare }) => isSpare)).toEqual([]);
+  expect(nodes.filter(({ isLearner }) => isLearner).map(({ health }) => health)).toEqual([null]);
+  const voter = nodes.find(({ votes, health }) => votes && health !== null)?.id ?? '';
+  expect(cluster.at(voter).prometheus()).toContain(`shard_failure_margin{group="${lost}"} -1`);
+});

@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { line } from '../safe-output.ts';
 import { nodeOutdated, shardOfRunning } from '../shard-flag.ts';
-import { drainLine, moveLines, shardTable } from '../shard-text.ts';
+import { drainLine, hotLine, moveLines, shardTable } from '../shard-text.ts';
 import { renderJson } from '../table.ts';
 import { integer } from '../usage.ts';
 import { onNode } from './operate.ts';
@@ -19,7 +19,7 @@ interface Options {
 export const shardsCommand: MakeCommand = ({ out }, done) =>
   onNode(new Command('shards'))
     .description(
-      'show the leader, size, failure margin, hosts and move of every shard; exits with 1 if one has no leader',
+      'show the leader, size, failure margin, call rate, hosts and move of every shard; exits with 1 if one has no leader',
     )
     .option('--of <key>', 'print only the name of the shard that a shard key selects')
     .option('--timeout <seconds>', 'timeout', integer(1, 86_400), 30)
@@ -40,7 +40,7 @@ export const shardsCommand: MakeCommand = ({ out }, done) =>
         out(
           shards.length === 0
             ? 'no shards\n'
-            : [shardTable(shards), ...moveLines(shards), ...drains.map(drainLine)].join(''),
+            : [shardTable(shards), hotLine(shards), ...moveLines(shards), ...drains.map(drainLine)].join(''),
         );
       done(shards.every(({ leaderId }) => leaderId !== null) ? 0 : 1);
     });
