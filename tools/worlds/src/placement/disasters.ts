@@ -5,9 +5,11 @@ import { snapshotInBackup } from '@cluster/raft/node';
 import { listsAt, snapshotContents } from '../cluster/contents.ts';
 import type { Pending } from '../cluster/history.ts';
 import { elementIn } from '../cluster/list-database.ts';
+import type { Machine } from '../cluster/machine.ts';
 import { pick } from '../cluster/mix.ts';
 import { shardName } from '../cluster/node-process.ts';
 import { recover, restoreTo } from '../cluster/offline-commands.ts';
+import { createTableSql } from '../cluster/workloads/sql.ts';
 import { controlStoreGroup } from './convergence.ts';
 import type { Fleet } from './fleet.ts';
 import { invariants } from './invariants.ts';
@@ -202,22 +204,27 @@ const recoverShard: Action = async (fleet, workload) => {
       victims.map(async ({ process }) => process?.call(() => workload.append(process, group), 1000)),
     );
   world.heal();
-  for (const { name } of victims)
-    await fleet.expect(invariants.serves, async () => {
-      const caller = pick(
-        prng,
-        fleet.hosts.filter((host) => !victims.includes(host)),
-      );
-      const result = await caller.call((manager) => manager.readmit(`node/${name}`));
-      return result.ok ? null : `readmit(${name}): ${result.error}`;
-    });
+  await readmit(
+    fleet,
+    victims,
+    fleet.hosts.filter((host) => !victims.includes(host)),
+  );
 };
 
-/** Every replica of every shard is destroyed. The nodes must not found them again, and the operator recovers them from a backup. */
-const destroyShards: Action = async (fleet, workload) => {
-  const { groups, hosts, observer, world } = fleet;
-  const saved = await takeBackup(fleet, workload);
-  if (saved === null) return;
+async function readmit(
+  fleet: Fleet,
+  revoked: readonly Machine[],
+  callers: readonly Machine[],
+): Promise<void> {
+  for (const { name } of revoked)
+    await fleet.expect(invariants.serves, async () => {
+      const result = await pick(fleet.prng, callers).call((manager) => manager.readmit(`node/${name}`));
+      return result.ok ? null : `readmit(${name}): ${result.error}`;
+    });
+}
+
+async function destroyReplicas(fleet: Fleet, workload: Workload): Promise<void> {
+  const { groups, hosts, world } = fleet;
   await withoutTransfers(fleet, workload);
   fleet.strike('destroyShards');
   for (const host of hosts) host.kill(true);
@@ -225,6 +232,14 @@ const destroyShards: Action = async (fleet, workload) => {
     for (const path of ['shards', ...groups.map(shardName)]) host.removeDirectory(path);
   for (const host of hosts) host.start();
   await world.wait(detectionMs);
+}
+
+/** Every replica of every shard is destroyed. The nodes must not found them again, and the operator recovers them from a backup. */
+const destroyShards: Action = async (fleet, workload) => {
+  const { observer } = fleet;
+  const saved = await takeBackup(fleet, workload);
+  if (saved === null) return;
+  await destroyReplicas(fleet, workload);
   for (const source of saved.shards) {
     workload.abandon(source.group);
     await recoverOnline(fleet, source.group, { backup: () => bytesOf(saved.file) });
@@ -232,6 +247,103 @@ const destroyShards: Action = async (fleet, workload) => {
     observer.expectSameLog(source.group);
     workload.resume(source.group);
   }
+  workload.hasTransfers = true;
+};
+
+/** Every replica of every shard is destroyed, and there is no backup. A fault may get any host revoked. */
+const startEmpty: Action = async (fleet, workload) => {
+  const { groups, hosts, mix, observer } = fleet;
+  await destroyReplicas(fleet, workload);
+  const keys = groups.map((group) => ({ group, key: workload.keyOf(group), list: [] }));
+  const lost = groups.flatMap((group) => workload.acknowledgedIn(group));
+  workload.abandon(...groups);
+  for (const shard of keys) {
+    const { group } = shard;
+    await recoverOnline(fleet, group, { empty: true });
+    await readmit(fleet, hosts, hosts);
+    if (mix.database === 'sqlite')
+      await fleet.expect(invariants.serves, async () => {
+        const result = await fleet.anyHost().call((manager) => manager.query(createTableSql, { group }));
+        return result.ok ? null : `CREATE TABLE in group ${group}: ${result.error}`;
+      });
+    const kept = (await readSaved(fleet, invariants.recoveryComplete, shard)).find((one) =>
+      lost.includes(one),
+    );
+    if (kept !== undefined) await fleet.fail(invariants.overwritten, `group ${group} still has ${kept}`);
+    observer.expectSameLog(group);
+    fleet.did('startEmpty', `group ${group}`);
+    workload.resume(group);
+  }
+  workload.hasTransfers = true;
+};
+
+/** Some voters lose their free space, or their network, just as they close their replicas. @returns a function that ends that. */
+function obstructStop(fleet: Fleet, group: number, obstacle: 'space' | 'partition'): () => void {
+  const { observer, prng, shortOfSpace, world } = fleet;
+  const { onStep } = observer;
+  const victims = prng.shuffle(fleet.votersOf(group)).slice(prng.chance(0.3) ? -1 : 1);
+  const names = victims.map(({ name }) => name);
+  fleet.strike('obstructStop', `${obstacle} of ${namesOf(victims)}`);
+  observer.onStep = (step, node, at) => {
+    onStep(step, node, at);
+    const victim = victims.find(({ name }) => name === node);
+    if (step !== 'closed' || at !== group || victim === undefined) return;
+    if (obstacle === 'space') shortOfSpace.add(victim);
+    else
+      world.after(
+        prng.exponential(3),
+        () =>
+          observer.onStep !== onStep &&
+          world.partition([names, world.nodes.filter((name) => !names.includes(name))]),
+      );
+  };
+  return () => {
+    observer.onStep = onStep;
+    for (const victim of victims) shortOfSpace.delete(victim);
+    if (obstacle === 'partition') world.heal();
+  };
+}
+
+/** A shard with a quorum is restored from a backup, while the others take writes. The first attempt often meets an obstacle. */
+const overwriteShard: Action = async (fleet, workload) => {
+  const { groups, observer, prng, world } = fleet;
+  let saved: Backup | null = null;
+  for (let left = 5; left > 0 && saved === null; left--) saved = await takeBackup(fleet, workload);
+  if (saved === null) return;
+  const { file, shards } = saved;
+  const [group, options] = [pick(prng, groups), { backup: () => bytesOf(file), overwrite: true }];
+  const source = shards.find((one) => one.group === group) as SavedShard;
+  for (let left = 3; left > 0; left--) workload.begin(group);
+  await withoutTransfers(fleet, workload);
+  const later = workload
+    .acknowledgedIn(group)
+    .filter((one) => ![...source.list, ...source.prepared].includes(one));
+  fleet.strike('overwriteShard', `group ${group}`);
+  workload.abandon(group);
+  observer.expectOverwrite(group);
+  const attempt = async (): Promise<string | null> => {
+    const { call, name } = fleet.anyHost();
+    const result = await call(
+      async (manager) => manager.recoverShard(await manager.planShardRecovery(group, options), options),
+      90_000,
+    );
+    fleet.note(`recoverShard(${group}) at ${name}: ${JSON.stringify(result)}`);
+    world.counters.add(result.ok ? 'overwrite.done' : 'overwrite.failed');
+    if (result.ok && result.value.revokes.length > 0)
+      await fleet.fail(invariants.overwritten, `it has revoked ${result.value.revokes.join()}`);
+    return result.ok ? null : result.error;
+  };
+  const obstacle = pick(prng, ['space', 'space', 'partition', 'partition', null] as const);
+  const endObstacle = obstacle && obstructStop(fleet, group, obstacle);
+  const problem = await attempt();
+  endObstacle?.();
+  if (problem !== null) await fleet.expect(invariants.serves, attempt, 240_000);
+  const kept = (await readSaved(fleet, invariants.recoveryComplete, source)).find((one) =>
+    later.includes(one),
+  );
+  if (kept !== undefined) await fleet.fail(invariants.overwritten, `group ${group} still has ${kept}`);
+  observer.expectSameLog(group);
+  workload.resume(group);
   workload.hasTransfers = true;
 };
 
@@ -256,4 +368,12 @@ const recoverMain: Action = async (fleet, workload) => {
   workload.hasTransfers = true;
 };
 
-export const disasters = { backup, restore, recoverShard, destroyShards, recoverMain };
+export const disasters = {
+  backup,
+  restore,
+  recoverShard,
+  destroyShards,
+  startEmpty,
+  overwriteShard,
+  recoverMain,
+};

@@ -15,6 +15,9 @@ export const invariants = {
   leavePermitted: 'a leave is permitted in time if a host is free to take over',
   allKept: "with 'all', no replica is deleted",
   generationKept: 'a replica of another generation is kept',
+  stoppedFirst:
+    'a shard with a quorum gets a new generation only after a majority of its voters has durably stopped',
+  overwritten: 'a restored or emptied shard has no later write, and its restore revokes no node',
   oneLog: "only an operator's command gives a shard a second log ID",
   replacedFirst: 'a voter is removed only after its replacement votes',
   quorumKept: 'no permitted leave or removal costs a quorum',

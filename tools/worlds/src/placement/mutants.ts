@@ -66,6 +66,18 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     breaks: [invariants.appliedOnce, invariants.serializable],
     plan: during('recoverShard'),
   },
+  recordedBeforeStopped: {
+    name: 'restore of a shard with a quorum: the generation is recorded although no majority has durably stopped',
+    patches: patch(
+      'shard-recovery/shard-recovery.machine.ts',
+      "event.type === 'STOPPED' && event.isMajority",
+      'true',
+    ),
+    breaks: [invariants.stoppedFirst],
+    plan: during('overwriteShard', {
+      rounds: Array.from({ length: 3 }, () => ({ actions: ['overwriteShard'], faults: 'none' })),
+    }),
+  },
   lostShardFailsReadiness: {
     name: "loss of a shard's quorum: the nodes become unready",
     patches: patch('health/shard-readiness.ts', 'lost.push(group)', "needed.set(group, 'none')"),

@@ -35,6 +35,8 @@ interface Generation {
   index: number;
   /** The highest index that each node has applied since it last deleted its replica. A wipe is no fault of the product, and keeps it. */
   readonly applied: Map<string, number>;
+  /** The nodes that have set their replica aside, and deleted it. */
+  readonly stopped: Set<string>;
 }
 
 interface Replica {
@@ -63,6 +65,7 @@ export class Observer {
   /** As `group/log ID`. */
   readonly #superseded = new Set<string>();
   readonly #replaceable = new Set<number>();
+  readonly #overwritten = new Set<number>();
   /** The latest replica, by group and node. */
   readonly #replicas = new Map<number, Map<string, Replica>>();
 
@@ -95,8 +98,15 @@ export class Observer {
     }
   }
 
+  /** The operator is about to restore this shard although it has a quorum, in any number of attempts. */
+  expectOverwrite(group: number): void {
+    this.expectNewLog(group);
+    this.#overwritten.add(group);
+  }
+
   expectSameLog(group: number): void {
     this.#refresh(group);
+    this.#overwritten.delete(group);
     this.#replaceable.delete(group);
   }
 
@@ -166,6 +176,7 @@ export class Observer {
       );
     else if (status.lastIndex > 0 && this.forbidsDeletion !== null)
       fail(this.forbidsDeletion, 'it has entries');
+    if (isSetAside) generation.stopped.add(node);
     applied.delete(node);
     this.#replicasOf(group).delete(node);
   }
@@ -225,7 +236,8 @@ export class Observer {
     if (generation?.log !== log) {
       if (committed === null) return;
       if (generation !== undefined) {
-        if (!this.#replaceable.delete(group) && groups.includes(group))
+        if (this.#overwritten.has(group)) this.#checkStopped(group, generation);
+        else if (!this.#replaceable.delete(group) && groups.includes(group))
           world.fail(
             invariants.oneLog,
             `group ${group} had the log ID ${generation.log}, and has ${log} at ${nodeId}`,
@@ -237,6 +249,7 @@ export class Observer {
         configuration: committed.configuration,
         index: committed.index,
         applied: new Map(),
+        stopped: new Set(),
       };
       this.#current.set(group, generation);
       this.#fleet.note(`group ${group}: log ID ${log}, voters ${committed.configuration.voters.join()}`);
@@ -247,6 +260,15 @@ export class Observer {
     generation.configuration = committed.configuration;
     generation.index = committed.index;
     this.#changed(group, before, committed.configuration);
+  }
+
+  #checkStopped(group: number, { configuration: { voters }, stopped }: Generation): void {
+    const found = voters.filter((id) => stopped.has(id));
+    if (2 * found.length <= voters.length)
+      this.#fleet.world.fail(
+        invariants.stoppedFirst,
+        `of the voters ${voters.join()} of group ${group}, only [${found.join()}] have stopped`,
+      );
   }
 
   #changed(group: number, before: Configuration, after: Configuration): void {

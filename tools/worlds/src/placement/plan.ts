@@ -108,5 +108,13 @@ export function drawPlan(seed: number): Plan {
   if (mix.replicas === 'all' && prng.chance(0.4))
     rounds[0] = { actions: ['setNumber'], faults: drawFaults() };
   const plan = { ...mix, foundingFaults: prng.chance(0.25) ? drawFaults() : 'none', rounds };
-  return prng.chance(0.2) ? { ...plan, ...planOf(pick(prng, Object.keys(stagings) as ActionName[])) } : plan;
+  if (prng.chance(0.2)) return { ...plan, ...planOf(pick(prng, Object.keys(stagings) as ActionName[])) };
+  if (!prng.chance(0.15)) return plan;
+  const last: Round = prng.chance(0.35)
+    ? { actions: ['startEmpty'], faults: pick(prng, ['none', 'steps', 'steps'] as const) }
+    : {
+        actions: pick(prng, [['overwriteShard'], ['grow', 'overwriteShard']] as const),
+        faults: drawFaults(),
+      };
+  return { ...plan, rounds: [...rounds.slice(0, -1), last] };
 }
