@@ -42,6 +42,7 @@ export {
   recoverLogs,
   type SurvivingStateMachine,
 } from './node/recover.ts';
+export type { SkippedEntry } from './node/skipped-entry.ts';
 export {
   type LogContents,
   type LogPlace,

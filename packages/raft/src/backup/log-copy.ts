@@ -15,7 +15,7 @@ import { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 import { WriteAheadLog } from '../wal/write-ahead-log.ts';
 import { restoreContents } from './contents.ts';
 import { BackupDecoder } from './decoder.ts';
-import { logIdIn } from './new-log.ts';
+import { logIdIn, withEntrySkipped } from './new-log.ts';
 import { type LogFiles, NewLogWriter } from './new-log-writer.ts';
 
 /** The storage ports of a group that has not been recovered from them yet. */
@@ -109,9 +109,10 @@ export class LogCopy {
 
   /**
    * Writes a new log with all entries of a survivor. It needs the survivor's state machine.
-   * @throws ClusterError `RAFT_SNAPSHOT_MISSING`, `RAFT_SNAPSHOT_DAMAGED`
+   * @param skipEntry the index of a command that is replaced by an empty one.
+   * @throws ClusterError `RAFT_SNAPSHOT_MISSING`, `RAFT_SNAPSHOT_DAMAGED`, `RAFT_ARGUMENT_INVALID`
    */
-  recoverFrom(survivor: LogCopy, voter: NewSoleVoter): Promise<void> {
+  recoverFrom(survivor: LogCopy, voter: NewSoleVoter, skipEntry?: number): Promise<void> {
     const groupId = this.#groupId;
     return survivor.#withFiles(async ({ storage, snapshots }) => {
       const log = await toPromise<RecoveredLog>((done) => storage.recover(groupId, done));
@@ -126,7 +127,8 @@ export class LogCopy {
           base = { index: meta.index, term: meta.term };
           await writer.beginAfter(meta, base);
         } else if (base.index > 0) throw snapshotMissing(groupId, base.index, 0);
-        await writer.append(entriesBehind(base, log.base, log.entries));
+        const kept = entriesBehind(base, log.base, log.entries);
+        await writer.append(skipEntry === undefined ? kept : withEntrySkipped(kept, groupId, skipEntry));
       });
     });
   }

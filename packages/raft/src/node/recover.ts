@@ -4,11 +4,13 @@ import { toPromise } from '@cluster/core';
 import { snapshotsOf } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import { nothingToRecover, stateNotRecovered } from '../backup/errors.ts';
+import { cannotSkip, withEntrySkipped } from '../backup/new-log.ts';
 import type { LogSeed } from '../backup/seed.ts';
 import { restorePlaceholders } from '../placeholders.ts';
 import type { ByteSource, StateMachine } from '../ports.ts';
 import type { AppliedState } from '../snapshots/executor.ts';
 import { NewLog, type NewLogOwner, writeNewFolder } from './new-data-directory.ts';
+import { inspectEntry, type SkippedEntry } from './skipped-entry.ts';
 import { type LogPlace, type OpenLog, type SurvivingLog, withBestLog } from './surviving-logs.ts';
 
 /** The logs that were found, and the one that was used. */
@@ -16,12 +18,19 @@ export interface RecoveredPlace extends LogPlace {
   /** The source of the new log. */
   readonly best: SurvivingLog;
   readonly found: readonly SurvivingLog[];
+  /** Only for the group of `skipEntry`. */
+  readonly skip?: SkippedEntry;
 }
 
 /** The new data directory, its node, and the groups to recover. */
 export interface RecoverOptions extends NewLogOwner {
   /** Default: group 0 in the data directory itself. */
   readonly logs?: readonly LogPlace[];
+  /**
+   * An entry that ends the process, or never ends. The new log has an empty command in its place, which the state machine must reject with
+   * a result. If a data directory has applied the entry, the group is recovered from that one instead.
+   */
+  readonly skipEntry?: { readonly groupId: number; readonly index: number } | undefined;
   /** Groups that start anew in the new directory. */
   readonly seeds?: readonly LogSeed[];
   /** Writes further files, which appear in the new directory together with the logs. */
@@ -60,14 +69,27 @@ export async function recoverLogs(
 ): Promise<readonly RecoveredPlace[]> {
   const { dataDir, nodeId, voters } = options ?? {};
   calls.check('recoverLogs', { dataDirs, dataDir, nodeId, voters });
-  const { logs = [{ groupId: 0, folder: '.' }], seeds = [], ...owner } = options;
+  const { logs = [{ groupId: 0, folder: '.' }], seeds = [], skipEntry, ...owner } = options;
+  if (skipEntry !== undefined && !logs.some(({ groupId }) => groupId === skipEntry?.groupId))
+    throw cannotSkip(skipEntry?.groupId, skipEntry?.index, 'that group is not among the recovered ones');
   return writeNewFolder(owner.dataDir, async (target) => {
     const recovered: RecoveredPlace[] = [];
     for (const { groupId, folder } of logs) {
       const place = { groupId, folder };
-      const one = await withBestLog(dataDirs, place, async (best, found) => {
-        await copy(best, place, target, owner);
-        return { ...place, best: best.survivor, found };
+      const skip =
+        skipEntry?.groupId === groupId
+          ? await inspectEntry(dataDirs, place, skipEntry.index, (source) =>
+              owner.openStateMachine?.(source, place, join(target, 'scratch')),
+            )
+          : undefined;
+      const isApplied = skip !== undefined && skip.appliedIn.length > 0;
+      const one = await withBestLog(isApplied ? skip.appliedIn : dataDirs, place, async (best, found) => {
+        const entries =
+          skip === undefined || isApplied
+            ? best.entries
+            : withEntrySkipped(best.entries, groupId, skip.index);
+        await copy({ ...best, entries }, place, target, owner);
+        return { ...place, best: best.survivor, found, ...(skip && { skip }) };
       });
       if (one === null) throw nothingToRecover(dataDirs, groupId);
       recovered.push(one);
