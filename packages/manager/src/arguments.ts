@@ -103,6 +103,7 @@ const recovering = {
   signal: rules.signal,
   backup: rules.callable,
   from: rules.name,
+  skipEntry: rules.whole(1),
   empty: rules.flag,
   overwrite: rules.flag,
 };

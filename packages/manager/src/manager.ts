@@ -757,6 +757,16 @@ export class PortableManager implements AsyncDisposable {
     return this.#runtime.running('recoverShard').shardRecovery.recover(plan, options);
   }
 
+  /**
+   * Opens this node's failed replica of a counted shard again. If it is held before an entry, it applies that entry, which may end the
+   * process once more. It resolves to false if the replica was neither held nor failed.
+   * @throws ClusterError `MANAGER_RECOVERY_REFUSED`, and the error that keeps the replica from opening
+   */
+  async retryShard(group: number): Promise<boolean> {
+    calls.check('retryShard', { groupId: group });
+    return this.#runtime.running('retryShard').shardRecovery.retry(group);
+  }
+
   /** Abandons an unfinished rolling restart. */
   rollingRestart(options: CallOptions & { readonly abandon: true }): Promise<void>;
   /**

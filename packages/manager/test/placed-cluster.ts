@@ -9,6 +9,8 @@ type Shards = Omit<CountedShards, 'open'>;
 export class PlacedCluster extends SimulatedCluster {
   /** The setting of each node that starts from now on. */
   shards: Shards;
+  /** See `StoredKvDatabase.survives`. */
+  survives = (_name: string, _command: string, _index: number): boolean => true;
   readonly #databases = new Map<string, StoredKvDatabase>();
 
   /** Declares the machines `n1` to `n9`. */
@@ -66,6 +68,7 @@ export class PlacedCluster extends SimulatedCluster {
 
   #open(name: string, group: number, dir: string): StoredKvDatabase {
     const database = new StoredKvDatabase(this.world.diskOf(name), dir);
+    database.survives = (command, index) => this.survives(name, command, index);
     this.#databases.set(`${name}/${group}`, database);
     return database;
   }

@@ -25,6 +25,8 @@ export class StoredKvDatabase extends KvDatabase {
   readonly #disk: Disk;
   readonly #path: string;
   #appliedIndex = 0;
+  /** Called before a batch, with each of its commands. False: the batch never completes. */
+  survives = (_command: string, _index: number): boolean => true;
   #sessions = new Map<number, SessionRecord>();
 
   /** The file `<dir>/state` exists once the replica has opened. */
@@ -43,6 +45,8 @@ export class StoredKvDatabase extends KvDatabase {
       done({ ok: true, value: { appliedIndex: this.#appliedIndex, sessions: [...this.#sessions.values()] } });
     },
     apply: ({ entries, lastIndex, sessions }, done) => {
+      if (!entries.every(({ command, index }) => this.survives(new TextDecoder().decode(command), index)))
+        return;
       for (const { type, index, ...session } of sessions)
         if (type === 'open')
           this.#sessions.set(session.clientId, { ...session, lastIndex: index, results: [] });

@@ -51,6 +51,7 @@ const needsRunning: Uses<ClusterNetworkManager> = {
   cancelDrain: [(m, options) => m.cancelDrain('n2', options), (m) => m.cancelDrain(wrong)],
   planShardRecovery: [(m, options) => m.planShardRecovery(3, options), (m) => m.planShardRecovery(-1)],
   recoverShard: [(m, options) => m.recoverShard(samplePlan, options), (m) => m.recoverShard(wrong)],
+  retryShard: [(m) => m.retryShard(3), (m) => m.retryShard(-1)],
   rotate: [(m) => m.rotate()],
   rollingRestart: [
     (m, options) => m.rollingRestart({ restart: nothing, ...options }),

@@ -8,7 +8,9 @@ import type { CompleteContext } from '../context.ts';
 import type { CoordinationPort } from '../coordination/ports.ts';
 import { corruptParts } from '../events/integrity-watch.ts';
 import type { Departure } from '../leave/departure.ts';
-import { groupName, mainGroupName } from '../replication/fault-tolerance.ts';
+import { stuckMs } from '../replication/containment/apply-guard.ts';
+import { groupName, mainGroupName, shardGroupOf } from '../replication/fault-tolerance.ts';
+import type { ShardHostComponent } from '../replication/hosting/ports.ts';
 import type { Lifecycle } from '../lifecycle/lifecycle.ts';
 import type { KnownVoters } from '../membership/known-voters.ts';
 import { tagNames, unreadyAmong } from '../membership/node-info.ts';
@@ -58,6 +60,7 @@ export interface MonitoredNode {
     readonly quorum: QuorumComponent | null;
     readonly coordination: CoordinationPort | null;
     readonly catalogue: CatalogueComponent;
+    readonly shardHost: Pick<ShardHostComponent, 'guard'>;
     foundingProblem(): string | null;
   };
   readonly members: NodeMembership;
@@ -307,9 +310,17 @@ export class HealthReporter {
       failures,
       placement,
       reports,
+      isStuck: (group: string, id: string) => this.#isStuck(node, shardGroupOf(group) ?? mainGroup, id),
       wasReady: this.#wasReady,
     };
     return shardReadiness(input, this.#memoryOf(node).observe(input));
+  }
+
+  /** Only a database that reports long writes tells the other hosts. Any other replica reports that it is catching up. */
+  #isStuck({ components, replicas }: MonitoredNode, group: number, id: string): boolean {
+    if (id === this.#options.context.nodeId) return components.shardHost.guard?.isStuck(group) === true;
+    const { longWrites } = replicas.databases.find((one) => one.group === group) ?? {};
+    return (longWrites?.progress.reports.get(id)?.applying?.elapsedMs ?? 0) >= stuckMs;
   }
 
   async status(node: MonitoredNode, options: CallOptions): Promise<ClusterStatus> {

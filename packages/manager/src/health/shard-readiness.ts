@@ -2,6 +2,7 @@
  * What placed shards mean for the readiness of a host. A rollout stops the next node as soon as this one is ready, so it must be able to
  * vote wherever a shard counts on it. But a shard that has lost its quorum, a move and a removed replica must not take the node's other
  * shards out of service. The exception is a host that has started without its data of such a shard: the next host may have the last replica.
+ * One entry can stop all replicas of a shard, so a shard that is stuck or has failed everywhere does not count either.
  */
 import {
   hasData,
@@ -21,6 +22,8 @@ export interface ShardReadiness {
   readonly lost: readonly string[];
   /** Those of them that list this node as a voter, although it has started without their data. */
   readonly missing: readonly string[];
+  /** The shards with a quorum in which this replica is stuck at an entry or has failed, and no other one applies entries. */
+  readonly stuck: readonly string[];
   /** The hosts whose reports a starting node needs in order to know its shards. A wiped host learns them only from the others. */
   readonly awaited: readonly string[];
 }
@@ -31,6 +34,8 @@ export interface ShardReadinessInput {
   readonly reports: ReadonlyMap<string, PeerReport>;
   /** By group: why this node's replica has failed. */
   readonly failures?: ReadonlyMap<string, { readonly code: string }>;
+  /** Whether that node's replica has spent seconds on one batch, as far as this node knows. */
+  readonly isStuck?: (group: string, nodeId: string) => boolean;
   /** Whether this process has been ready before. */
   readonly wasReady: boolean;
 }
@@ -46,7 +51,7 @@ export interface RememberedShards {
 }
 
 export function shardReadiness(
-  { failures, nodeId, placement, reports, wasReady }: ShardReadinessInput,
+  { failures, isStuck = () => false, nodeId, placement, reports, wasReady }: ShardReadinessInput,
   { awaited, held, listing }: RememberedShards,
 ): ShardReadiness {
   const reportOf = (id: string) => {
@@ -63,6 +68,7 @@ export function shardReadiness(
   const needed = new Map<string, ReportedReplica['state']>();
   const lost: string[] = [];
   const missing: string[] = [];
+  const stuck: string[] = [];
   const lacksData = (group: string): boolean =>
     !hasData(replicaIn(reports.get(nodeId), group) ?? { state: 'none' }) &&
     !(wasReady && held.has(group)) &&
@@ -86,17 +92,20 @@ export function shardReadiness(
       voters.length < placement.replicas &&
       !voters.includes(nodeId) &&
       [...staging, ...outgoing].includes(nodeId);
+    const isBlocked =
+      (failures?.get(group)?.code === 'RAFT_STATE_MACHINE_FAILED' || isStuck(group, nodeId)) &&
+      replicas.every((one) => one.state !== 'voting' || isStuck(group, one.nodeId));
     if (lacksQuorum(voters) || (outgoing.length > 0 && lacksQuorum(outgoing))) {
       lost.push(group);
       const isListed = voters.length === 0 ? listing.has(group) : [...voters, ...outgoing].includes(nodeId);
       if (isRefilling || (isListed && lacksData(group))) missing.push(group);
-    }
+    } else if (isBlocked) stuck.push(group);
     // A running node that is being removed learns that before the others report it.
     else if (isRefilling || (voters.includes(nodeId) && !isArriving && !(wasReady && state === 'none')))
       needed.set(group, state);
   }
   const unheard = isUncertain && placement.hosts.includes(nodeId) ? pending : [];
-  return { needed, lost, missing, awaited: [...unheard, ...awaited] };
+  return { needed, lost, missing, stuck, awaited: [...unheard, ...awaited] };
 }
 
 /** Whether a fault of this node's replica of the group makes the node unready. */

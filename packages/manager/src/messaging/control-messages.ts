@@ -9,6 +9,7 @@
 import * as z from 'zod';
 import type { PathMatrix } from '../types.ts';
 import * as backup from './backup-schemas.ts';
+import { entryReportSchema, entryStepSchema } from './hold-schemas.ts';
 import * as recovery from './recovery-schemas.ts';
 import { catalogueSchema, shardSettingsSchema } from './catalogue-schemas.ts';
 import {
@@ -569,6 +570,13 @@ export const controlMessages = {
     from: nodes,
     request: json('recovery step', recovery.recoveryStepSchema, perGroupBytesMax),
     response: result(json('survivor report', recovery.survivorReportSchema, perGroupBytesMax)),
+  }),
+  /** Inspects, holds or skips an entry of a shard that ends the process, or never ends. */
+  entryStep: since('0.9', {
+    id: extended(187),
+    from: nodes,
+    request: json('step about an entry', entryStepSchema),
+    response: result(json('report about an entry', entryReportSchema)),
   }),
   /** A host asks the leader of a shard whether it may delete its replica: `placement/deletion/`. */
   deleteReplica: since('0.8', {

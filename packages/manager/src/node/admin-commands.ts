@@ -51,8 +51,10 @@ const bodies = {
     from: z.string().optional(),
     empty: z.boolean().optional(),
     overwrite: z.boolean().optional(),
+    skipEntry: z.int().min(1).optional(),
     confirm: z.string().optional(),
   }),
+  retry: z.strictObject({ group: group.unwrap() }),
   trace: z.strictObject({
     nodeId: z.string().min(1).max(128),
     file: z.string().max(128).nullable(),
@@ -110,6 +112,7 @@ export function adminCommands(manager: PortableManager): Readonly<Record<string,
       const recovered = confirm === code;
       return { ...(recovered ? await manager.recoverShard(plan, options) : plan), code, recovered };
     }),
+    '/retry-shard': call(bodies.retry, async (shard) => ({ retried: await manager.retryShard(shard.group) })),
     '/restart': (request, response) => restart(manager, request, response),
   };
 }

@@ -18,6 +18,7 @@ import type { CompleteLog } from './ports.ts';
 import { componentDefaults } from '../defaults.ts';
 import { mainLogSettings, type ManagerConfig } from '../config.ts';
 import type { LatencyWatch } from '../base/latency-watch.ts';
+import { ApplyGuard } from './containment/apply-guard.ts';
 import type { DiskProblems } from './disk-problems.ts';
 import { timedStorage } from './latency-adapter.ts';
 import { mainGroup, groupNameOf, raftGroups } from './durable-state.ts';
@@ -86,6 +87,7 @@ export interface ReplicatedMachine {
 
 export interface ShardStart extends ReplicatedMachine {
   readonly isCounted: boolean;
+  readonly isPlaced: () => boolean;
   /** Whether an empty log gets the founders of the main log. */
   readonly mayCofound: boolean;
 }
@@ -116,6 +118,8 @@ export interface LogsOptions {
 }
 
 type GroupPorts = Pick<RaftPorts, 'channel' | 'epochClock' | 'stateMachine'>;
+/** The groups that apply the application's commands, and run behind the `ApplyGuard`. */
+type DataPorts = GroupPorts & Pick<ShardStart, 'isPlaced'>;
 type GroupSettings = Pick<
   RaftConfigInput,
   'applyEveryMs' | 'commandBytesMax' | 'groupId' | 'logTailEntries' | 'quiesce' | 'snapshotEntries'
@@ -160,6 +164,7 @@ async function readAhead(
 ): Promise<{
   readonly isEmpty: boolean;
   readonly isRestored: boolean;
+  readonly lastIndex: number;
   readonly storage: RaftPorts['storage'];
 }> {
   let read: Outcome<RecoveredLog> | null = await new Promise<Outcome<RecoveredLog>>((done) =>
@@ -171,6 +176,7 @@ async function readAhead(
       log !== null &&
       log.base.index + log.entries.length === 0 &&
       (log.loss ?? log.storage?.loss) === undefined,
+    lastIndex: log === null ? 0 : log.base.index + log.entries.length,
     isRestored: log?.storage?.origin !== undefined && log.storage.log === 0,
     storage: {
       recover: (_groupId, done) => {
@@ -189,6 +195,7 @@ export class Logs {
   readonly #options: LogsOptions;
   /** The channel of one Raft group on the shared connections. */
   readonly channelOf: (groupId: number) => RaftChannel;
+  readonly guard: ApplyGuard;
   readonly #snapshotLimiter: SnapshotRateLimiter;
   #voters: readonly string[] | null;
   #firstTerm = 0;
@@ -198,7 +205,9 @@ export class Logs {
   constructor(options: LogsOptions) {
     this.#options = options;
     this.#voters = options.voters;
-    const { channel, config, machines, ports } = options;
+    const { channel, config, folder, logger, machines, ports } = options;
+    const groups = machines.map(({ group }) => group);
+    this.guard = new ApplyGuard({ clock: ports.clock, logger, disk: folder.disk, groups });
     // A single group has no messages of other groups to wait for.
     const lingerMs = config.quorum === undefined && machines.length === 1 ? 0 : undefined;
     this.channelOf = groupChannels(channel, { clock: ports.clock, lingerMs });
@@ -221,7 +230,7 @@ export class Logs {
         this.#voters.length > 1 ? 'warn' : 'info',
         'the Raft log is in memory only and is lost on restart: set dataDir to make it durable',
       );
-    const ports = { channel: this.channelOf(mainGroup), stateMachine };
+    const ports = { channel: this.channelOf(mainGroup), stateMachine, isPlaced: () => false };
     return this.#dataLog(
       await this.#start(raftGroups.data.folder, this.#dataSettings(mainGroup), ports, this.#wal, {
         ofEmptyLog: this.#voters,
@@ -286,7 +295,7 @@ export class Logs {
   async startShard(
     data: CompleteLog,
     ports: LogFolder['ports'],
-    { group, stateMachine, isCounted, mayCofound }: ShardStart,
+    { group, stateMachine, isCounted, isPlaced, mayCofound }: ShardStart,
   ): Promise<CompleteLog> {
     const channel = this.channelOf(group);
     const lineages = isCounted ? this.#options.targets?.lineages : null;
@@ -305,7 +314,7 @@ export class Logs {
     const raft = await this.#startIn(
       { ports },
       this.#dataSettings(group),
-      { channel, stateMachine, ...gated },
+      { channel, stateMachine, isPlaced, ...gated },
       detach,
       {
         ofEmptyLog: mayCofound ? this.#cofounders : [],
@@ -316,7 +325,7 @@ export class Logs {
     );
     const plain = this.#dataLog(raft);
     const log = lineages?.attach(group, plain, historyOf(raft)) ?? plain;
-    const target = isCounted ? this.#options.targets?.add(group, log) : undefined;
+    const target = isCounted ? this.#options.targets?.add(group, log, this.guard) : undefined;
     const following = this.follow(data, log, group, target);
     const stop = (): Promise<void> => {
       following.cancel();
@@ -373,7 +382,7 @@ export class Logs {
   async #start(
     name: string,
     settings: GroupSettings,
-    ports: GroupPorts,
+    ports: DataPorts | GroupPorts,
     wal: WalConfigInput | undefined,
     voters: InitialVoters,
   ): Promise<Raft> {
@@ -389,7 +398,7 @@ export class Logs {
   async #startIn(
     folder: Pick<LogFolder, 'ports'>,
     settings: GroupSettings,
-    group: GroupPorts,
+    group: DataPorts | GroupPorts,
     onStop: () => Promise<void>,
     { ofEmptyLog, derived, ofStoredLog = derived }: InitialVoters,
   ): Promise<Raft> {
@@ -399,7 +408,7 @@ export class Logs {
     const ignored = settings.commandBytesMax === undefined ? ['wal'] : ['wal', 'messageBytesMax'];
     const given = Object.entries(mainLogSettings(config)).filter(([name]) => !ignored.includes(name));
     const isData = groupId === mainGroup;
-    const { isEmpty, isRestored, storage } = await readAhead(
+    const { isEmpty, isRestored, lastIndex, storage } = await readAhead(
       fromTerm(folder.ports.storage, isData ? this.#firstTerm : 0),
       groupId,
     );
@@ -407,12 +416,18 @@ export class Logs {
     if (isData && isRestored) await this.#options.beforeRestoredStart?.();
     // Unlike a spread, an assignment also overrides a setting that was given by its former name.
     const merged = Object.assign(withStandardNames<object>(Object.fromEntries(given)), settings);
+    const guarded =
+      'isPlaced' in group
+        ? await this.guard.open(groupId, group.stateMachine, lastIndex, group.isPlaced)
+        : null;
     const raft = await Raft.start(
       { ...merged, nodeId, voters: [...(isEmpty ? ofEmptyLog : ofStoredLog)] },
       {
         ...folder.ports,
         storage,
-        ...group,
+        channel: group.channel,
+        ...(group.epochClock && { epochClock: group.epochClock }),
+        stateMachine: (guarded ?? group).stateMachine,
         snapshotLimiter: this.#snapshotLimiter,
         stalls: this.#options.stalls,
         seed: ports.seed(),
@@ -421,12 +436,16 @@ export class Logs {
         tracer,
         groupName: groupNameOf(groupId),
       },
-      () => {
+      async () => {
         if (isData) foundings.setMainLog(null);
         else foundings.setReplica(groupId, null);
-        return onStop();
+        await Promise.all([guarded?.stopped(), onStop()]);
       },
-    );
+    ).catch(async (error: unknown) => {
+      await guarded?.stopped();
+      throw error;
+    });
+    guarded?.started(() => raft.status());
     if (isData) decideFoundings(raft, foundings);
     else awaitFounding(raft, foundings, derived);
     return raft;

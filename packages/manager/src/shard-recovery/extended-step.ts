@@ -4,7 +4,7 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import { extended } from '../messaging/extended-types.ts';
 import { type ExtendedRecoveryStep, extendedRecoveryStepSchema } from '../messaging/recovery-schemas.ts';
 
-export type StepResult = ReturnType<typeof controlMessages.recoveryStep.response.decode>;
+type StepResult = ReturnType<typeof controlMessages.recoveryStep.response.decode>;
 
 export const extendedRecoveryStep: ControlMessage<ExtendedRecoveryStep, StepResult, '0.9'> = {
   ...controlMessages.recoveryStep,

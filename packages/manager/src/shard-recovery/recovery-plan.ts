@@ -14,6 +14,11 @@ export interface ShardRecoveryOptions extends Pick<CallOptions, 'signal'> {
   readonly empty?: boolean | undefined;
   /** Restores `backup` although the shard has a quorum. A majority of its voters must be reachable, and no node is revoked. Default: false. */
   readonly overwrite?: boolean | undefined;
+  /**
+   * The index of an entry that ends the process, or never ends. It is applied as an error, so all writes in it fail. A reachable replica
+   * must be stopped at it. The shard may have a quorum.
+   */
+  readonly skipEntry?: number | undefined;
 }
 
 /** A surviving replica, which may have been set aside. */
@@ -44,6 +49,14 @@ export interface ShardRecoveryPlan {
     | { readonly type: 'empty'; readonly nodeId: string; readonly lastIndex: 0; readonly timeMs: null };
   /** Only if the shard has a quorum: its voters, of which a majority must stop. */
   readonly stops?: readonly string[];
+  /** Only with `skipEntry`. */
+  readonly skip?: {
+    readonly index: number;
+    /** The nodes that have applied the entry. If there is one, the shard is recovered from it, and nothing is skipped. */
+    readonly appliedOn: readonly string[];
+    /** The nodes that are applying it. The recovery then only holds the replicas: restart these nodes in turn, and repeat it. */
+    readonly runningOn: readonly string[];
+  };
   /** The most advanced first. */
   readonly survivors: readonly ShardSurvivor[];
   /** The unreachable nodes that may have a replica. Their certificates are revoked. Make sure that they have stopped. */
@@ -67,7 +80,10 @@ export const refusal = (group: number, reason: string, advice: string): ClusterE
   });
 
 /** @throws ClusterError `MANAGER_RECOVERY_REFUSED` */
-export function checkChoices(group: number, { backup, empty, from, overwrite }: ShardRecoveryOptions): void {
+export function checkChoices(
+  group: number,
+  { backup, empty, from, overwrite, skipEntry }: ShardRecoveryOptions,
+): void {
   const [first, second] = [
     backup !== undefined && 'a backup',
     from !== undefined && 'a survivor',
@@ -75,6 +91,8 @@ export function checkChoices(group: number, { backup, empty, from, overwrite }: 
   ].filter((source) => source !== false);
   if (second !== undefined)
     throw refusal(group, `both ${first} and ${second} are given`, 'Choose one of them.');
+  if (skipEntry !== undefined && (backup !== undefined || empty === true))
+    throw refusal(group, `both ${first} and an entry to skip are given`, 'Choose one of them.');
   if (overwrite === true && backup === undefined)
     throw refusal(group, '`overwrite` is given without a backup', 'Pass `backup` (`--backup`) too.');
 }
@@ -169,16 +187,18 @@ export function hasQuorum(reports: SurvivorReports, log: string): boolean {
   );
 }
 
-/** What determines the writes that are lost. */
-export const premisesOf = ({ generation, log, source, stops }: ShardRecoveryPlan): string =>
-  JSON.stringify([
-    generation,
-    log,
-    source.lastIndex,
-    source.type === 'survivor' ? [source.log, source.lastTerm] : source.timeMs,
-    ...(source.type === 'empty' ? ['empty'] : []),
-    ...(stops === undefined ? [] : ['has a quorum']),
-  ]);
+/** What determines the writes that are lost. The log of a shard that is stuck at an entry keeps growing, so its end is not part of a skip. */
+export const premisesOf = ({ generation, log, skip, source, stops }: ShardRecoveryPlan): string =>
+  skip !== undefined
+    ? JSON.stringify([generation, log, 'skip', skip.index, skip.appliedOn.length > 0])
+    : JSON.stringify([
+        generation,
+        log,
+        source.lastIndex,
+        source.type === 'survivor' ? [source.log, source.lastTerm] : source.timeMs,
+        ...(source.type === 'empty' ? ['empty'] : []),
+        ...(stops === undefined ? [] : ['has a quorum']),
+      ]);
 
 /** Whether the current plan loses and revokes no more than the confirmed one. */
 export function isCoveredBy(current: ShardRecoveryPlan, confirmed: ShardRecoveryPlan): boolean {

@@ -6,6 +6,7 @@ import { managerError } from '../errors.ts';
 import type { NodeMembership } from '../membership/node-membership.ts';
 import { handleControl, settled } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import type { EntryReport, EntryStep } from '../messaging/hold-schemas.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { ExtendedRecoveryStep, RecoveryStep, SurvivorReport } from '../messaging/recovery-schemas.ts';
 import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
@@ -109,6 +110,23 @@ export function serveRecovery(parts: RecoveryServerParts, generations: Generatio
   };
 
   handleControl(messenger, extendedRecoveryStep, (request) => settled(nodeId, () => takeExtended(request)));
+  const takeAboutEntry = async (request: EntryStep): Promise<EntryReport> => {
+    const { group, index, log } = request;
+    const [host, { guard }] = [generations?.of(group), parts.shardHost];
+    if (host === undefined || guard === undefined) return cannotHost(group);
+    if (request.step === 'hold') await guard.hold(group, log, index);
+    else if (request.step === 'stage') {
+      const { directory: survivor, generation } = request;
+      await host.stage({ type: 'staged', generation, log, survivor }, (copy, setAside) =>
+        copy.recoverFrom(setAside.logIn(survivor), { nodeId, log }, index),
+      );
+    }
+    return { state: guard.stateOf(group, log, index), held: guard.heldEntry(group, log) };
+  };
+
+  handleControl(messenger, controlMessages.entryStep, (request) =>
+    settled(nodeId, () => takeAboutEntry(request)),
+  );
   handleControl(messenger, controlMessages.recoverySurvey, ({ group }) =>
     settled(nodeId, () => report(group)),
   );

@@ -1,15 +1,18 @@
 /** Carries out the effects of `shard-recovery.machine.ts` for one recovery. */
-import { type ClusterError, Prng } from '@cluster/core';
+import { assert, type ClusterError, Prng } from '@cluster/core';
 import { Deadline } from '../deadline.ts';
 import { asClusterError, codeOf, managerError } from '../errors.ts';
 import { type ControlMessage, unwrap } from '../messaging/control.ts';
 import { controlMessages } from '../messaging/control-messages.ts';
+import type { Settled } from '../messaging/control-schemas.ts';
+import type { EntryReport, EntryStep } from '../messaging/hold-schemas.ts';
 import { orThrow, tryControl } from '../messaging/peer-support.ts';
 import type { ExtendedRecoveryStep, RecoveryStep, SurvivorReport } from '../messaging/recovery-schemas.ts';
 import { Silence } from '../messaging/silence.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import { cannotHost } from '../replication/hosting/ports.ts';
-import { extendedRecoveryStep, type StepResult } from './extended-step.ts';
+import { extendedRecoveryStep } from './extended-step.ts';
+import { checkHeld, hostsAmong, skipOf, sourcesFor } from './entry-skip.ts';
 import type { Generations } from './generations.ts';
 import { QuorumStop } from './quorum-stop.ts';
 import {
@@ -85,7 +88,29 @@ export class RecoverySteps {
         { group, generation, log, recovery: this.#next.log },
         (...args) => this.#askExtended(...args),
       );
-    return { type: 'PLANNED', isAsConfirmed, hasQuorum: stops !== undefined };
+    return {
+      type: 'PLANNED',
+      isAsConfirmed,
+      hasQuorum: stops !== undefined,
+      skipsEntry: plan.skip !== undefined,
+    };
+  }
+
+  async holdReplicas(): Promise<ShardRecoveryEvent> {
+    const { group, log, skip: planned, survivors } = this.plan;
+    assert(planned !== undefined, 'only a plan with an entry to skip holds replicas');
+    const request = { step: 'hold', group, log, index: planned.index } as const;
+    const states = hostsAmong(survivors, log).map(
+      async (id) => [id, await this.#askAboutEntry(id, request, stepMs)] as const,
+    );
+    const skip = skipOf(planned.index, new Map(await Promise.all(states)));
+    checkHeld(planned, skip);
+    // A replica that has restarted may have to apply the entry again, which it has survived before.
+    this.plan = {
+      ...this.plan,
+      skip: { ...skip, appliedOn: [...new Set([...planned.appliedOn, ...skip.appliedOn])] },
+    };
+    return { type: 'HELD' };
   }
 
   async revokeHosts(): Promise<ShardRecoveryEvent> {
@@ -106,16 +131,22 @@ export class RecoverySteps {
   async stageLog(): Promise<ShardRecoveryEvent> {
     const { backup, from } = this.#options;
     const { generation, group, log } = this.#next;
-    const { source } = this.plan;
+    const { skip, source } = this.plan;
     const host = this.#generations?.of(group);
     if (source.type === 'survivor') {
       // A replica may have advanced between the survey and its stop.
       const stopped = survivorsIn(this.#fenced, source.log).filter(
         (one) => one.log === source.log && one.directory !== null,
       );
-      const best = bestSurvivor(group, stopped, from);
+      const best = bestSurvivor(
+        group,
+        skip === undefined ? stopped : sourcesFor(skip, source.log, stopped),
+        from,
+      );
       this.plan = { ...this.plan, source: { type: 'survivor', ...withoutDetails(best) } };
-      await this.#ask(best.nodeId, { ...this.#next, step: 'stage', directory: best.directory as string });
+      const request = { ...this.#next, step: 'stage', directory: best.directory as string } as const;
+      if (skip === undefined || skip.appliedOn.length > 0) await this.#ask(best.nodeId, request);
+      else await this.#askAboutEntry(best.nodeId, { ...request, index: skip.index }, copyTimeoutMs);
     } else if (host === undefined) await cannotHost(group);
     else {
       const [part, voter] = [
@@ -191,6 +222,10 @@ export class RecoverySteps {
     return this.#send(to, controlMessages.recoveryStep, request, copyTimeoutMs, this.#options.signal);
   }
 
+  #askAboutEntry(to: string, request: EntryStep, timeoutMs: number): Promise<EntryReport> {
+    return this.#send(to, controlMessages.entryStep, request, timeoutMs, this.#options.signal);
+  }
+
   /** A caller that aborts must not leave the shard paused. */
   #askExtended(
     to: string,
@@ -201,15 +236,15 @@ export class RecoverySteps {
     return this.#send(to, extendedRecoveryStep, request, timeoutMs, signal);
   }
 
-  async #send<Request extends { readonly step: string }>(
+  async #send<Request extends { readonly step: string }, Report>(
     to: string,
-    message: ControlMessage<Request, StepResult>,
+    message: ControlMessage<Request, Settled<Report>>,
     request: Request,
     timeoutMs: number,
     signal: AbortSignal | undefined,
-  ): Promise<SurvivorReport> {
+  ): Promise<Report> {
     const { context, messenger } = this.#parts;
-    const send = async (abort: AbortSignal | undefined): Promise<SurvivorReport> =>
+    const send = async (abort: AbortSignal | undefined): Promise<Report> =>
       unwrap(orThrow(await tryControl(messenger, to, message, request, { timeoutMs, signal: abort })));
     return (to === context.nodeId ? send(signal) : this.#silence.unlessSilent(to, signal, send)).catch(
       (cause: unknown) => {

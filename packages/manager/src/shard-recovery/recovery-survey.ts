@@ -15,6 +15,7 @@ import { groupLabel, groupName } from '../replication/fault-tolerance.ts';
 import { relationOf } from '../replication/lineage/descent.ts';
 import type { CompleteLog } from '../replication/ports.ts';
 import type { VoterReports } from '../replication/voter-reports.ts';
+import { checkNothingHeld, planSkip, sourcesFor } from './entry-skip.ts';
 import { checkSpaceToRestore, votersToStop } from './quorum-stop.ts';
 import {
   bestSurvivor,
@@ -59,7 +60,7 @@ export async function surveyShard(
   group: number,
   options: ShardRecoveryOptions,
 ): Promise<Survey> {
-  const { backup, empty = false, from, overwrite = false, signal } = options;
+  const { backup, empty = false, from, overwrite = false, signal, skipEntry } = options;
   const { catalogue, context, databases, logs } = parts;
   if (
     !databases.some((shard) => shard.group === group && shard.isCounted) ||
@@ -79,7 +80,11 @@ export async function surveyShard(
   const hosts = [...main.voters, ...main.learners];
   const restored = inBackup && shardInBackup(inBackup, group, log, main.log);
   const reports = await askNodes(parts, group, hosts, signal);
-  const isServing = hasQuorum(reports, log);
+  const skip =
+    skipEntry === undefined
+      ? undefined
+      : await planSkip(parts.messenger, { group, log }, skipEntry, reports, signal);
+  const isServing = skip === undefined && hasQuorum(reports, log);
   if (isServing && !overwrite)
     throw refusal(
       group,
@@ -100,12 +105,14 @@ export async function surveyShard(
   const survivors = survivorsIn(reports, log);
   const running = survivors.flatMap((one) => (one.log === log && one.directory === null ? one.nodeId : []));
   if (empty) checkNoSurvivor(group, survivors, log);
+  if (!restored && !empty && !skip) await checkNothingHeld(parts.messenger, { group, log }, survivors);
+  const sources = skip === undefined ? survivors : sourcesFor(skip, log, survivors);
   const forks = restored || empty ? [] : await forksAmong(parts, group, running, signal);
   const source: ShardRecoveryPlan['source'] = restored
     ? { type: 'backup', nodeId: context.nodeId, lastIndex: restored.index, timeMs: restored.timeMs }
     : empty
       ? { type: 'empty', nodeId: context.nodeId, lastIndex: 0, timeMs: null }
-      : { type: 'survivor', ...withoutDetails(bestSurvivor(group, survivors, from, forks)) };
+      : { type: 'survivor', ...withoutDetails(bestSurvivor(group, sources, from, forks)) };
   if (!hosts.includes(source.nodeId))
     throw refusal(
       group,
@@ -135,6 +142,7 @@ export async function surveyShard(
       log,
       source,
       ...(stops && { stops }),
+      ...(skip && { skip }),
       survivors: survivors.map(withoutDetails),
       revokes,
       withoutQuorum: [...new Set(withoutQuorum)],

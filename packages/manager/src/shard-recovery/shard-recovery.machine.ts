@@ -14,10 +14,15 @@ import { setup } from 'xstate';
 export type ShardRecoveryEvent =
   | { readonly type: 'CONFIRMED' }
   /** `isAsConfirmed`: the current plan risks nothing that the operator has not seen. */
-  | { readonly type: 'PLANNED'; readonly isAsConfirmed: boolean; readonly hasQuorum: boolean }
+  | {
+      readonly type: 'PLANNED';
+      readonly isAsConfirmed: boolean;
+      readonly hasQuorum: boolean;
+      readonly skipsEntry: boolean;
+    }
   /** `isMajority`: of the current voters. */
   | { readonly type: 'PAUSED' | 'STOPPED'; readonly isMajority: boolean }
-  | { readonly type: 'REVOKED' | 'FENCED' | 'STAGED' | 'RECORDED' | 'INSTALLED' | 'CANCELLED' }
+  | { readonly type: 'HELD' | 'REVOKED' | 'FENCED' | 'STAGED' | 'RECORDED' | 'INSTALLED' | 'CANCELLED' }
   | { readonly type: 'STEP_FAILED'; readonly code: string };
 
 /** Replaces a shard by a new generation. */
@@ -26,11 +31,13 @@ export const shardRecoveryMachine = setup({
   guards: {
     isAsConfirmed: ({ event }) => event.type === 'PLANNED' && event.isAsConfirmed,
     isConfirmedWithQuorum: ({ event }) => event.type === 'PLANNED' && event.isAsConfirmed && event.hasQuorum,
+    isConfirmedSkip: ({ event }) => event.type === 'PLANNED' && event.isAsConfirmed && event.skipsEntry,
     majorityHasPaused: ({ event }) => event.type === 'PAUSED' && event.isMajority,
     majorityHasStopped: ({ event }) => event.type === 'STOPPED' && event.isMajority,
   },
   actions: {
     planAgain: effect(),
+    holdReplicas: effect(),
     revokeHosts: effect(),
     setReplicasAside: effect(),
     stageLog: effect(),
@@ -62,11 +69,18 @@ export const shardRecoveryMachine = setup({
       on: {
         PLANNED: [
           { guard: 'isConfirmedWithQuorum', target: 'preparing' },
+          { guard: 'isConfirmedSkip', target: 'holding' },
           { guard: 'isAsConfirmed', target: 'revoking' },
           { target: 'idle', actions: 'reportOutdatedPlan' },
         ],
         STEP_FAILED: { target: 'idle', actions: 'reportRefusal' },
       },
+    },
+    holding: {
+      description:
+        'Every reachable replica is durably held before the entry to skip. The step fails while one is applying it, or if one has just finished it.',
+      entry: 'holdReplicas',
+      on: { HELD: 'revoking' },
     },
     revoking: {
       description:

@@ -70,6 +70,25 @@ export class ShardRecovery {
     }
   }
 
+  /** Ends the hold of the local replica, and opens it again if it has failed. @returns whether it was held or had failed. */
+  async retry(group: number): Promise<boolean> {
+    const { context, shardHost } = this.#parts;
+    if (this.#generations?.of(group) === undefined)
+      throw refusal(
+        group,
+        'this node does not host it as a shard of `shards: { count, open }` in a data directory',
+        'Restart the node instead.',
+      );
+    return shardHost.exclusively(group, async (replica) => {
+      const wasHeld = (await shardHost.guard?.release(group)) === true;
+      if (shardHost.stateOf(group) !== 'failed') return wasHeld;
+      context.logger.log('info', 'retrying a failed replica', { group });
+      await replica.close();
+      await replica.open();
+      return true;
+    });
+  }
+
   stop(): void {
     this.#stopping.abort();
     this.#generations?.stop();
@@ -95,6 +114,7 @@ export class ShardRecovery {
       name: `shardRecovery:${group}`,
       completions: {
         PLANNED: ['planAgain'],
+        HELD: ['holdReplicas'],
         REVOKED: ['revokeHosts'],
         FENCED: ['setReplicasAside'],
         STAGED: ['stageLog'],
@@ -133,7 +153,12 @@ export class ShardRecovery {
       return reject(managerError('MANAGER_RECOVERY_UNFINISHED', message, { cause, stateChanged: true }));
     }
     if (type === 'reportRecovered') {
-      const { generation, inDoubt, revokes, source } = steps.plan;
+      const { generation, inDoubt, revokes, skip, source } = steps.plan;
+      if (skip?.appliedOn.length === 0)
+        logger.log('warn', 'skipped an entry of a shard: its writes have failed', {
+          group,
+          index: skip.index,
+        });
       logger.log('warn', 'recovered a shard: later writes are lost', {
         group,
         generation: generation + 1,

@@ -123,6 +123,7 @@ describe('readiness', () => {
       needed: new Map(),
       lost: [group],
       missing: [],
+      stuck: [],
       awaited: [],
     });
   });

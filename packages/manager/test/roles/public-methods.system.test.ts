@@ -70,6 +70,7 @@ const refusesRecovery: Check = async ({ manager }) => {
   const refusal = { code: 'MANAGER_RECOVERY_REFUSED', message: expect.stringContaining('count, open') };
   expect(await errorOf(manager.planShardRecovery(shard.group))).toMatchObject(refusal);
   expect(await errorOf(manager.recoverShard(samplePlan))).toMatchObject(refusal);
+  expect(await errorOf(manager.retryShard(shard.group))).toMatchObject(refusal);
 };
 
 const echoes: Check = async ({ manager, id }) => {
@@ -262,6 +263,7 @@ const table: Readonly<Record<string, Check>> = {
   },
   planShardRecovery: refusesRecovery,
   recoverShard: refusesRecovery,
+  retryShard: refusesRecovery,
 
   'sessions.serve': async ({ manager, key }) =>
     expect(decode(await manager.sessions.call(key, encode('')))).toBe('1'),

@@ -56,7 +56,7 @@ export const uncalledMethods: Readonly<Record<string, readonly string[]>> = {
   ],
   'It needs counted shards, which the `placement` world covers.': of(
     'manager',
-    'planShardRecovery recoverShard',
+    'planShardRecovery recoverShard retryShard',
   ),
   'It only reads the catalogue of shards, which the `catalogue` world covers.': [
     ...of('manager', 'shards shardOf'),

@@ -6,6 +6,13 @@ import { line } from '../safe-output.ts';
 import { type ShardFlag, shardOfRunning } from '../shard-flag.ts';
 import { renderJson } from '../table.ts';
 import { withElapsedTime } from '../transfer.ts';
+import { usageError } from '../usage.ts';
+
+/** `--skip-entry [group:]index` */
+export interface EntryFlag {
+  readonly group: number | undefined;
+  readonly index: number;
+}
 
 export interface ShardOptions {
   readonly data: string;
@@ -14,6 +21,7 @@ export interface ShardOptions {
   readonly from?: string;
   readonly empty?: boolean;
   readonly overwrite?: boolean;
+  readonly skipEntry?: EntryFlag;
   readonly confirm?: string;
   readonly json?: boolean;
 }
@@ -26,16 +34,19 @@ const lookupMs = 30_000;
 export async function recoverShard(
   { out, err }: Pick<Context, 'err' | 'out'>,
   shard: ShardFlag,
-  { backup, confirm, data, empty, from, json, overwrite }: ShardOptions,
+  { backup, confirm, data, empty, from, json, overwrite, skipEntry }: ShardOptions,
 ): Promise<number> {
   const { askRunning } = await import('@cluster/manager/node');
   const { group, name } = await shardOfRunning(data, shard, lookupMs);
+  if ((skipEntry?.group ?? group) !== group)
+    throw usageError(`--skip-entry names Raft group ${skipEntry?.group}, but --shard is ${name}`, 'recover');
   const request = askRunning(data, '/recover-shard', {
     group,
     backup: backup && resolve(backup),
     from,
     empty,
     overwrite,
+    skipEntry: skipEntry?.index,
     confirm,
   });
   const response = JSON.parse(
@@ -47,9 +58,41 @@ export async function recoverShard(
   return response.recovered ? 0 : 1;
 }
 
+/** `--retry`. @returns the exit code, which is 0 only if the replica was held or had failed. */
+export async function retryShard(
+  { out }: Pick<Context, 'out'>,
+  shard: ShardFlag,
+  { data, json }: ShardOptions,
+): Promise<number> {
+  const { askRunning } = await import('@cluster/manager/node');
+  const { group, name } = await shardOfRunning(data, shard, lookupMs);
+  const { retried } = JSON.parse(await askRunning(data, '/retry-shard', { group })) as {
+    readonly retried: boolean;
+  };
+  if (json) out(renderJson({ group, retried }));
+  else
+    out(
+      retried
+        ? line`This node runs its replica of ${name} again.`
+        : line`This node has no held or failed replica of ${name}. Nothing has changed.`,
+    );
+  return retried ? 0 : 1;
+}
+
+function* skipLines(
+  { appliedOn, index, runningOn }: NonNullable<Response['skip']>,
+  recovered: boolean,
+): Generator<string> {
+  yield appliedOn.length > 0
+    ? line`Entry ${index} ${recovered ? 'was' : 'will'} not ${recovered ? '' : 'be '}skipped, because it is applied on ${appliedOn.join(', ')}.`
+    : line`Entry ${index} ${recovered ? 'was' : 'will be'} skipped. An entry can hold the writes of several clients, and all of them fail.`;
+  if (runningOn.length > 0)
+    yield line`It is running on ${runningOn.join(', ')}, and cannot be interrupted. So this plan only holds the replicas before it. Then restart those nodes one at a time, and repeat the command.`;
+}
+
 function* linesOf(
   name: string,
-  { code, inDoubt, log, recovered, revokes, source, stops, survivors, withoutQuorum }: Response,
+  { code, inDoubt, log, recovered, revokes, skip, source, stops, survivors, withoutQuorum }: Response,
 ): Generator<string> {
   for (const one of survivors)
     yield line`${one.nodeId} has a replica up to entry ${one.lastIndex} of term ${one.lastTerm}${one.log === log ? '' : `, of another generation (log ID ${one.log})`}.`;
@@ -60,6 +103,7 @@ function* linesOf(
   yield source.type === 'empty'
     ? line`${name} ${recovered ? 'was' : 'will be'} started empty. All its data is lost, including its schema.`
     : line`${name} ${recovered ? 'was' : 'will be'} recovered from ${origin}. Writes after entry ${source.lastIndex} are lost, even if they were acknowledged.`;
+  if (skip !== undefined) yield* skipLines(skip, recovered);
   if (stops !== undefined && !recovered)
     yield line`Warning: ${name} has a quorum. Its replicas on ${stops.join(', ')} will be stopped, and all its tenants lose their writes since the backup. No node is revoked.`;
   if (revokes.length > 0)

@@ -1,5 +1,5 @@
 import { dirname, join, resolve } from 'node:path';
-import { Command, Option } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { withElapsedTime } from '../transfer.ts';
 import { integers, usageError, words } from '../usage.ts';
@@ -8,15 +8,25 @@ import { shardsAdvice } from '../shard-text.ts';
 import { openSurvivingDatabase } from '../surviving-database.ts';
 import { shardOption } from '../shard-flag.ts';
 import { onNode } from './operate.ts';
-import { recoverShard, type ShardOptions } from './recover-shard.ts';
+import { type EntryFlag, recoverShard, retryShard, type ShardOptions } from './recover-shard.ts';
 
 interface Options extends ShardOptions {
+  readonly retry?: boolean;
   readonly to?: string;
   readonly id?: string;
   readonly voters?: readonly string[];
   readonly shards?: readonly number[];
   readonly databases?: readonly string[];
   readonly json?: boolean;
+}
+
+function entryFlag(text: string): EntryFlag {
+  const [, group, index] = /^(?:(\d{1,5}):)?([1-9]\d{0,15})$/.exec(text) ?? [];
+  if (!Number.isSafeInteger(Number(index)))
+    throw new InvalidArgumentError(
+      'Expected an index, such as 5211, or a Raft group and an index, such as 3:5211.',
+    );
+  return { group: group === undefined ? undefined : Number(group), index: Number(index) };
 }
 
 const placedAdvice = (nodeId: string, dataDir: string, voter: string): string =>
@@ -72,14 +82,33 @@ export const recoverCommand: MakeCommand = ({ out, err }, done) =>
       ]),
     )
     .addOption(
+      new Option(
+        '--skip-entry <[group:]index>',
+        'apply this entry as an error, because it ends the process or never ends (default group: that of --shard, or the main group)',
+      )
+        .argParser(entryFlag)
+        .conflicts(['backup', 'empty', 'overwrite']),
+    )
+    .addOption(
+      new Option('--retry', "with --shard: open this node's held or failed replica again").conflicts([
+        'to',
+        'from',
+        'backup',
+        'empty',
+        'overwrite',
+        'skipEntry',
+        'confirm',
+      ]),
+    )
+    .addOption(
       new Option('--confirm <code>', 'with --shard: carry out the plan that has this code').conflicts('to'),
     )
     .action(async (dataDirs: string[], options: Options) => {
-      const { to: dataDir, id: nodeId, shard, shards, databases = [], json } = options;
+      const { to: dataDir, id: nodeId, shard, shards, databases = [], json, retry, skipEntry } = options;
       if (shard !== undefined) {
         if (dataDirs.length > 0)
           throw usageError('--shard works on a running node: pass its directory as --data', 'recover');
-        return done(await recoverShard({ out, err }, shard, options));
+        return done(await (retry ? retryShard : recoverShard)({ out, err }, shard, options));
       }
       if (dataDir === undefined)
         throw usageError("Required option '--to <dataDir>' not specified", 'recover');
@@ -96,6 +125,7 @@ export const recoverCommand: MakeCommand = ({ out, err }, done) =>
         dataDir,
         nodeId,
         voters,
+        skipEntry: skipEntry && { groupId: skipEntry.group ?? 0, index: skipEntry.index },
         openStateMachine: async (source, { groupId }, scratch) => {
           const given = databases[groups.indexOf(groupId)];
           const recorded = (await databaseDirectoriesOf(source)).get(groupId);
@@ -112,14 +142,25 @@ export const recoverCommand: MakeCommand = ({ out, err }, done) =>
       });
       const logs = await withElapsedTime('recovering', err, recovery);
       for (const loss of losses) err(line`Warning: ${loss}`);
+      for (const { skip } of logs)
+        for (const path of skip?.unchecked ?? [])
+          err(
+            line`Warning: the database of ${path} cannot be read, so it is unknown whether it has applied entry ${skip?.index}.`,
+          );
       if (json) out(`${JSON.stringify({ dataDir, nodeId, voters, logs, losses })}\n`);
       else {
-        for (const { groupId, best, found } of logs) {
+        for (const { groupId, best, found, skip } of logs) {
           for (const { dataDir: path, lastIndex, lastTerm } of found)
             out(line`Raft group ${groupId} in ${path} ends with entry ${lastIndex} of term ${lastTerm}`);
           out(
             line`Raft group ${groupId} is recovered from ${best.dataDir}. Writes after entry ${best.lastIndex} of term ${best.lastTerm} are lost, even if they were acknowledged.`,
           );
+          if (skip !== undefined)
+            out(
+              skip.appliedIn.length > 0
+                ? line`Entry ${skip.index} is not skipped, because it is applied in ${skip.appliedIn.join(', ')}.`
+                : line`Entry ${skip.index} is skipped. An entry can hold the writes of several clients, and all of them fail.`,
+            );
         }
         out(
           plan.addFiles !== undefined

@@ -82,7 +82,7 @@ export function voteChecks({ log, logFailure, nodeId, reports, shards, voters }:
 
 export function placedShardChecks({ shards }: RaftInput): HealthCheck[] {
   if (shards === null) return [];
-  const { awaited, lost, missing, needed } = shards;
+  const { awaited, lost, missing, needed, stuck } = shards;
   const named = (all: readonly string[]): string =>
     all.slice(0, groupsNamedMax).join(', ') +
     (all.length > groupsNamedMax ? ` and ${all.length - groupsNamedMax} more` : '');
@@ -106,6 +106,11 @@ export function placedShardChecks({ shards }: RaftInput): HealthCheck[] {
       lost.length === 0
         ? null
         : `no quorum of replicas is reachable for ${named(lost)}: see \`cluster shards\``,
+      false,
+    ),
+    ...failure(
+      'database',
+      stuck.length === 0 ? null : `no replica of ${named(stuck)} gets past an entry: see the log output`,
       false,
     ),
   ];

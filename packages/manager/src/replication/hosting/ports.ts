@@ -2,6 +2,7 @@
 import type { Disk } from '@cluster/core';
 import type { OpenGroup, StoredPosition } from '../raft-adapter.ts';
 import { managerError } from '../../errors.ts';
+import type { ApplyGuard } from '../containment/apply-guard.ts';
 
 /**
  * - `open`: the replica runs, whether or not this node is in the shard's configuration.
@@ -40,6 +41,8 @@ export interface ShardFiles {
 export interface ShardHostComponent {
   /** The data directory. Touch the files of a shard only while its replica is held and closed. */
   readonly files?: ShardFiles;
+  /** Holds replicas before an entry that ends the process, or never ends. */
+  readonly guard?: Pick<ApplyGuard, 'heldEntry' | 'hold' | 'isStuck' | 'release' | 'stateOf'>;
   stateOf(group: number): HostedState;
   /** The groups that are not absent. */
   stored(): readonly number[];

@@ -6,6 +6,7 @@ import { describeError, type Logger, type MetricsRegistry, toPromise } from '@cl
 import type { StateMachine } from '@cluster/transactions';
 import { asClusterError } from '../../errors.ts';
 import type { CatalogueComponent } from '../catalogue/ports.ts';
+import type { ApplyGuard } from '../containment/apply-guard.ts';
 import type { CompleteLog } from '../ports.ts';
 import type { Logs, NodeFolder } from '../raft-groups.ts';
 import type { Shard } from '../shard.ts';
@@ -30,7 +31,7 @@ export interface ShardHostOptions {
   /** Without the main database. */
   readonly shards: readonly Shard[];
   readonly folder: Pick<NodeFolder, 'databases' | 'disk' | 'shardDirectories'>;
-  readonly logs: Pick<Logs, 'openShardFolder' | 'startShard'>;
+  readonly logs: Pick<Logs, 'guard' | 'openShardFolder' | 'startShard'>;
   readonly catalogue: Pick<CatalogueComponent, 'hostsEveryShard' | 'onChange'>;
   readonly slotOf: (group: number) => LogSlot;
   /** The state machine for a replica on the shard's current database. */
@@ -92,6 +93,10 @@ export class ShardHost implements ShardHostComponent {
 
   get files(): ShardFiles {
     return { disk: this.#options.folder.disk, directories: this.#directories };
+  }
+
+  get guard(): ApplyGuard {
+    return this.#options.logs.guard;
   }
 
   stateOf(group: number): HostedState {
@@ -171,7 +176,7 @@ export class ShardHost implements ShardHostComponent {
     signal: AbortSignal,
     isStored: boolean,
   ): HostedReplica {
-    const { folder, logger, logs, machineOf, metrics, slotOf } = this.#options;
+    const { catalogue, folder, logger, logs, machineOf, metrics, slotOf } = this.#options;
     const { group, isCounted } = shard;
     return new HostedReplica({
       shard,
@@ -184,7 +189,9 @@ export class ShardHost implements ShardHostComponent {
       isStored,
       start: async (ports, mayCofound) => {
         if (isCounted) await folder.databases?.bind(group);
-        return logs.startShard(data, ports, { group, stateMachine: machineOf(shard), isCounted, mayCofound });
+        const isPlaced = (): boolean => isCounted && !catalogue.hostsEveryShard;
+        const stateMachine = machineOf(shard);
+        return logs.startShard(data, ports, { group, stateMachine, isCounted, isPlaced, mayCofound });
       },
       onChange: () => {
         if (['closed', 'absent'].includes(this.stateOf(group)))

@@ -9,8 +9,11 @@ import { tryControl } from '../../messaging/peer-support.ts';
 import type { MessengerComponent } from '../../messaging/ports.ts';
 import type { ConfigurationId, TargetRequest } from '../../messaging/target-schemas.ts';
 import type { CatalogueComponent } from '../catalogue/ports.ts';
+import type { ApplyGuard } from '../containment/apply-guard.ts';
+import { heldEntries } from '../containment/held-entries.ts';
 import { requestReplica } from '../hosting/replica-requests.ts';
 import type { CompleteLog, CompleteStatus } from '../ports.ts';
+import { silentMembers } from '../successors.ts';
 import type { Target } from './next-step.ts';
 
 export interface ShardTargetOptions {
@@ -23,6 +26,8 @@ export interface ShardTargetOptions {
   /** This node's `shards.replicas` is a number, whether or not that is in effect. */
   readonly expectsPlacement: boolean;
 }
+
+export type TargetGuard = Pick<ApplyGuard, 'isInLog' | 'isStuck'>;
 
 const call = { timeoutMs: 3000, failFast: true };
 /** A host that only stalls should keep its transactions. A lost connection ends the request earlier. */
@@ -44,6 +49,7 @@ export class ShardTarget {
   readonly #group: number;
   readonly #log: CompleteLog;
   readonly #options: ShardTargetOptions;
+  readonly #guard: TargetGuard | undefined;
   readonly close: () => void;
   /** Why the last step did not succeed. */
   problem: string | null = null;
@@ -54,7 +60,14 @@ export class ShardTarget {
   readonly #opening = new Set<string>();
   #nextOpeningMs = -Infinity;
 
-  constructor(group: number, log: CompleteLog, options: ShardTargetOptions, onClose: () => void) {
+  constructor(
+    group: number,
+    log: CompleteLog,
+    options: ShardTargetOptions,
+    onClose: () => void,
+    guard?: TargetGuard,
+  ) {
+    this.#guard = guard;
     this.#group = group;
     this.#log = log;
     this.#options = options;
@@ -122,11 +135,28 @@ export class ShardTarget {
   /** Asks a node to open a replica. @returns why it must not be added; null if it may. */
   async open(nodeId: string): Promise<string | null> {
     const { catalogue, messenger } = this.#options;
+    const hazard = await this.#hazardFor(nodeId);
+    if (hazard !== null) return hazard;
     const problem = await requestReplica(messenger, nodeId, {
       group: this.#group,
       log: this.#log.status().log ?? '',
     });
     return catalogue.draining.includes(nodeId) ? `${nodeId} is being drained` : problem;
+  }
+
+  /** A new member would get the entry that has stopped another replica, and so would the host that replaces it in turn. */
+  async #hazardFor(nodeId: string): Promise<string | null> {
+    const [{ messenger }, group, guard] = [this.#options, this.#group, this.#guard];
+    const status = this.#log.status();
+    if (guard === undefined || [...status.voters, ...status.learners].includes(nodeId)) return null;
+    if (guard.isStuck(group)) return `the leader ${status.leaderId} is still applying a long entry`;
+    const silent = silentMembers(status).filter((id) => messenger.isConnected(id));
+    const held = (await heldEntries(messenger, silent, { group, log: status.log ?? '' })).find(({ index }) =>
+      guard.isInLog(group, index),
+    );
+    return held === undefined
+      ? null
+      : `${held.nodeId} is held before entry ${held.index}, which a new replica would apply too: see its log output`;
   }
 
   /** A wiped host has no replica that could respond to Raft. */

@@ -6,7 +6,7 @@ import type { MessengerComponent } from '../../messaging/ports.ts';
 import { groupName, replicaIn } from '../fault-tolerance.ts';
 import type { ShardLineages } from '../lineage/shard-lineages.ts';
 import type { CompleteLog } from '../ports.ts';
-import { ShardTarget, type ShardTargetOptions } from './shard-target.ts';
+import { ShardTarget, type ShardTargetOptions, type TargetGuard } from './shard-target.ts';
 
 export class ShardTargets {
   /** Null unless `shards.replicas` is a number. */
@@ -20,10 +20,16 @@ export class ShardTargets {
   }
 
   /** Call it when a replica has opened. */
-  add(group: number, log: CompleteLog): ShardTarget {
-    const target: ShardTarget = new ShardTarget(group, log, this.#options, () => {
-      if (this.of(group) === target) this.#open.delete(group);
-    });
+  add(group: number, log: CompleteLog, guard?: TargetGuard): ShardTarget {
+    const target: ShardTarget = new ShardTarget(
+      group,
+      log,
+      this.#options,
+      () => {
+        if (this.of(group) === target) this.#open.delete(group);
+      },
+      guard,
+    );
     this.#open.set(group, target);
     return target;
   }

@@ -40,6 +40,7 @@ const phrases: ReadonlyMap<string, string> = new Map(
     },
     'manager.shardRecovery': {
       planning: 'checks the recovery plan',
+      holding: 'holds the replicas before the entry to skip',
       revoking: 'revokes the unreachable hosts',
       fencing: 'sets the surviving replicas aside',
       staging: 'writes the new Raft log',

@@ -1,0 +1,375 @@
+/**
+ * Keeps an entry that ends the process from ending it at every restart.
+ *
+ * Only entries on the local disk are applied, so the culprit is among those that a replica has at its start. A group is *suspect* from an
+ * unclean restart until it has applied them. From the second such restart, it applies them one by one behind a durable marker, and one
+ * replica at a time. A marker that is found at the start names the entry. A placed replica is then *held*: it votes as usual, and fails
+ * when it reaches that entry. Any other group only logs it, because its failure would restart the process anyway.
+ *
+ * A kill during a long, healthy write leaves the same marker. So nothing is skipped here, and an operator can release a hold.
+ */
+import {
+  type Clock,
+  ClusterError,
+  describeError,
+  type Disk,
+  type Done,
+  type Logger,
+  type TimerHandle,
+} from '@cluster/core';
+import { complete, isPromise, wrapStateMachine } from '@cluster/core/support';
+import type { StateMachine } from '@cluster/transactions';
+import { managerError } from '../../errors.ts';
+import type { EntryReport } from '../../messaging/hold-schemas.ts';
+import { numberedShard } from '../catalogue/catalogue.ts';
+import { type EntryHold, GuardFile, type GuardState, type MarkedEntry } from './guard-file.ts';
+import { type Batch, splitBatch } from './split-batch.ts';
+
+export interface ApplyGuardOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly disk: Disk;
+  /** The main group and the shards. */
+  readonly groups: readonly number[];
+}
+
+interface ReplicaStatus {
+  readonly log?: string | null | undefined;
+  readonly firstIndex: number;
+  readonly appliedIndex: number;
+  readonly lastIndex: number;
+}
+
+/** One replica, from its start to its stop. */
+export interface GuardedReplica {
+  readonly stateMachine: StateMachine;
+  started(status: () => ReplicaStatus): void;
+  /** Idempotent. The stop of the last replica is a clean stop. */
+  stopped(): Promise<void>;
+}
+
+interface Replica {
+  readonly group: number;
+  readonly isPlaced: () => boolean;
+  /** The end of its Raft log at the start. */
+  readonly replayIndex: number;
+  status: (() => ReplicaStatus) | null;
+  appliedIndex: number;
+  /** The batch in flight, or the one that has failed. */
+  batch: Batch | null;
+  /** Null once that batch has failed. */
+  beganMs: number | null;
+  isStopped: boolean;
+}
+
+type Results = readonly Uint8Array[];
+
+const guardedFromRestart = 2;
+/** An endless entry must not keep the other replicas from their replay. A death is then blamed on the newest marker. */
+const turnMsMax = 5000;
+/** A replica that has spent this long on one batch is stuck. */
+export const stuckMs = 5000;
+/** A state machine is not told of entries without commands, so the end of a replay is polled. */
+const pollMs = 250;
+
+export class ApplyGuard {
+  readonly #options: ApplyGuardOptions;
+  readonly #file: GuardFile;
+  readonly #replicas = new Map<number, Replica>();
+  readonly #restarts = new Map<number, number>();
+  readonly #holds = new Map<number, EntryHold>();
+  readonly #markers = new Set<MarkedEntry>();
+  /** The marker of the last process, until its group opens. */
+  #blamed: MarkedEntry | null = null;
+  #loaded: Promise<void> | null = null;
+  #turn: Promise<void> = Promise.resolve();
+  #timer: TimerHandle | null = null;
+  #hasWarned = false;
+
+  constructor(options: ApplyGuardOptions) {
+    this.#options = options;
+    this.#file = new GuardFile(options.disk, () => this.#state);
+  }
+
+  /** @param replayIndex the last index of the stored Raft log. */
+  async open(
+    group: number,
+    inner: StateMachine,
+    replayIndex: number,
+    isPlaced: () => boolean,
+  ): Promise<GuardedReplica> {
+    await (this.#loaded ??= this.#load());
+    const replica: Replica = {
+      group,
+      isPlaced,
+      replayIndex,
+      status: null,
+      appliedIndex: 0,
+      batch: null,
+      beganMs: null,
+      isStopped: false,
+    };
+    const isFirst = this.#replicas.size === 0;
+    this.#replicas.set(group, replica);
+    // A full disk must not keep a node from starting.
+    if (isFirst) await this.#file.write().catch(() => undefined);
+    if (this.#blamed?.group === group) this.#reportBlamed(replica, this.#blamed);
+    return {
+      stateMachine: this.#guarded(replica, inner),
+      started: (status) => {
+        replica.status = status;
+        this.#checkReplays();
+      },
+      stopped: () => this.#close(replica),
+    };
+  }
+
+  /** Whether the replica has spent `stuckMs` on the batch in flight. */
+  isStuck(group: number): boolean {
+    const beganMs = this.#replicas.get(group)?.beganMs ?? Infinity;
+    return this.#options.clock.nowMs() - beganMs >= stuckMs;
+  }
+
+  /** Whether a new replica would get this entry from the local Raft log, instead of a snapshot. */
+  isInLog(group: number, index: number): boolean {
+    return index >= (this.#replicas.get(group)?.status?.().firstIndex ?? 0);
+  }
+
+  /** The entry of the log with this ID that the replica does not apply; null if there is none. */
+  heldEntry(group: number, log: string): number | null {
+    const hold = this.#holdIn(group, log);
+    return hold === undefined || hold.reason === 'applied' ? null : hold.index;
+  }
+
+  stateOf(group: number, log: string, index: number): EntryReport['state'] {
+    const hold = this.#holdIn(group, log);
+    const open = this.#replicas.get(group);
+    const replica = open !== undefined && (logOf(open) ?? log) === log ? open : undefined;
+    if (index <= Math.max(replica?.appliedIndex ?? 0, hold?.reason === 'applied' ? hold.index : 0))
+      return 'applied';
+    if (replica?.batch?.entries.some((entry) => entry.index === index) === true)
+      return replica.beganMs === null ? 'failed' : 'applying';
+    return hold?.index === index ? 'held' : 'pending';
+  }
+
+  /** Durably keeps the replica from starting to apply this entry. A hold before an earlier entry stays. */
+  async hold(group: number, log: string, index: number): Promise<void> {
+    await (this.#loaded ??= this.#load());
+    const reason = this.stateOf(group, log, index) === 'applied' ? 'applied' : 'held';
+    if ((this.heldEntry(group, log) ?? index) >= index) this.#holds.set(group, { group, index, log, reason });
+    await this.#file.write();
+  }
+
+  /** Durably ends the hold. The replica has to be opened again if it has failed. @returns whether there was one. */
+  async release(group: number): Promise<boolean> {
+    if ((this.#holds.get(group)?.reason ?? 'applied') === 'applied') return false;
+    this.#holds.delete(group);
+    await this.#file.write();
+    return true;
+  }
+
+  #holdIn(group: number, log: string | null): EntryHold | undefined {
+    const hold = this.#holds.get(group);
+    return hold !== undefined && (log === null || (hold.log ?? log) === log) ? hold : undefined;
+  }
+
+  get #state(): GuardState {
+    return {
+      isRunning: this.#replicas.size > 0,
+      restarts: [...this.#restarts],
+      markers: [...this.#markers],
+      holds: [...this.#holds.values()],
+    };
+  }
+
+  async #load(): Promise<void> {
+    const stored = await this.#file.read().catch((error: unknown) => this.#warn(error));
+    if (!stored) return;
+    const before = new Map(stored.restarts);
+    for (const group of this.#options.groups) {
+      const restarts = Math.min((before.get(group) ?? 0) + Number(stored.isRunning), guardedFromRestart);
+      if (restarts > 0) this.#restarts.set(group, restarts);
+    }
+    for (const hold of stored.holds) this.#holds.set(hold.group, hold);
+    this.#blamed = stored.markers.at(-1) ?? null;
+    if (this.#blamed !== null && this.#holds.get(this.#blamed.group)?.index !== this.#blamed.index)
+      this.#holds.set(this.#blamed.group, { ...this.#blamed, reason: 'crashed' });
+  }
+
+  #reportBlamed({ group, isPlaced }: Replica, { index }: MarkedEntry): void {
+    this.#blamed = null;
+    const [name, consequence] = isPlaced()
+      ? [numberedShard(group).name, `this replica stops before it. ${adviceFor(group, index)}`]
+      : [
+          `Raft group ${group}`,
+          `if that happens at every start, stop all nodes, and run \`cluster recover --skip-entry ${group}:${index}\``,
+        ];
+    const message = `the last process ended while it applied entry ${index} of ${name}: ${consequence}`;
+    this.#options.logger.log('error', message, { group, index });
+    if (isPlaced() || this.#holds.get(group)?.reason !== 'crashed') return;
+    this.#holds.delete(group);
+    void this.#store();
+  }
+
+  async #close(replica: Replica): Promise<void> {
+    replica.isStopped = true;
+    if (this.#replicas.get(replica.group) !== replica) return;
+    this.#replicas.delete(replica.group);
+    const markers = [...this.#markers].filter(({ group }) => group === replica.group);
+    for (const marker of markers) this.#markers.delete(marker);
+    this.#checkReplays();
+    if (this.#replicas.size === 0 || markers.length > 0) await this.#file.write().catch(() => undefined);
+  }
+
+  #guarded(replica: Replica, inner: StateMachine): StateMachine {
+    const noting =
+      <T>(done: Done<T>, indexOf: (value: T) => number): Done<T> =>
+      (outcome) => {
+        if (outcome?.ok) this.#noteApplied(replica, indexOf(outcome.value));
+        done(outcome);
+      };
+    return wrapStateMachine(inner, {
+      restore: (done, next) => next(noting(done, (state) => state?.appliedIndex)),
+      install: (meta, image, done, next) =>
+        next(
+          meta,
+          image,
+          noting(done, () => meta.index),
+        ),
+      apply: (batch, done, next) =>
+        this.#holds.has(replica.group) || this.#restarts.get(replica.group) === guardedFromRestart
+          ? void complete(() => this.#applyInParts(replica, batch, next), done)
+          : this.#apply(replica, batch, done, next),
+    });
+  }
+
+  #apply(replica: Replica, batch: Batch, done: Done<Results>, next: StateMachine['apply']): unknown {
+    replica.batch = batch;
+    replica.beganMs = this.#options.clock.nowMs();
+    try {
+      const returned: unknown = next(batch, (outcome) => {
+        if (replica.batch === batch) replica.beganMs = null;
+        if (replica.batch === batch && outcome?.ok) this.#noteApplied(replica, batch.lastIndex);
+        done(outcome);
+      });
+      if (isPromise(returned)) returned.then(undefined, () => (replica.beganMs = null));
+      return returned;
+    } catch (error) {
+      replica.beganMs = null;
+      throw error;
+    }
+  }
+
+  async #applyInParts(replica: Replica, batch: Batch, next: StateMachine['apply']): Promise<Results> {
+    const { group, replayIndex } = replica;
+    const apply = (part: Batch): Promise<Results> =>
+      new Promise((resolve, reject) => {
+        // The hold may have begun while the marker was written.
+        if (this.#heldPosition(replica, part) === 0) throw held(group, part.entries[0]?.index ?? 0);
+        if (replica.isStopped) throw managerError('MANAGER_STOPPED', 'The replica has stopped.');
+        const done: Done<Results> = (outcome) =>
+          outcome.ok ? resolve(outcome.value) : reject(outcome.error);
+        const returned = this.#apply(replica, part, done, next);
+        if (isPromise(returned)) returned.then(undefined, reject);
+      });
+    const results: Results[] = [];
+    for (let rest: Batch | null = batch; rest !== null;) {
+      const index: number = rest.entries[0]?.index ?? Infinity;
+      const position = this.#heldPosition(replica, rest);
+      const isMarked: boolean =
+        position !== 0 && index <= replayIndex && this.#restarts.get(group) === guardedFromRestart;
+      const [part, after]: readonly [Batch, Batch | null] = splitBatch(
+        rest,
+        isMarked ? 1 : position > 0 ? position : Infinity,
+      );
+      results.push(await (isMarked ? this.#behindMarker(replica, index, () => apply(part)) : apply(part)));
+      rest = after;
+    }
+    return results.flat();
+  }
+
+  /** -1 if no entry of the batch is held. A skipped entry has an empty command. */
+  #heldPosition(replica: Replica, { entries }: Batch): number {
+    const hold = this.#holdIn(replica.group, logOf(replica));
+    if (hold === undefined || hold.reason === 'applied') return -1;
+    return entries.findIndex(({ command, index }) => index === hold.index && command.length > 0);
+  }
+
+  async #behindMarker(replica: Replica, index: number, apply: () => Promise<Results>): Promise<Results> {
+    const before = this.#turn;
+    let endTurn = (): void => undefined;
+    this.#turn = new Promise((resolve) => (endTurn = resolve));
+    await before;
+    const timer = this.#options.clock.setTimer(turnMsMax, endTurn);
+    const marker = { group: replica.group, index, log: logOf(replica) };
+    try {
+      if (!replica.isStopped) {
+        this.#markers.add(marker);
+        await this.#store();
+      }
+      return await apply();
+    } finally {
+      if (this.#markers.delete(marker)) await this.#store();
+      timer.cancel();
+      endTurn();
+    }
+  }
+
+  #noteApplied(replica: Replica, index: number): void {
+    replica.appliedIndex = index;
+    replica.batch = null;
+    const hold = this.#holds.get(replica.group);
+    if (hold === undefined || replica.isStopped) return;
+    const log = logOf(replica);
+    const isOfThisLog = this.#holdIn(replica.group, log) === hold;
+    if (isOfThisLog && (index < hold.index || hold.reason === 'applied')) return;
+    if (isOfThisLog && hold.reason === 'held') this.#holds.set(hold.group, { ...hold, reason: 'applied' });
+    else this.#holds.delete(hold.group);
+    void this.#store();
+  }
+
+  /** Ends the suspicion of the groups that have applied what they had at their start. A leader may have truncated some of that. */
+  #checkReplays(): void {
+    this.#timer?.cancel();
+    const suspects = [...this.#replicas.values()].filter(({ group }) => this.#restarts.has(group));
+    const replayed = suspects.filter(({ replayIndex, status }) => {
+      const { appliedIndex = -1, lastIndex = 0 } = status?.() ?? {};
+      return appliedIndex >= Math.min(replayIndex, lastIndex);
+    });
+    for (const { group } of replayed) this.#restarts.delete(group);
+    if (replayed.length > 0) void this.#file.write().catch(() => undefined);
+    const isPending = replayed.length < suspects.length;
+    this.#timer = isPending ? this.#options.clock.setTimer(pollMs, () => this.#checkReplays()) : null;
+  }
+
+  #store(): Promise<void> {
+    return this.#file.write().catch((error: unknown) => this.#warn(error));
+  }
+
+  #warn(error: unknown): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.#options.logger.log(
+      'warn',
+      'cannot use _cluster.apply: an entry that ends the process is not contained',
+      {
+        error: describeError(error),
+      },
+    );
+  }
+}
+
+const logOf = ({ status }: Replica): string | null => status?.().log ?? null;
+
+const adviceFor = (group: number, index: number): string =>
+  `If the entry is harmless, run \`cluster recover --shard ${group} --retry\` on this node. Otherwise run \`cluster recover --shard ${group} --skip-entry ${index}\`.`;
+
+const held = (group: number, index: number): ClusterError =>
+  new ClusterError({
+    code: 'RAFT_STATE_MACHINE_FAILED',
+    fault: 'environment',
+    message: `This replica of ${numberedShard(group).name} is held before entry ${index}, which may end the process or run forever.`,
+    advice: adviceFor(group, index),
+    stateChanged: true,
+    retry: 'unsafe',
+  });
