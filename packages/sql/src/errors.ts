@@ -57,7 +57,7 @@ export const waiting = (cause: ClusterError, entry: number): ClusterError =>
     code: 'SQL_WRITES_WAIT',
     fault: 'environment',
     message: `No replica can apply the write in Raft log entry ${entry}, which blocks later writes. ${cause.message}`,
-    advice: `Free disk space, and the nodes resume automatically. If the write needs more space than they have, stop all nodes, and start them with \`skipEntries: [${entry}]\`.`,
+    advice: `Free disk space, and the nodes resume automatically. If the write needs more space than they have, skip entry ${entry} with \`cluster recover --skip-entry\`.`,
     cause,
   });
 

@@ -233,3 +233,13 @@ it('a node starts again after a snapshot whose last entries have nothing for the
   const after = await start();
   expect((await after.query('SELECT count(*) FROM t')).rows).toEqual([[0]]);
 });
+
+it('logs each entry that skipEntries skips', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  onTestFinished(() => warn.mockRestore());
+  const node = new Node('skips', { skipEntries: [2, 9] });
+  await node.write('CREATE TABLE t (a)');
+  await expect(node.write('DROP TABLE t')).rejects.toThrow('skipped');
+  await node.write('INSERT INTO t VALUES (1)');
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('entry 2 of'), { code: 'SQL_ENTRY_SKIPPED' }]]);
+});

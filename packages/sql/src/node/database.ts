@@ -85,8 +85,9 @@ export interface SqliteOptions {
    */
   readonly scrubBytesPerSecond?: number;
   /**
-   * Indexes of Raft log entries that are not applied. Use it to recover from a write that never ends: stop all nodes, and start them with
-   * the same list. A warning names the entry.
+   * Indexes of Raft log entries that are not applied. Each skip is logged.
+   * @deprecated Use `cluster recover --skip-entry`. With this option, replicas diverge if one has applied the entry, and every database
+   * that gets the list skips its own entry at that index.
    */
   readonly skipEntries?: readonly number[];
   /**
@@ -165,6 +166,7 @@ export class SqliteDatabase implements Database {
   #hasAppliedElsewhere: (index: number) => Promise<boolean> = () => Promise.resolve(false);
   readonly #disk: DiskSpace;
   readonly #pause: DiskPause;
+  readonly #skipEntries: readonly number[];
   #obstacle: ClusterError | null = null;
   /** Of the batch that was applied last. */
   #lockOutcomes: readonly LockOutcome[] = [];
@@ -184,6 +186,7 @@ export class SqliteDatabase implements Database {
     const { startProcess } = ports;
     const applying = { skipEntries, currentEntry: new SharedArrayBuffer(8) };
     this.#dir = dir;
+    this.#skipEntries = skipEntries;
     this.#disk = new DiskSpace(dir, ports);
     this.#pause = new DiskPause(dir, ports.clock);
     this.logDir = join(dir, 'log');
@@ -437,6 +440,7 @@ export class SqliteDatabase implements Database {
             this.#files.corruption.report('SQLite finds it malformed');
           if (!outcome.ok) return done(outcome);
           this.#handleApplied(outcome.value);
+          if (this.#skipEntries.length > 0) this.#warnOfSkips(batch);
           done({ ok: true, value: outcome.value.results });
         },
       ),
@@ -578,6 +582,14 @@ export class SqliteDatabase implements Database {
     this.#obstacle = cause && waiting(cause, this.#longWork.currentEntry);
     if (isNew && this.#obstacle !== null)
       this.#ports.warn(`${this.#obstacle.message} ${this.#obstacle.advice}`, 'SQL_WRITES_WAIT');
+  }
+
+  #warnOfSkips({ entries }: Batch): void {
+    for (const { index } of entries.filter((entry) => this.#skipEntries.includes(entry.index)))
+      this.#ports.warn(
+        `Skipped Raft log entry ${index} of ${this.#dir}, because of the deprecated option \`skipEntries\`. If another replica has applied it, the replicas have diverged.`,
+        'SQL_ENTRY_SKIPPED',
+      );
   }
 
   #apply(batch: Batch, done: Done<Applied>): void {

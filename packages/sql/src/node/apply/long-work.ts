@@ -171,7 +171,7 @@ export class LongWork {
     if (entry !== undefined)
       message = changesSchema(readCommand(entry.command))
         ? `The schema migration or VACUUM ${running} Let it finish: after a restart, it would run again from its start.`
-        : `The write ${running} That is normal for a large table. Only if it never ends, stop all nodes, and start them with \`skipEntries: [${entry.index}]\`.`;
+        : `The write ${running} That is normal for a large table. Only if it never ends, skip it with \`cluster recover --skip-entry\`.`;
     ports.warn(message, 'SQL_WRITE_TOO_LONG');
   }
 }
