@@ -61,6 +61,12 @@ describe('the headline ranks the problems of shards by what users lose', () => {
     );
   });
 
+  test('a missing replica names what keeps it from moving', () => {
+    expect(headline(missing, shards('stuckMove', { detail: 'c has run out of disk space' }))).toBe(
+      'shard-4 lacked a replica on c for at least 10.0 s, and could not move: c has run out of disk space.',
+    );
+  });
+
   test('a hot shard comes before the overload that it causes, but not before a failure', () => {
     const overload: Draft = [
       31_000,

@@ -61,6 +61,12 @@ export function shardIncidents(evidence: Evidence): readonly Incident[] {
   return groups.map((group) => {
     const [{ hosts, index, kind, node }] = group;
     const span = spanOf(group);
+    // A missing replica outranks the move that would replace it, which alone knows the obstacle.
+    const stuck =
+      kind === 'missingReplica'
+        ? groups.findLast((all) => all[0].kind === 'stuckMove' && overlap(spanOf(all), span))
+        : undefined;
+    const obstacle = stuck === undefined ? '' : `, and could not move: ${stuck.at(-1)?.detail}`;
     const causes = hosts.map((host) =>
       evidence.explain({ node: host, observer: node, core: 'transport', index }),
     );
@@ -69,12 +75,12 @@ export function shardIncidents(evidence: Evidence): readonly Incident[] {
       kind,
       nodes: hosts.length > 0 ? hosts : [node],
       index,
-      text: describe(group, `at least ${duration(span.toMs - span.fromMs)}`),
+      text: describe(group, `at least ${duration(span.toMs - span.fromMs)}`) + obstacle,
       severity:
         kind === 'hot' && !evidence.slow.some((slow) => overlap(slow, span))
           ? severities.warning
           : severities.serious,
-      cause: causes.find((cause) => cause.kind !== 'unknown'),
+      cause: stuck !== undefined ? undefined : causes.find((cause) => cause.kind !== 'unknown'),
     };
   });
 }
