@@ -83,7 +83,8 @@ function groupObstacle(node: string, { reports, committed, placedShards = [] }: 
   );
   for (const { name } of placed) names.delete(name);
   const [unreported] = names;
-  if (unreported !== undefined) return `no node reports a replica of Raft group ${unreported}`;
+  if (unreported !== undefined)
+    return `no node reports a replica of Raft group ${unreported}. If its hosts will not come back, run cluster recover --shard`;
   const own = reports.get(node)?.groups.filter(({ voters }) => voters.includes(node)) ?? [];
   for (const { name, voters } of [...own, ...placed]) {
     const available = voters.filter((id) => {

@@ -162,7 +162,11 @@ it.each([
   ['de', 'a', null],
   ['de', 'd', 'Raft group shard 3 would have 1 of 3 voters caught up without d'],
   ['d', 'a', 'Raft group shard 3 would have 1 of 3 voters caught up without a'],
-  ['', 'a', 'no node reports a replica of Raft group shard 3'],
+  [
+    '',
+    'a',
+    'no node reports a replica of Raft group shard 3. If its hosts will not come back, run cluster recover --shard',
+  ],
 ])('with replicas on "%s", a rolling restart of %s meets: %s', (hosting, node, obstacle) => {
   const shard = {
     name: group,
