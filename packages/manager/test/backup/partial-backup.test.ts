@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import { verifyBackup } from '@cluster/raft/node';
-import { beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { calls } from '../../src/arguments.ts';
 import type { BackupRequest } from '../../src/backup/backup.ts';
 import { PlacedCluster } from '../placed-cluster.ts';
 
@@ -64,6 +65,21 @@ it('with `omit` it has the rest, and records what it lacks', async () => {
     });
 });
 
+it('an export has one database, and needs no other', async () => {
+  // Only the socket of the data directory offers this option.
+  const check = vi.spyOn(calls, 'check').mockReturnValue();
+  onTestFinished(() => check.mockRestore());
+  for (const name of [host, gateway]) {
+    expect(await backUp(name, { only: healthy })).toEqual({
+      groups: [healthy],
+      omits: [0, lost],
+      version: 2,
+      hasRow: true,
+    });
+    expect(await backUp(name, { only: 0 })).toMatchObject({ groups: [0], omits: [3, 4] });
+  }
+});
+
 it('`omit` takes only shards', async () => {
   await expect(backUp(host, { omit: [lost, 9] })).rejects.toMatchObject({ code: 'MANAGER_SHARD_UNKNOWN' });
   await expect(backUp(host, { omit: [0] })).rejects.toMatchObject({ code: 'MANAGER_ARGUMENT_INVALID' });
@@ -92,7 +108,7 @@ it('a flood of calls to the lost shard fails no call to another, on a host or a 
 it('status and metrics show the lost shard, a hot one, and a dead host as a learner', async () => {
   for (let read = 0; read < 200; read++) await cluster.queryShard(host, healthy, 'GET b');
   const { nodes, shards = [] } = await cluster.world.settle(cluster.at(host).status());
-  expect(shards.flatMap(({ group, calls }) => (calls?.isHot === true ? group : []))).toEqual([healthy]);
+  expect(shards.flatMap((shard) => (shard.calls?.isHot === true ? shard.group : []))).toEqual([healthy]);
   // Each of the 200 reads counts, on whichever replica it has run.
   expect(shards.find(({ group }) => group === healthy)?.calls?.reads).toBeGreaterThan(200 / 16);
   expect(nodes.filter(({ isSpare }) => isSpare)).toEqual([]);

@@ -60,6 +60,16 @@ describe.skipIf(lacksPromtool)('an alert fires', () => {
     expect(firingAlerts(at(0), at(1), at(2))).toEqual(alerts);
   });
 
+  it('once for a disk with several shards', () => {
+    const lines = [3, 4].map(
+      (group) =>
+        `cluster_disk_free_bytes{directory="shard-${group}",group="${group}"} 1\ncluster_disk_size_bytes{directory="shard-${group}",group="${group}"} 100\n`,
+    );
+    // The `group` label would show each alert separately.
+    const low = scrape({ a: lines.join('') });
+    expect(firingAlerts(low, low)).toEqual(['DiskSpaceLow']);
+  });
+
   it('for a shard without a leader, although that of another cluster has one', () => {
     const leads = (cluster: string, shard: number): string =>
       `cluster_raft_is_leader{cluster="${cluster}",group="0"} 1\ncluster_raft_is_leader{cluster="${cluster}",group="3"} ${shard}\ncluster_raft_last_index{cluster="${cluster}",group="3"} 9\n`;
