@@ -44,8 +44,13 @@ it('many shards share a limit, which lost ones stop using', async () => {
   }
 });
 
-it('a wait for a slot ends with its connection, or once the shard has completed nothing for 30 s', async () => {
-  const [gone, patient] = flood(new QuerySlots(), 'shard-3').slice(-2);
+it('a wait for a slot ends with its connection, or once the queries of the shard have only failed for 30 s', async () => {
+  const slots = new QuerySlots();
+  const end = await slots.enter(
+    { client: 'app', database: 'shard-3', holder: { destroyed: false } },
+    'SELECT 1',
+  );
+  const [gone, patient] = flood(slots, 'shard-3').slice(-2);
   if (gone !== undefined) gone.holder.destroyed = true;
   await vi.advanceTimersByTimeAsync(500);
   expect([gone?.state, patient?.state]).toEqual([
@@ -53,6 +58,9 @@ it('a wait for a slot ends with its connection, or once the shard has completed 
     'waiting',
   ]);
   await vi.advanceTimersByTimeAsync(30_000);
+  expect(patient?.state).toBe('waiting');
+  end(0);
+  await vi.advanceTimersByTimeAsync(500);
   expect(patient?.state).toContain('shard-3 has completed no query for 30 s');
 });
 

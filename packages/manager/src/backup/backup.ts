@@ -126,13 +126,14 @@ export class Backups {
       if (unknown !== undefined) throw unknownShard(unknown);
       const ids = replicas.ids.filter((group) => this.#isWanted(group, options));
       const omits = replicas.ids.filter((group) => !ids.includes(group));
-      const isExport = options.only !== undefined;
+      // A file that omits no shard looks whole, so it must be.
+      const isExport = options.only !== undefined && omits.length > 0;
       const isStale = options.stale === true;
       // This only saves the snapshots. The check after the cut decides, because a shard may be added meanwhile.
       if (!isExport && catalogue.problem !== null) await catalogue.checkBackup(isStale);
       sources = await this.#cut(ids, options);
       if (!isExport) yield* await this.#seeds(ids.length, omits, isStale);
-      else if (omits.length > 0)
+      else
         yield* backupOfSeed(
           { ...catalogueSeedPlace, commands: [] },
           { nodeId: context.nodeId, logs: ids.length, omits },

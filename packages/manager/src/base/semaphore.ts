@@ -77,17 +77,20 @@ export class SharedSemaphore {
   readonly #shares: Shares;
   /** The queues that were refused a permit since the last release. */
   #refused = new Set<WaitQueue<true>>();
+  readonly #common: number;
   #users = 0;
 
-  constructor(clock: Clock, limit: number) {
+  /** @param common up to this total, any user gets a permit. */
+  constructor(clock: Clock, limit: number, common = 0) {
     this.#clock = clock;
+    this.#common = common;
     this.#shares = new Shares(limit);
   }
 
   newUser(): Permits {
     const user = String(this.#users++);
     const queue: WaitQueue<true> = new WaitQueue(this.#clock, () => {
-      if (!this.#shares.fits(user)) {
+      if (this.#shares.total >= this.#common && !this.#shares.fits(user)) {
         this.#refused.add(queue);
         return null;
       }

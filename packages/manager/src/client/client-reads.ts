@@ -15,8 +15,10 @@ import { type Classifier, classifyStatement } from '../queries/statement.ts';
 import type { ClientTargets } from './client-targets.ts';
 import { ClusterView, type ClusterViewOptions } from './cluster-view.ts';
 
-/** The default `inboundCallsMax`. One database gets half, which is the share of one client in the default `maxPendingQueries`. */
-const readsMax = 4096;
+/** The share of one client in the default `maxPendingQueries`. */
+const readsMax = 2048;
+/** For the other databases, while one holds all of those. The rest of the default `inboundCallsMax` is left for writes. */
+const reserve = 1024;
 /** The defaults of `retryRatio` and `retriesPerSecond` on a node. */
 const retryBudget = { ratio: 0.2, perSecond: 10 };
 const knownWritesMax = 1000;
@@ -63,7 +65,7 @@ export class ClientReads {
     this.registry = metrics;
     this.#metrics = new ManagerMetrics(metrics);
     this.view = new ClusterView({ ...options, balancer });
-    this.#inFlight = new SharedSemaphore(clock, readsMax);
+    this.#inFlight = new SharedSemaphore(clock, readsMax + reserve, readsMax);
     this.#budget = new RetryBudget(retryBudget, clock.nowMs());
   }
 

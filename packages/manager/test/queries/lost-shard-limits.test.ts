@@ -18,6 +18,16 @@ it('the reads of one database take half of the permits, and its waiter gets one 
   expect(await waiting).toBe(true);
 });
 
+it('one database may take all common permits, and leaves the reserve to the others', () => {
+  const semaphore = new SharedSemaphore(clock, 12, 8);
+  const taken = [semaphore.newUser(), semaphore.newUser()].map((user) => {
+    let count = 0;
+    while (user.takeNow() !== null) count++;
+    return count;
+  });
+  expect(taken).toEqual([8, 2]);
+});
+
 it('result streams that wait for one shard leave one for another', async () => {
   const streams = new RowStreams(clock, 'n', async function* (_request, { group }) {
     if (group === 3) await new Promise(() => undefined);

@@ -51,6 +51,7 @@ interface Slots {
 
 interface Progress {
   succeededMs: number;
+  failedMs: number;
   /** Whether a query has outlasted its shared slot, and none has succeeded since. */
   isStalled: boolean;
 }
@@ -65,11 +66,15 @@ export class QuerySlots {
 
   /**
    * Resolves when the query may run. @returns a function to call with the bytes of its result, or with 0 if it has failed.
-   * @throws SqliteError `SQLITE_BUSY` if its connection closes while it waits, or its database completes no query
+   * @throws SqliteError `SQLITE_BUSY` if its connection closes while it waits, or the queries of its database only fail
    */
   async enter({ client, database, holder }: SlotUser, sql: string): Promise<(bytes: number) => void> {
     const key = keyOf(sql);
-    const progress = this.#progress.get(database) ?? { succeededMs: -Infinity, isStalled: false };
+    const progress = this.#progress.get(database) ?? {
+      succeededMs: -Infinity,
+      failedMs: -Infinity,
+      isStalled: false,
+    };
     this.#progress.set(database, progress);
     const isSmall = (): boolean => (this.#known.get(key) ?? Infinity) < smallBytesMax;
     const releases: (() => void)[] = [];
@@ -78,7 +83,9 @@ export class QuerySlots {
       const sinceMs = performance.now();
       const obstacle = (): string | null => {
         if (holder.destroyed) return 'its connection has closed';
-        return performance.now() - Math.max(sinceMs, progress.succeededMs) < stalledWaitMaxMs
+        const idleSinceMs = Math.max(sinceMs, progress.succeededMs);
+        // Long queries that still run are no sign of a lost shard.
+        return performance.now() - idleSinceMs < stalledWaitMaxMs || progress.failedMs < idleSinceMs
           ? null
           : `database ${database} has completed no query for ${formatDuration(stalledWaitMaxMs, 's')}`;
       };
@@ -102,7 +109,7 @@ export class QuerySlots {
         this.#known.set(key, Math.max(bytes, Math.floor(decay * (this.#known.get(key) ?? 0))));
         progress.succeededMs = performance.now();
         progress.isStalled = false;
-      }
+      } else progress.failedMs = performance.now();
       release();
     };
   }
