@@ -152,7 +152,7 @@ describe('two instances that migrate', () => {
 
   it('with a stream for each statement are refused a rebuild that would cascade', async () => {
     const [client, other] = [connect('gateway'), connect('b')];
-    const statements = rebuild('__new_parent');
+    const statements = rebuild('parent_tmp');
     await client.execute(off);
     await other.migrate([]);
     await expect(client.batch(statements)).rejects.toThrow('another migration');

@@ -45,15 +45,23 @@ export async function missingParents(query: Query, table: string): Promise<reado
 /**
  * A newer table that has one of four conventional names for the replacement of this one. Only Drizzle (and so Payload) and MikroORM use
  * the `generated` ones. The other two count if they share a column with the table, and are not merely its children.
+ * @param isLoose every name that contains the table's name counts as conventional.
  */
-export async function namedCopy(query: Query, table: string): Promise<'generated' | 'conventional' | null> {
+export async function namedCopy(
+  query: Query,
+  table: string,
+  isLoose = false,
+): Promise<'generated' | 'conventional' | null> {
+  const isNamed = isLoose
+    ? 'instr(lower(name), ?1) > 0'
+    : `lower(name) IN ('__new_' || ?1, ?1 || '__temp_alter', 'new_' || ?1, ?1 || '_new')`;
   const refers = (from: string): string => `EXISTS (${keysOf(from)} WHERE lower("table") = ?1)`;
   const [row] = await query(
     `SELECT max(isGenerated) FROM (
        SELECT name, lower(name) IN ('__new_' || ?1, ?1 || '__temp_alter') AS isGenerated,
          (SELECT count(*) FROM pragma_table_info(?1) AS a, pragma_table_info(s.name) AS b WHERE lower(a.name) = lower(b.name)) AS shared
        FROM sqlite_schema AS s
-       WHERE type = 'table' AND lower(name) IN ('__new_' || ?1, ?1 || '__temp_alter', 'new_' || ?1, ?1 || '_new')
+       WHERE type = 'table' AND ${isNamed}
          AND rowid > (SELECT rowid FROM sqlite_schema WHERE type = 'table' AND lower(name) = ?1)) AS c
      WHERE isGenerated OR shared = (SELECT count(*) FROM pragma_table_info(?1))
        OR shared > 0 AND (${refers('?1')} OR NOT ${refers('c.name')})`,

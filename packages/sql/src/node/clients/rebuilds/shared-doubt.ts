@@ -25,7 +25,7 @@ export async function checkWrite(doubts: Doubts, sql: string, query: Query): Pro
     if (doubts.foreign_keys === 'overridden' && (await rolesOf(query, table)).isParent)
       throw overridden('foreign_keys');
     if (kind !== 'drop' || doubts.foreign_keys !== 'overlapping') continue;
-    const isRebuild = replacesTable(statements, at) || (await namedCopy(query, table)) !== null;
+    const isRebuild = replacesTable(statements, at) || (await namedCopy(query, table, true)) !== null;
     const [child] = isRebuild ? await childrenOf(query, table, /CASCADE|SET/) : [];
     if (child !== undefined) throw overlapping(table, child);
   }
