@@ -6,7 +6,7 @@ import type { CountedShards, ManagerConfigInput, ShardInput } from '@cluster/man
 import { simulatedManager } from '@cluster/manager/simulated';
 import type { NodePorts, World } from '@cluster/sim';
 import { SimulatedPorts, sqliteOn } from '@cluster/sql/internal';
-import type { Database } from '@cluster/transactions';
+import type { AppliedEntry, Database } from '@cluster/transactions';
 import { countingCalls } from './api-coverage.ts';
 import { ListDatabase } from './list-database.ts';
 import { Process } from './process.ts';
@@ -37,6 +37,8 @@ export interface ProcessOptions {
   };
   /** Lists take the place of SQLite. */
   readonly lists?: { readonly flushes: boolean };
+  /** Asked before each batch of a shard. False: the batch never completes. */
+  readonly survives?: (entries: readonly AppliedEntry[]) => boolean;
   /** A new directory for its databases. */
   readonly directory: string;
   readonly log: (level: string, message: string) => void;
@@ -103,6 +105,11 @@ export class NodeProcess extends Process<Manager> {
         : new ListDatabase({ world, node, group, dir: name, prng, flushes });
     this.databases.set(group, database);
     if (lists === undefined && counted !== undefined && group !== 0) this.#bindToDisk(database, group);
+    const { survives } = this.options;
+    const apply = database.stateMachine.apply.bind(database.stateMachine);
+    if (survives !== undefined && group !== 0)
+      database.stateMachine.apply = (batch, done) =>
+        survives(batch.entries) ? apply(batch, done) : undefined;
     const { images } = database.stateMachine;
     if (group !== 0 || images === undefined) return database;
     const take = images.take.bind(images);

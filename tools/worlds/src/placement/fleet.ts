@@ -1,6 +1,7 @@
 /** A deployment with counted shards: its hosts and their settings, and the observer of their replicas. */
 import type { Prng } from '@cluster/core';
 import type { World } from '@cluster/sim';
+import type { AppliedEntry } from '@cluster/transactions';
 import { Clients } from '../cluster/clients.ts';
 import { Deployment } from '../cluster/deployment.ts';
 import type { Machine } from '../cluster/machine.ts';
@@ -29,6 +30,10 @@ export class Fleet extends Deployment {
   gateway: Machine | null = null;
   /** They stay in every `join` list. A recovered directory remembers no peers, so the first host to start would have no seed. */
   recoveredHosts: readonly Machine[] = [];
+  /** Whether a host completes a batch of a shard; null: every host does. */
+  survives: ((name: string, entries: readonly AppliedEntry[]) => boolean) | null = null;
+  /** The entry that hosts do not survive. */
+  badEntry: { readonly group: number; readonly index: number } | null = null;
 
   constructor(world: World, mix: Mix) {
     super(world, mix);
@@ -109,6 +114,7 @@ export class Fleet extends Deployment {
         },
       },
       ...(database === 'lists' && { lists: { flushes } }),
+      survives: (entries) => this.survives?.(machine.name, entries) ?? true,
       log: (level, message) => {
         this.note(`  ${machine.name} ${level}: ${message}`);
         if (level === 'error') this.#onError(machine, message);
@@ -116,7 +122,18 @@ export class Fleet extends Deployment {
     };
   }
 
+  /** Kills during a replay look like an entry that ends the process. The operator retries such a replica. */
+  async #retry(machine: Machine, group: number): Promise<void> {
+    this.strike('retryShard', `group ${group} at ${machine.name}`);
+    do await this.world.wait(1000);
+    while (!(await machine.call((manager) => manager.retryShard(group))).ok);
+  }
+
   #onError(machine: Machine, message: string): void {
+    const [, index, group] =
+      /ended while it applied entry (\d+) of shard-(\d+)/.exec(message)?.map(Number) ?? [];
+    if (group !== undefined && (group !== this.badEntry?.group || index !== this.badEntry.index))
+      void this.#retry(machine, group);
     const isDiskFull = message.includes('DISK_FULL') || machine.disk.full;
     if (message.startsWith('the process exits') && !this.mayExit.has(machine) && !isDiskFull)
       this.world.fail(invariants.noFailure, `${machine.name}: ${message}`);

@@ -25,6 +25,8 @@ export const invariants = {
   tooFewRefused: 'a drain that would leave too few hosts is refused',
   survivesHonest: 'survives() never overstates',
   failsAlone: 'a shard without a quorum fails alone, and its errors name it',
+  entryContained:
+    'an entry that ends the process or never ends stops only its shard, and is skipped on every replica',
   frozenWithoutMain: 'without the main quorum, no replica is deleted',
   oldNodesFirst: 'a number takes effect only once every member supports it',
   backupWorks: common.backupWorks,

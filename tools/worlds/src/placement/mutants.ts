@@ -84,6 +84,12 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     breaks: [invariants.failsAlone],
     plan: during('shardOutage', { nodes: 5, voters: 5 }),
   },
+  crashingEntryNotHeld: {
+    name: 'a bad entry: a replica applies the entry that it is held before',
+    patches: patch('containment/apply-guard.ts', 'index === hold.index && command.length > 0', 'false'),
+    breaks: [invariants.entryContained, invariants.serves],
+    plan: during('skipEntry'),
+  },
   resetForgetsNumber: {
     name: 'control store reset: the number of replicas is lost with the control store',
     patches: [

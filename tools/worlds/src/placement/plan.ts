@@ -1,6 +1,7 @@
 /** What a seed has drawn before it runs. */
 import { Prng } from '@cluster/core';
 import { pick } from '../cluster/mix.ts';
+import type { badEntries } from './bad-entries.ts';
 import type { disasters } from './disasters.ts';
 import { drawMix, type Mix } from './mix.ts';
 import type { operations } from './operations.ts';
@@ -8,6 +9,7 @@ import type { orchestrations } from './orchestrator.ts';
 import type { reverts } from './reverts.ts';
 
 export type ActionName = keyof (typeof operations &
+  typeof badEntries &
   typeof disasters &
   typeof orchestrations &
   typeof reverts);
@@ -108,6 +110,10 @@ export function drawPlan(seed: number): Plan {
   if (mix.replicas === 'all' && prng.chance(0.4))
     rounds[0] = { actions: ['setNumber'], faults: drawFaults() };
   const plan = { ...mix, foundingFaults: prng.chance(0.25) ? drawFaults() : 'none', rounds };
+  // Its own generator keeps the plans of the other seeds as they are.
+  const bad = Prng.fromSeed(seed, 'bad entry');
+  if (mix.replicas !== 'all' && bad.chance(0.08))
+    return { ...plan, rounds: [{ actions: ['skipEntry'], faults: pick(bad, ['none', 'steps'] as const) }] };
   if (prng.chance(0.2)) return { ...plan, ...planOf(pick(prng, Object.keys(stagings) as ActionName[])) };
   if (!prng.chance(0.15)) return plan;
   const last: Round = prng.chance(0.35)

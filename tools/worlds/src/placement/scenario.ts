@@ -1,5 +1,6 @@
 /** One seed: a cluster forms, and goes through one or two rounds. After each round the faults end, and the cluster has to settle. */
 import { runNemesis } from '../cluster/nemesis.ts';
+import { badEntries } from './bad-entries.ts';
 import { finish, settle } from './convergence.ts';
 import { disasters } from './disasters.ts';
 import { StepFaults } from './faults.ts';
@@ -12,7 +13,7 @@ import type { Faults, Plan } from './plan.ts';
 import { reverts } from './reverts.ts';
 import { Workload } from './workload.ts';
 
-const actions = { ...operations, ...disasters, ...orchestrations, ...reverts };
+const actions = { ...operations, ...badEntries, ...disasters, ...orchestrations, ...reverts };
 
 /** Many times what the longest seed needs. */
 const eventsMax = 600_000;
