@@ -51,9 +51,6 @@ export const introducedIn = {
   utcModifier: 4,
   /** Every writer that waits for the database lock says so in the Raft log, so a node may keep an idle lock. */
   keptLocks: 4,
-
-  /** The schema guard sees the foreign keys of a table that a temporary one hides. Only such writes begin this version: see hidden-keys.ts. */
-  hiddenKeys: 5,
 } as const;
 
 export type Feature = keyof typeof introducedIn;

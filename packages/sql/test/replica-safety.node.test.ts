@@ -2,13 +2,17 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { toPromise } from '@cluster/core';
 import { DatabaseSync } from '@photostructure/sqlite';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { newestRules } from '../src/command-version.ts';
 import { readCommand } from '../src/commands.ts';
-import { mayHideKeys } from '../src/hidden-keys.ts';
+import { Executor } from '../src/node/apply/worker/executor.ts';
 import { sqlite } from '../src/node/database.ts';
 import { Reader } from '../src/node/reads/worker/read-worker.ts';
+import { Connection } from '../src/node/sqlite/connection.ts';
+import { systemWorkerPorts } from '../src/node/threads/worker/system-worker-ports.ts';
+import { Rehearsal } from '../src/node/transactions/worker/rehearsal.ts';
 import type { SqlResult } from '../src/results.ts';
 import { entry, Replica } from './support/replica.ts';
 
@@ -17,7 +21,7 @@ let replica: Replica;
 let index = 0;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'sql-safety-'));
-  replica = new Replica(join(folder, 'a.db'));
+  replica = new Replica(join(folder, 'data.db'));
   index = 1;
   replica.engine.apply({
     entries: [],
@@ -136,6 +140,19 @@ describe('a foreign key that a temporary table hides', () => {
   const hidden = (sql: string, hider = 'TEMP TABLE child (a)'): string =>
     `CREATE ${hider}; ${sql}; DROP ${hider.includes('VIEW') ? 'VIEW' : 'TABLE'} temp.child`;
   const child = 'CREATE TABLE main.child (a REFERENCES f_data (id))';
+  const endless = 'WITH RECURSIVE n (a) AS (SELECT 1 UNION ALL SELECT a + 1 FROM n) SELECT a FROM n';
+  /** As on a node that has just started, and has heard from no other member. */
+  async function admit(sql: string): Promise<void> {
+    replica.engine.close();
+    const database = sqlite({ dir: folder });
+    try {
+      await toPromise((done) => database.stateMachine.restore(done));
+      await database.admitWrite(sql);
+    } finally {
+      await database.released();
+      replica = new Replica(replica.path);
+    }
+  }
 
   it.each([
     [child, hidden(fullText)],
@@ -149,22 +166,36 @@ describe('a foreign key that a temporary table hides', () => {
     ],
     [`${child}; CREATE VIRTUAL TABLE g USING fts5(a)`, hidden('ALTER TABLE g RENAME TO f')],
     ['SELECT 1', hidden('CREATE TABLE main.child (a REFERENCES _cluster_meta (missing))')],
-  ])('is seen after %s, in %s', (before, sql) => {
+    [child, `CREATE TEMP TABLE child AS ${endless}; DROP TABLE child; ${hidden(fullText)}`],
+  ])('is rejected before it is proposed, after %s, in %s', async (before, sql) => {
     run(before);
-    expect(mayHideKeys([{ sql }])).toBe(true);
-    expect(run(sql)).toMatch(/shadow tables|reserved/);
-    takesWrites();
+    await expect(admit(sql)).rejects.toThrow(/shadow tables|reserved/);
   });
 
-  it('ends the downgrade only with a write that could have one, once all nodes support that', () => {
+  it.each([
+    hidden(fullText),
+    hidden('CREATE TABLE other (a REFERENCES t (a))'),
+    hidden('ALTER TABLE t RENAME TO u'),
+  ])('does not keep out %s', async (sql) => {
+    run('CREATE TABLE child (a REFERENCES t (a))');
+    await expect(admit(sql)).resolves.toBeUndefined();
+    expect(run(sql)).toEqual([]);
+  });
+
+  it('is rejected in a transaction with two-phase commit', () => {
+    run(child);
+    const executor = new Executor(new Connection(replica.path, 'write', systemWorkerPorts));
+    const rehearsal = new Rehearsal(executor);
+    const { results } = rehearsal.run([{ sql: hidden(fullText), params: [] }], true);
+    rehearsal.end();
+    executor.close();
+    expect(shown(results[0])).toMatch(/shadow tables/);
+  });
+
+  it('needs no command version that 0.8 lacks', () => {
     const database = sqlite({ dir: join(folder, 'unopened') });
-    const versionOf = (sql: string): unknown =>
-      (readCommand(database.encodeWrite(sql)) as { rules: number }).rules;
-    database.rules.raise(4);
-    expect(versionOf(hidden(fullText))).toBe(4);
-    database.rules.raise(5);
-    const others = [fullText, hidden('DELETE FROM t'), 'CREATE TABLE weather (temp REFERENCES attempts)'];
-    expect([hidden(fullText), ...others].map(versionOf)).toEqual([5, 4, 4, 4]);
+    database.rules.raise(database.rules.newest);
+    expect(readCommand(database.encodeWrite(hidden(fullText)))).toMatchObject({ rules: 4 });
   });
 });
 

@@ -1,16 +1,13 @@
 /** The command version of one replica: see command-version.ts. */
 import type { Clock } from '@cluster/core';
-import type { DatabaseRules, Statement } from '@cluster/transactions';
-import { type Feature, introducedIn, newestRules, supports } from '../command-version.ts';
+import type { DatabaseRules } from '@cluster/transactions';
+import { type Feature, newestRules, supports } from '../command-version.ts';
 import { outdated } from '../errors.ts';
-import { mayHideKeys } from '../hidden-keys.ts';
 import { sleep } from './ports.ts';
 
 /** A new cluster agrees on its command version within this time. */
 const agreementMs = 1500;
 const pollMs = 20;
-/** A later version is written only once a command needs it. */
-const usualRules = introducedIn.hiddenKeys - 1;
 
 export class ActiveVersion {
   #current = 0;
@@ -29,16 +26,11 @@ export class ActiveVersion {
 
   /** The version of the commands that are written now. */
   get current(): number {
-    return Math.min(this.#current, Math.max(usualRules, this.#applied));
-  }
-
-  /** The version of the command that has these statements. */
-  versionOf(statements: readonly Pick<Statement, 'sql'>[]): number {
-    return this.#current > this.current && mayHideKeys(statements) ? this.#current : this.current;
+    return this.#current;
   }
 
   get isNewest(): boolean {
-    return this.#current >= usualRules;
+    return this.#current >= newestRules;
   }
 
   supports(feature: Feature): boolean {

@@ -34,6 +34,7 @@ import { withExactValues } from '../values.ts';
 import { ActiveVersion } from './active-version.ts';
 import { DepthAdmission, mayExtendChain } from './admission/depth-admission.ts';
 import { type DryRunCall, DryRuns } from './admission/dry-runs.ts';
+import { admitHiddenKeys } from './admission/hidden-key-admission.ts';
 import { admitRenames } from './admission/rename-admission.ts';
 import { withApplyRetry } from './apply/apply-retry.ts';
 import type { Batch } from './apply/batch-parts.ts';
@@ -554,7 +555,9 @@ export class SqliteDatabase implements Database {
   /** The checks that compile or run the statements of a script. */
   #simulate(script: Script, call: DryRunCall): Promise<void> | undefined {
     const dryRun = (): Promise<void> | undefined => this.#dryRuns?.admit(script, call);
-    return admitRenames(script, call, (ask) => this.#read(ask))?.then(dryRun) ?? dryRun();
+    const renames = (): Promise<void> | undefined =>
+      admitRenames(script, call, (ask) => this.#read(ask))?.then(dryRun) ?? dryRun();
+    return admitHiddenKeys(script, call, (ask) => this.#read(ask))?.then(renames) ?? renames();
   }
 
   #checkVacuumSpace(): Promise<void> {

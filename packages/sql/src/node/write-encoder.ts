@@ -41,14 +41,12 @@ export class WriteEncoder {
   encode(text: string, params: readonly SqlValue[], key?: string): Uint8Array {
     if (scriptKind(text) !== null) {
       this.#version.require('scripts');
-      const script = readScript(params);
-      const rules = this.#version.versionOf(script.steps.filter((step) => step.kind === 'sql'));
-      return this.#pack({ sql: writeScriptSql, params }, rules, settingsOf(script), true, key);
+      return this.#pack({ sql: writeScriptSql, params }, settingsOf(readScript(params)), true, key);
     }
     if (isVacuum(text)) {
       this.#version.require('vacuum');
       checkCount([], params);
-      return this.#pack({ sql: vacuumSql, params }, this.#version.current, vacuumSettings, false, key);
+      return this.#pack({ sql: vacuumSql, params }, vacuumSettings, false, key);
     }
     const { sql, settings } = takeSettings(text);
     const statement = withExactValues({ sql, params });
@@ -56,21 +54,15 @@ export class WriteEncoder {
     if (!this.#version.supports('deferredKeys')) checkDeferredKeys(parseStatements(sql));
     if (settings !== null)
       this.#version.require(settings.keysUnchecked === true ? 'uncheckedKeys' : 'settings');
-    return this.#pack(statement, this.#version.versionOf([statement]), settings, mayShareEntry(sql), key);
+    return this.#pack(statement, settings, mayShareEntry(sql), key);
   }
 
-  #pack(
-    statement: Statement,
-    rules: number,
-    settings: Settings | null,
-    mayShare: boolean,
-    key?: string,
-  ): Uint8Array {
+  #pack(statement: Statement, settings: Settings | null, mayShare: boolean, key?: string): Uint8Array {
     const mark = this.#checksums.takeMark();
     const copy = mark === null ? {} : { copy: mark };
-    const { atMs, seed } = timeAndSeed(this.#ports, rules);
+    const { atMs, seed } = timeAndSeed(this.#ports, this.#version.current);
     const ruled = {
-      rules,
+      rules: this.#version.current,
       sql: statement.sql,
       params: statement.params,
       atMs,

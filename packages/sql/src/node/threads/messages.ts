@@ -71,6 +71,8 @@ export interface ReaderCalls {
   judge(...sql: string[]): boolean | null;
   /** The error of a rename with foreign keys off that would leave references to the former name; null if there is none. */
   blockedRename(steps: readonly Step[]): SqlFailure | null;
+  /** The error of a script that would leave a foreign key to a shadow table or an internal table; null if there is none. */
+  forbiddenKey(script: Script): SqlFailure | null;
   /** Fails if the b-trees of the file are corrupt. */
   checkStructure(): void;
 }

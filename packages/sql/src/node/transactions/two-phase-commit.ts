@@ -70,7 +70,7 @@ export function twoPhaseCommit(options: TwoPhaseCommitOptions): DatabaseTransact
     const newest = statements.at(-1);
     const isAdmitted = dryRuns === null || newest === undefined || admitted.has(newest);
     const reply = toPromise<Rehearsed>((done) =>
-      writer.call('rehearse', [further, version.versionOf(statements), isNext, isAdmitted], done),
+      writer.call('rehearse', [further, version.current, isNext, isAdmitted], done),
     );
     const call = writer.calls;
     const { results, isOpen, isRolledBack } = await reply;
@@ -102,14 +102,9 @@ export function twoPhaseCommit(options: TwoPhaseCommitOptions): DatabaseTransact
       encodeCommand({
         // Installing a snapshot may have lowered the version since the statements were accepted.
         rules:
-          transaction.kind === 'finish'
-            ? version.current
-            : Math.max(
-                version.versionOf(transaction.statements),
-                transaction.kind === 'prepare' && transaction.statements.some(hasSecureSeed)
-                  ? introducedIn.secureSeeds
-                  : 0,
-              ),
+          transaction.kind === 'prepare' && transaction.statements.some(hasSecureSeed)
+            ? Math.max(version.current, introducedIn.secureSeeds)
+            : version.current,
         transaction:
           transaction.kind === 'finish'
             ? transaction

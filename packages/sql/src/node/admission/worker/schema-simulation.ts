@@ -3,12 +3,16 @@
  * rows.
  */
 import type { SqlFailure } from '../../../results.ts';
-import { initialCounters, settingsOf, type Step } from '../../../script.ts';
+import { initialCounters, type Script, settingsOf, type Step } from '../../../script.ts';
 import { usualSettings } from '../../../settings.ts';
 import { isSchemaChange, parseStatements, type Statement } from '../../../statements.ts';
+import { reservedName } from '../../sqlite/authorizer.ts';
 import { Connection } from '../../sqlite/connection.ts';
+import { isSqliteError } from '../../sqlite/driver.ts';
+import { quotedName } from '../../sqlite/row-ids.ts';
 import { isBlocked } from '../../apply/worker/blocked-rename.ts';
 import { Executor, replayOptions } from '../../apply/worker/executor.ts';
+import { onShadow, queryOfNewTable } from '../../apply/worker/schema-guard.ts';
 
 /** Whether the work of each statement is proportional to the data, under the schema that the earlier ones leave. */
 export function areProportionalInOrder(source: Connection, statements: readonly Statement[]): boolean {
@@ -61,6 +65,52 @@ export function blockedRename(source: Connection, steps: readonly Step[]): SqlFa
     return null;
   } finally {
     executor.close();
+  }
+}
+
+/** The error of a script that leaves a foreign key to a shadow table or an internal table, or cannot be checked. Otherwise null. */
+export function forbiddenKey(source: Connection, script: Script): SqlFailure | null {
+  const executor = new Executor(new Connection(':memory:', 'write', source.ports));
+  const { connection } = executor;
+  const options = { ...replayOptions, isProvisional: true };
+  try {
+    copySchema(source, connection);
+    connection.settings = settingsOf(script) ?? usualSettings;
+    connection.counters = initialCounters;
+    connection.begin();
+    for (const step of script.steps) {
+      if (step.kind !== 'sql') executor.step(step, options);
+      for (const statement of step.kind === 'sql' ? parseStatements(step.sql).filter(isSchemaChange) : []) {
+        const result = executor.step(withoutQuery(connection, statement), options, { atMs: 0, seed: 0 });
+        if (!result.ok && [onShadow, reservedName].includes(result.error)) return result;
+      }
+    }
+    return null;
+  } catch (error) {
+    if (!isSqliteError(error)) throw error;
+    return {
+      ok: false,
+      error: `cannot check the foreign keys behind a temporary table: ${(error as Error).message}`,
+    };
+  } finally {
+    executor.close();
+  }
+}
+
+/** The query of `CREATE TABLE … AS` may never end, or fail without rows. Its table must still exist, because it may hide another. */
+function withoutQuery(connection: Connection, statement: Statement): Step {
+  const query = statement.verb === 'create' ? queryOfNewTable(statement.sql) : null;
+  if (query === null) return withNulls(statement);
+  const head = statement.sql.slice(0, -query.length - 'AS'.length);
+  return { kind: 'sql', sql: `${head} (${columnsOf(connection, query).map(quotedName).join()})`, params: [] };
+}
+
+/** The distinct column names of a query. A placeholder if it does not compile, which the real statement reports. */
+function columnsOf(connection: Connection, query: string): readonly string[] {
+  try {
+    return connection.database.prepare(`SELECT * FROM (${query}\n)`).columns;
+  } catch {
+    return ['unknown'];
   }
 }
 

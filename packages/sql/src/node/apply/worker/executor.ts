@@ -103,8 +103,8 @@ export class Executor {
     return this.connection.database.isTransaction;
   }
 
-  /** Runs a SQL string atomically. @param readsLocally see {@link StepOptions}. */
-  write(write: Write, readsLocally = false): SqlResult {
+  /** Runs a SQL string atomically. @param isProvisional see {@link StepOptions}; its queries also run locally. */
+  write(write: Write, isProvisional = false): SqlResult {
     const { connection } = this;
     connection.output = 'plain';
     connection.counters = {};
@@ -113,7 +113,9 @@ export class Executor {
     if (inserted !== null) return inserted;
     const run = (): SqlResult => {
       this.#functions.set(write);
-      return this.#withKeyCheck(() => this.#runString(write, { ...writeOptions, readsLocally }));
+      return this.#withKeyCheck(() =>
+        this.#runString(write, { ...writeOptions, readsLocally: isProvisional, isProvisional }),
+      );
     };
     return this.#atomically(() => {
       const result = this.#withResultCode(run);

@@ -38,7 +38,7 @@ const countTemporary = `
   SELECT count(*) AS count FROM sqlite_temp_schema
   WHERE type = 'trigger' OR sql LIKE 'create virtual%' OR name = 'sqlite_sequence' OR lower(name) GLOB 'pragma_*'`;
 
-const onShadow =
+export const onShadow =
   'the shadow tables of a full-text table cannot have indexes or be referenced by foreign keys';
 
 /** Runs a `CREATE` or `ALTER` statement. After a failure, the caller must roll back to a savepoint. */
@@ -55,8 +55,8 @@ export function guardSchemaChange(
   const query = isCurrent ? queryOfNewTable(sql) : null;
   const queryDenial = query === null ? null : connection.denialInWrite(query);
   if (queryDenial !== null) return { ok: false, error: queryDenial };
-  // A provisional step that is rejected never reaches the Raft log, so no other replica has to agree.
-  const keys = keysIn(isProvisional || supports(connection.rules, 'hiddenKeys') ? 'main' : null);
+  // A provisional step that is rejected never reaches the Raft log, so no other replica has to agree. Entries apply as released.
+  const keys = keysIn(isProvisional ? 'main' : null);
   if (createsVirtualTable(sql)) {
     if (writesReferencedShadow(connection, sql, 'main', keys)) return { ok: false, error: onShadow };
     if (isCurrent && writesReferencedShadow(connection, sql, 'temp', keysIn(null)))
@@ -133,7 +133,7 @@ function createsVirtualTable(sql: string): boolean {
 }
 
 /** The query of `CREATE TABLE … AS`. As part of that statement it could read the rowids of `sqlite_schema`, because SQLite itself does. */
-function queryOfNewTable(sql: string): string | null {
+export function queryOfNewTable(sql: string): string | null {
   let at = 0;
   for (const { start, end } of sqlTokens(sql)) {
     const word = sql.slice(start, end).toLowerCase();

@@ -7,6 +7,7 @@ import {
   type Counters,
   packOutcome,
   readScript,
+  type Script,
   scriptKind,
   type SqlStep,
   type Step,
@@ -20,7 +21,11 @@ import { describeOn } from '../../sqlite/describe.ts';
 import { withoutInternalTables } from '../../sqlite/internal-tables.ts';
 import { RowMeter } from '../../sqlite/row-meter.ts';
 import { bytesOf, plainValue } from '../../sqlite/rows.ts';
-import { areProportionalInOrder, blockedRename } from '../../admission/worker/schema-simulation.ts';
+import {
+  areProportionalInOrder,
+  blockedRename,
+  forbiddenKey,
+} from '../../admission/worker/schema-simulation.ts';
 import type { WorkerPorts } from '../../worker-ports.ts';
 import { systemWorkerPorts } from '../../threads/worker/system-worker-ports.ts';
 
@@ -133,6 +138,10 @@ export class Reader implements ReaderCalls {
 
   blockedRename(steps: readonly Step[]): SqlFailure | null {
     return this.#inSnapshot(() => blockedRename(this.#connection, steps));
+  }
+
+  forbiddenKey(script: Script): SqlFailure | null {
+    return this.#inSnapshot(() => forbiddenKey(this.#connection, script));
   }
 
   /** Whether the SQL is known to end: its work is proportional to the data, or it fails immediately. */
