@@ -16,6 +16,7 @@ import {
 } from '@cluster/core';
 import { TimerLag } from '@cluster/core/support';
 import { SnapshotFiles, WriteAheadLog } from '@cluster/raft';
+import type { AsyncContext } from '@cluster/sessions';
 import { diskIncarnations, diskKeys, diskPeers, Swim } from '@cluster/swim';
 import type { StateMachine } from '@cluster/transactions';
 import { Transport } from '@cluster/transport';
@@ -70,6 +71,8 @@ export interface SimulatedOptions<
   readonly tracing?: Tracing;
   /** Stores what `backup(path)` produces. Without it, that call fails. */
   readonly writeBackup?: (path: string, chunks: AsyncIterable<Uint8Array>) => Promise<void>;
+  /** Without it, `forClient()` and `Query` handlers act for the node. @internal */
+  readonly asyncContext?: <V>() => AsyncContext<V>;
   /** @deprecated It has no effect: nodes exchange their names on connecting. */
   readonly nodeAt?: (host: string) => string | undefined;
 }
@@ -119,6 +122,7 @@ export function simulatedManager(
   return new PortableManager({
     ...composeNode({ ...parts, shardCount, placement, logger, metrics, tracer }, nodePorts(ports, inMemory)),
     utilization: () => 0,
+    ...(options.asyncContext && { asyncContext: options.asyncContext }),
     ...(writeBackup && { writeBackup }),
   });
 }

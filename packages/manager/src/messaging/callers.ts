@@ -8,7 +8,7 @@ import type { AsyncContext } from '@cluster/sessions';
 import type { Serve } from './dispatcher.ts';
 import type { ClusterMessage } from './messages.ts';
 import type { PeerContext } from './ports.ts';
-import { type BoundMark, actorOf, identityIn, markOf } from './session-owner.ts';
+import { type BoundMark, actorOf, forwarderOf, identityIn, markOf } from './session-owner.ts';
 import { identityOf } from './writer-wire.ts';
 
 /** The sender of the query that is being handled. */
@@ -20,11 +20,24 @@ export interface Caller {
   readonly mark?: BoundMark | undefined;
   /** The ID of its session, if a client has named it. */
   readonly sessionOfClient?: number | undefined;
+  /** The node that has forwarded the query for the client in `actor`. The session of the query may be that node's. */
+  readonly forwarder?: string | undefined;
 }
 
 /** Checks the permissions of a sender. Null: the message is allowed. */
 interface Authorizer {
   refusalOf(message: ClusterMessage, context: PeerContext): ClusterError | null;
+}
+
+/** Calls `end` when the handler has responded or failed. */
+function withCleanup(handle: () => ReturnType<Serve>, end: () => void): ReturnType<Serve> {
+  let answer: ReturnType<Serve> = undefined;
+  try {
+    return (answer = handle());
+  } finally {
+    if (isPromise(answer)) answer.then(end, end);
+    else end();
+  }
 }
 
 export class Callers {
@@ -36,6 +49,11 @@ export class Callers {
   readonly #owners = new WeakMap<BoundMark, string>();
   /** The bound marks of the queries that are being handled, by client ID, for a handler that has copied its mark. */
   readonly #inFlight = new Map<number, Set<BoundMark>>();
+
+  /** The marks that clients have sent to handlers. */
+  readonly #ofClients = new WeakSet<BoundMark>();
+  /** Those that are being handled, for a handler that has copied its mark. */
+  readonly #ofClientsInFlight = new Set<BoundMark>();
 
   /** @param context undefined: handlers of the application act for this node. */
   constructor(nodeId: string, guard: Authorizer, context: AsyncContext<Caller> | undefined) {
@@ -58,10 +76,30 @@ export class Callers {
   withOwner(session: BoundMark, isMain: boolean, actor = this.current?.actor): BoundMark {
     const { clientId, sequence } = session;
     const owner =
-      this.#owners.get(session) ?? this.#ownerOfCopy(session, actor) ?? this.#ownerOfOwnCopy(session) ?? '';
+      this.#owners.get(session) ??
+      this.#ownerOfCopy(session, this.#forwarderOf(session) ?? actor) ??
+      this.#ownerOfOwnCopy(session) ??
+      '';
     const identity = identityIn(owner);
-    const isUsable = identity === this.#self ? isMain : identity === actor;
+    const isUsable =
+      identity === this.#self ? isMain : identity === actor || identity === this.#forwarderOf(session);
     return isUsable ? { clientId, sequence, owner } : { clientId, sequence };
+  }
+
+  /** The node whose sessions a write may use, besides those of its actor. A client must not get them by naming one to a handler. */
+  nodeFor(session: BoundMark | undefined): string | undefined {
+    if (session === undefined) return this.#self;
+    const { clientId, sequence } = session;
+    const isOfClient =
+      clientId === this.current?.sessionOfClient ||
+      this.#ofClients.has(session) ||
+      [...this.#ofClientsInFlight].some((mark) => mark.clientId === clientId && mark.sequence === sequence);
+    return isOfClient ? undefined : (this.#forwarderOf(session) ?? this.#self);
+  }
+
+  #forwarderOf({ clientId }: BoundMark): string | undefined {
+    const { forwarder, mark } = this.current ?? {};
+    return mark?.clientId === clientId ? forwarder : undefined;
   }
 
   /** Outside its async context, only the exact mark of a query in flight gives access to this node's own session. */
@@ -82,17 +120,16 @@ export class Callers {
   #whileHandling(mark: BoundMark, handle: () => ReturnType<Serve>): ReturnType<Serve> {
     const marks = this.#inFlight.get(mark.clientId) ?? new Set();
     this.#inFlight.set(mark.clientId, marks.add(mark));
-    const end = (): void => {
+    return withCleanup(handle, () => {
       marks.delete(mark);
       if (marks.size === 0) this.#inFlight.delete(mark.clientId);
-    };
-    let answer: ReturnType<Serve> = undefined;
-    try {
-      return (answer = handle());
-    } finally {
-      if (isPromise(answer)) answer.then(end, end);
-      else end();
-    }
+    });
+  }
+
+  #whileHandlingClient(mark: BoundMark, handle: () => ReturnType<Serve>): ReturnType<Serve> {
+    this.#ofClients.add(mark);
+    this.#ofClientsInFlight.add(mark);
+    return withCleanup(handle, () => void this.#ofClientsInFlight.delete(mark));
   }
 
   /** Runs work for a client. */
@@ -109,7 +146,7 @@ export class Callers {
     this.#context?.disable?.();
   }
 
-  readonly serve: Serve = (message, context, handle, isBuiltIn) => {
+  readonly serve: Serve = (message, context, handle, isBuiltIn, client) => {
     const refusal = this.#guard.refusalOf(message, context);
     if (message.kind !== 'Query') {
       if (refusal !== null) throw refusal;
@@ -122,11 +159,20 @@ export class Callers {
     const actor = actorOf(message, context);
     if (this.#context === undefined && actor !== this.#self) return handle();
     const mark = markOf(message, actor) ?? undefined;
-    const sessionOfClient = actor.startsWith('client/') ? mark?.clientId : undefined;
-    const caller = { actor, isRouted: message.routed, mark, sessionOfClient };
+    // With `client`, the sender's application has chosen the session.
+    const ofClient = client === undefined && actor.startsWith('client/') ? message.session : null;
+    const caller = {
+      actor: client ?? actor,
+      isRouted: message.routed,
+      mark,
+      sessionOfClient: ofClient?.clientId,
+      forwarder: client === undefined ? undefined : forwarderOf(message, context),
+    };
     if (message.session !== null) this.#owners.set(message.session, mark?.owner ?? '');
-    const run = (work: typeof handle): ReturnType<Serve> =>
-      this.#context === undefined ? work() : this.#context.run(caller, work);
+    const run = (work: typeof handle): ReturnType<Serve> => {
+      const tracked = ofClient === null ? work : () => this.#whileHandlingClient(ofClient, work);
+      return this.#context === undefined ? tracked() : this.#context.run(caller, tracked);
+    };
     if (mark?.owner === undefined) return run(handle);
     // A handler sees plain identities only.
     message.actor = actor === identityOf(context.role, context.from) ? null : actor;

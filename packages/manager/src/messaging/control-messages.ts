@@ -630,11 +630,14 @@ export const controlMessages = {
   /**
    * A `Query` without its released limits, and its response: `forwarded-calls.ts`. Group 0 is the default database of its actor.
    * `client`: the sender's application writes for this client, in a session of either.
+   * `isShortened`: the timeout is that of an attempt, and the caller waits longer.
    */
   forwardedQuery: since('0.9', {
     id: extended(130),
     from: nodes,
-    request: withPayload(json('forwarded query', ofGroup.extend({ client: identity.nullable() }))),
+    request: withPayload(
+      json('forwarded query', ofGroup.extend({ client: identity.nullable(), isShortened: z.boolean() })),
+    ),
     response: result(raw),
   }),
   /** As `groupRead`, without the released limits of a `Query`. */

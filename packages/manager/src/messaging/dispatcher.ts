@@ -75,12 +75,17 @@ const isNoFaultOf = (failure: MessageOf<'QueryResult'>['failure']): boolean =>
 
 type AnyHandler = MessageHandler<MessageKind>;
 type Answer = ReturnType<AnyHandler>;
-/** Responds to a message from another process, with its handler or a refusal. @param isBuiltIn the application has no handler for it. */
+/**
+ * Responds to a message from another process, with its handler or a refusal.
+ * @param isBuiltIn the application has no handler for it.
+ * @param client for which the application of the sending node writes.
+ */
 export type Serve = (
   message: ClusterMessage,
   context: PeerContext,
   handle: () => Answer,
   isBuiltIn: boolean,
+  client?: string,
 ) => Answer;
 
 const kindsById = new Map<unknown, MessageKind>(messageKinds.map((kind) => [messageTypeIds[kind], kind]));
@@ -309,7 +314,7 @@ export class Dispatcher {
     }
   }
 
-  #handle(message: ClusterMessage, context: PeerContext): Answer {
+  #handle(message: ClusterMessage, context: PeerContext, client?: string): Answer {
     const { kind } = message;
     const topic = message.kind === 'Custom' ? message.topic : undefined;
     const own = (topic === undefined ? undefined : this.#topics.get(topic)) ?? this.#handlers.get(kind);
@@ -318,7 +323,13 @@ export class Dispatcher {
       const subject = topic === undefined ? kind : `${kind} with topic ${JSON.stringify(topic)}`;
       throw managerError('MANAGER_NO_HANDLER', `This node has no handler for ${subject}.`);
     }
-    return this.#serve(message, context, () => handler(message, context.from, context), own === undefined);
+    return this.#serve(
+      message,
+      context,
+      () => handler(message, context.from, context),
+      own === undefined,
+      client,
+    );
   }
 
   /** As `receive`, without a second promise. */
@@ -350,6 +361,7 @@ export class Dispatcher {
   /**
    * Handles an encoded message. No promise is created for a handler that needs none.
    * @param instead replaces the registered handlers, and checks permissions itself.
+   * @param client as in `Serve`.
    */
   receive<K extends MessageKind>(
     kind: K,
@@ -357,10 +369,11 @@ export class Dispatcher {
     context: PeerContext,
     instead?: (message: MessageOf<K>) => Answer,
     codec?: MessageCodec,
+    client?: string,
   ): ReturnType<ByteResponder> {
     const request = this.#decode(kind, bytes, codec);
     const mayBeWrite = 'session' in request && request.session !== null;
-    const answer = instead === undefined ? this.#handle(request, context) : instead(request);
+    const answer = instead === undefined ? this.#handle(request, context, client) : instead(request);
     if (!isPromise(answer)) return this.#respond(answer, false, mayBeWrite);
     // A change feed reader long-polls, and can resume on another node.
     const end = kind === 'ReplicationLog' ? undefined : this.#inFlight.begin();

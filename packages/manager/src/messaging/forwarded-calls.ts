@@ -1,6 +1,7 @@
 /**
- * A node forwards a call in a `forwarded…` message of 0.9 if the released one would lose something: the client for which it acts, or a
- * statement beyond the limits of a `Query`. An older host gets the released message, and serves the call as it always has.
+ * A node forwards a call in a `forwarded…` message of 0.9 if the released one would lose something: the client for which it acts, a
+ * statement beyond the limits of a `Query`, or that the caller waits longer than this attempt.
+ * An older host gets the released message, and serves the call as it always has.
  */
 import { codeOf } from '../errors.ts';
 import { unwrap } from './control.ts';
@@ -12,7 +13,10 @@ import type { MessengerComponent, SendOptions } from './ports.ts';
 import { needsWideCodec, wideCodec } from './query-wire.ts';
 
 type Result = Promise<MessageOf<'QueryResult'>>;
-type Call = SendOptions & { readonly client?: string | undefined };
+type Call = SendOptions & {
+  readonly client?: string | undefined;
+  readonly isShortened?: boolean | undefined;
+};
 
 /** The response, or null if the caller has to send the released message. @throws the error of the request. */
 export function unlessOutdated<Response>(reply: Reply<Response, '0.9'>): Response | null {
@@ -34,7 +38,7 @@ export class ForwardedQueries {
 
   /** @param released sends the query in its released form. */
   send(group: number, to: string, message: MessageOf<'Query'>, call: Call, released: () => Result): Result {
-    const isPlain = call.client === undefined && !needsWideCodec(message);
+    const isPlain = call.client === undefined && call.isShortened !== true && !needsWideCodec(message);
     return isPlain || this.#outdated.has(to) ? released() : this.#send(group, to, message, call, released);
   }
 
@@ -45,8 +49,8 @@ export class ForwardedQueries {
     call: Call,
     released: () => Result,
   ): Result {
-    const { client = null, priority, signal, timeoutMs } = call;
-    const body = { group, client, payload: wideCodec.pack(message) };
+    const { client = null, isShortened = false, priority, signal, timeoutMs } = call;
+    const body = { group, client, isShortened, payload: wideCodec.pack(message) };
     const options = { failFast: true, priority, signal, timeoutMs };
     const reply = await tryControl(this.#messenger, to, controlMessages.forwardedQuery, body, options);
     if (reply.type === 'unsupported') this.#outdated.add(to);

@@ -47,6 +47,12 @@ export const markFields = (mark: BoundMark): { readonly session: SessionMark; re
 export const actorOf = ({ actor }: MessageOf<'Query'>, { role, from }: PeerContext): string =>
   role === 'node' && actor !== null ? identityIn(actor) : identityOf(role, from);
 
+/** The node whose application has made a forwarded write for a client. After a second hop, it is the actor. */
+export function forwarderOf(message: MessageOf<'Query'>, peer: PeerContext): string {
+  const actor = actorOf(message, peer);
+  return actor.startsWith('node/') ? actor : identityOf(peer.role, peer.from);
+}
+
 /** The mark of a query. An owner counts only if it has the identity for which the query runs, because it is forwarded as the actor. */
 export const markOf = ({ actor, session }: MessageOf<'Query'>, identity: string): BoundMark | null =>
   session !== null && actor !== null && identityIn(actor) === identity ? withOwner(session, actor) : session;

@@ -173,7 +173,7 @@ export class GroupQueries {
   write(
     statement: Statement,
     options: Options,
-    { actor, node }: Writing,
+    { actor, isShortened, node }: Writing,
     source: Write['source'],
     deadline: Deadline,
   ): Promise<QueryResult> {
@@ -181,7 +181,7 @@ export class GroupQueries {
     const { priority, session } = options;
     const database = requireDatabase(this.options.database, 'query');
     return this.#writes.write(
-      { database, sql, params, idempotencyKey, session, priority, actor, node, source },
+      { database, sql, params, idempotencyKey, session, priority, actor, node, isShortened, source },
       deadline,
     );
   }

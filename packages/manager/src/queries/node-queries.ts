@@ -143,7 +143,7 @@ export class NodeQueries {
   }
 
   #query(sql: string, options: QueryOptions): Promise<QueryResult> {
-    const { callers, dispatcher, own, replicas } = this.#options;
+    const { callers, dispatcher, own } = this.#options;
     const { group = mainGroup } = options;
     const caller = callers.current;
     // Another node would run a main database query on the default database of its actor, unless a handler takes it there.
@@ -159,9 +159,7 @@ export class NodeQueries {
         ownerId: this.#ownerOf(options.sessionId),
         own: own.of(group),
         actor: isMisleading ? undefined : caller?.actor,
-        // A client must not get this node's sessions by naming one to a handler.
-        node:
-          session !== undefined && session.clientId === caller?.sessionOfClient ? undefined : replicas.self,
+        node: callers.nodeFor(options.session),
         isRouted: caller?.isRouted,
       });
   }

@@ -19,7 +19,7 @@ import { controlMessages } from '../messaging/control-messages.ts';
 import { type ClusterMessageInput, type MessageOf, messageTypeIds } from '../messaging/messages.ts';
 import type { PeerContext } from '../messaging/ports.ts';
 import { wideCodec } from '../messaging/query-wire.ts';
-import { actorOf, boundOwner, type BoundSession, markOf } from '../messaging/session-owner.ts';
+import { actorOf, boundOwner, type BoundSession, forwarderOf, markOf } from '../messaging/session-owner.ts';
 import { identityOf } from '../messaging/writer-wire.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import type { Replica } from '../replication/replica.ts';
@@ -50,15 +50,22 @@ export interface QueryServerOptions extends QueryPathsOptions {
   readonly assertOpen: (what: string) => void;
 }
 
-/**
- * Runs a query in its group. A failed statement is an ordinary response.
- * @param client for which the application of the sending node writes.
- */
+/** What a `forwardedQuery` adds to a `Query`. */
+interface Forwarding {
+  /** The client for which the application of the sending node writes. */
+  readonly client: string | null;
+  /** As in `Writing`. */
+  readonly isShortened: boolean;
+}
+
+const released: Forwarding = { client: null, isShortened: false };
+
+/** Runs a query in its group. A failed statement is an ordinary response. */
 export async function serveQuery(
   queries: GroupQueries,
   message: Query,
   peer: PeerContext,
-  client: string | null = null,
+  { client, isShortened }: Forwarding = released,
 ): Promise<ClusterMessageInput> {
   const { clock, load, nodeId } = queries.options;
   const actor = actorOf(message, peer);
@@ -71,7 +78,9 @@ export async function serveQuery(
         queries,
         message,
         actor,
-        client === null ? { actor } : { actor: client, node: identityOf(peer.role, peer.from) },
+        client === null
+          ? { actor, isShortened }
+          : { actor: client, node: forwarderOf(message, peer), isShortened },
         new Deadline(clock, message.timeoutMs, lazySignalOf(peer)),
       );
     } finally {
@@ -203,24 +212,29 @@ export class QueryServer {
         (await dispatcher.receive('Query', bytes, peer, isDefault ? undefined : serve)) ?? new Uint8Array(0)
       );
     });
-    handleControl(messenger, controlMessages.forwardedQuery, async ({ client, group, payload }, peer) => {
-      const refusal = this.#refusalOfGroup(peer, group);
-      if (refusal !== null) return { failure: failureOf(refusal) };
-      const serve = (message: Query): Response =>
-        group === mainGroup
-          ? this.#serve(message, peer, client)
-          : this.#serveIn(group, message, peer, client);
-      // As in a released message, a query for the main database leads through the application's handler.
-      const isBuiltIn = group !== mainGroup || (this.#hasDatabase && !dispatcher.hasHandler('Query'));
-      const response = await dispatcher.receive(
-        'Query',
-        payload,
-        peer,
-        isBuiltIn ? serve : undefined,
-        wideCodec,
-      );
-      return { value: response ?? new Uint8Array(0) };
-    });
+    handleControl(
+      messenger,
+      controlMessages.forwardedQuery,
+      async ({ group, payload, ...forwarding }, peer) => {
+        const refusal = this.#refusalOfGroup(peer, group);
+        if (refusal !== null) return { failure: failureOf(refusal) };
+        const serve = (message: Query): Response =>
+          group === mainGroup
+            ? this.#serve(message, peer, forwarding)
+            : this.#serveIn(group, message, peer, forwarding);
+        // As in a released message, a query for the main database leads through the application's handler.
+        const isBuiltIn = group !== mainGroup || (this.#hasDatabase && !dispatcher.hasHandler('Query'));
+        const response = await dispatcher.receive(
+          'Query',
+          payload,
+          peer,
+          isBuiltIn ? serve : undefined,
+          wideCodec,
+          forwarding.client ?? undefined,
+        );
+        return { value: response ?? new Uint8Array(0) };
+      },
+    );
     server.handle(controlMessages.openSession, (owner, peer, group) => this.#openWriter(owner, peer, group));
     server.handle(controlMessages.openBoundSession, (owner, peer, group) =>
       this.#openBound(owner, peer, group),
@@ -321,7 +335,7 @@ export class QueryServer {
     return { kind: 'QueryResult', nodeId: this.#options.context.nodeId, failure: failureOf(error) };
   }
 
-  #serveIn(group: number, message: Query, peer: PeerContext, client: string | null = null): Response {
+  #serveIn(group: number, message: Query, peer: PeerContext, forwarding?: Forwarding): Response {
     const { context, guard, paths } = this.#options;
     const refusal = this.isLeaving
       ? askAnother(context.nodeId)
@@ -332,16 +346,16 @@ export class QueryServer {
       paths.of(group).queries,
       isMisrouted ? { ...message, routed: false } : message,
       peer,
-      client,
+      forwarding,
     );
   }
 
   /** Serves a query for the default database of its actor. */
-  #serve(message: Query, peer: PeerContext, client: string | null = null): Response {
+  #serve(message: Query, peer: PeerContext, forwarding?: Forwarding): Response {
     const { context, paths, replicas } = this.#options;
     if (this.isLeaving) return this.#failed(askAnother(context.nodeId));
     const group = this.groupOf(actorOf(message, peer));
-    if (group === mainGroup) return serveQuery(paths.of(group).queries, message, peer, client);
+    if (group === mainGroup) return serveQuery(paths.of(group).queries, message, peer, forwarding);
     if (group !== undefined && this.#isElsewhere(group))
       return serveQuery(paths.of(group).queries, { ...message, routed: false }, peer);
     if (group === undefined || replicas.serving(group) === null)

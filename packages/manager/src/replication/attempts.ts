@@ -6,6 +6,8 @@ import { asClusterError } from '../errors.ts';
 /** Call its methods when the response has arrived: further attempts may have been sent by then. */
 export interface Attempt {
   readonly timeoutMs: number;
+  /** Whether the call has more time than `timeoutMs`. */
+  readonly isShortened: boolean;
   /** Aborts when the caller cancels, or when another attempt has ended the call. */
   readonly signal: AbortSignal;
   /** Whether the call has made another attempt, before or after this one. */
@@ -47,11 +49,11 @@ export class Attempts<T> {
     this.#unfollow = this.#signal.follow(signal);
   }
 
-  start(to: string, timeoutMs: number): Sent {
+  start(to: string, timeoutMs: number, isShortened: boolean): Sent {
     const sent = { to, atMs: this.#clock.nowMs() };
     this.count++;
     this.inFlight.push(sent);
-    void this.#run(sent, timeoutMs);
+    void this.#run(sent, timeoutMs, isShortened);
     return sent;
   }
 
@@ -82,10 +84,11 @@ export class Attempts<T> {
     if (this.inFlight.length > 0) this.#signal.abort();
   }
 
-  async #run(sent: Sent, timeoutMs: number): Promise<void> {
+  async #run(sent: Sent, timeoutMs: number, isShortened: boolean): Promise<void> {
     try {
       const value = await this.#send(sent.to, {
         timeoutMs,
+        isShortened,
         signal: this.#signal,
         hasOthers: () => this.count > 1,
         mayBeApplied: () => this.#hasUnknownOutcome || this.inFlight.length > 1,

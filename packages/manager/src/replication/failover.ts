@@ -127,7 +127,7 @@ class RunningCall<T> {
     const { leftMs } = this.#deadline;
     // Whatever its release and settings, a node reports within half of the timeout that the write is still waiting.
     const timeoutMs = this.#waitingAt === null ? leftMs : Math.min(attemptTimeoutMs, leftMs);
-    const sent = this.#attempts.start(to, messageTimeoutMs(timeoutMs));
+    const sent = this.#attempts.start(to, messageTimeoutMs(timeoutMs), timeoutMs < leftMs);
     const isHedged = this.#call.isHedged !== false && timeoutMs > attemptTimeoutMs;
     const hedgeAtMs = isHedged ? sent.atMs + attemptTimeoutMs : Infinity;
     let ended: Ended<T> | undefined;

@@ -27,6 +27,8 @@ export interface CallerMark {
   readonly isRetried: boolean;
   /** Whether it is the application of another node, which learns of the write lock as this node's would. */
   readonly isOfNode?: boolean;
+  /** Whether the caller waits longer than this attempt, so that the write lock must not become the result of the mark yet. */
+  readonly isShortened?: boolean | undefined;
 }
 
 interface ReplicaDetour extends Detour {
@@ -212,7 +214,7 @@ export class Replica {
   #proposeAs(
     source: CommandSource,
     deadline: Deadline,
-    { isOfNode, isRetried, session }: CallerMark,
+    { isOfNode, isRetried, isShortened, session }: CallerMark,
   ): Promise<Committed> {
     const { shard } = this;
     const proposeNow = (): Promise<Committed> =>
@@ -221,9 +223,11 @@ export class Replica {
     const propose = (): Promise<Committed> => shard.gate.pass(deadline, proposeNow);
     const { leftMs } = deadline;
     const timesOut = isRetried && isOfNode !== true;
-    const waitMs = timesOut ? leftMs : lockWaitMs(leftMs);
+    const waitMs = isShortened === true ? leftMs / 2 : timesOut ? leftMs : lockWaitMs(leftMs);
     return this.#released({ leftMs: waitMs }).then(propose, async (cause: unknown) => {
       if (isInterruption(cause)) throw cause;
+      if (isShortened === true)
+        throw managerError('MANAGER_WRITES_BLOCKED', 'The write waits for the write lock.', { cause });
       if (timesOut) throw deadline.error('MANAGER_QUERY_TIMEOUT', cause);
       const committed = await propose();
       if (this.heldError(committed.result) !== null) throw cause;

@@ -1,11 +1,13 @@
 // What crosses the hop from a node without the shard to a host: whole nodes in virtual time.
-import type { Database, SqlValue } from '@cluster/transactions';
-import { beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { Database, SessionMark, SqlValue } from '@cluster/transactions';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { PortableClient } from '../../src/client/client.ts';
 import { controlMessages } from '../../src/messaging/control-messages.ts';
 import { extended } from '../../src/messaging/extended-types.ts';
 import { tryControl } from '../../src/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../src/messaging/ports.ts';
+import { Replicas } from '../../src/replication/replicas.ts';
 import { PlacedCluster } from '../placed-cluster.ts';
 import { simulatedClient } from '../simulated-client.ts';
 import type { Manager } from '../simulated-cluster.ts';
@@ -18,17 +20,40 @@ let other: Manager;
 /** It reaches only `other`. */
 let client: PortableClient;
 let clientMessenger: MessengerComponent;
+let clients = 0;
 /** The callers of the open cursors at the hosts. */
 const cursors: unknown[] = [];
 
 const settle = <T>(call: Promise<T>): Promise<T> => cluster.world.settle(call);
 const codeOf = async (call: Promise<unknown>): Promise<string> => (await cluster.outcome(call)).code;
 
+const contexts: { disable(): void }[] = [];
+afterAll(() => contexts.forEach((context) => context.disable()));
+
+/** Gives the nodes an async context, without which `forClient()` and handlers act for the node. */
+function withAsyncContext(nodes: PlacedCluster): PlacedCluster {
+  const { createOptions } = nodes;
+  const asyncContext = <V>(): AsyncLocalStorage<V> => {
+    const context = new AsyncLocalStorage<V>();
+    contexts.push(context);
+    return context;
+  };
+  nodes.createOptions = (name) => ({ ...createOptions(name), asyncContext });
+  return nodes;
+}
+
 beforeAll(async () => {
   const clients = { web: { databases: ['shard-3'] } };
-  cluster = await PlacedCluster.started(4, { count: 1, replicas: 3 }, { clients });
+  const names = ['n1', 'n2', 'n3', 'n4'];
+  cluster = withAsyncContext(new PlacedCluster({ count: 1, replicas: 3 }));
+  await cluster.startAll(names, { voters: { expect: 4 }, clients });
+  await cluster.untilReady(...names);
+  await cluster.until(
+    'the shard serves reads',
+    async () => (await cluster.queryShard(cluster.hostsOf(group)[0] ?? 'n1', group, 'COUNT')) === 0,
+  );
   hosts = cluster.hostsOf(group);
-  other = cluster.at(['n1', 'n2', 'n3', 'n4'].find((name) => !hosts.includes(name)) ?? '');
+  other = cluster.at(names.find((name) => !hosts.includes(name)) ?? '');
   for (const host of hosts)
     Object.assign(cluster.databaseOf(host, group), {
       async *rows(sql, _params, caller): AsyncGenerator<readonly SqlValue[]> {
@@ -56,6 +81,12 @@ function downgradeHosts(): void {
     Object.assign(message, { id: extended(60_000) });
     onTestFinished(() => void Object.assign(message, { id }));
   }
+}
+
+/** Gives a database this admission check, until the end of the test. */
+function admitWith(database: Database, admitWrite: NonNullable<Database['admitWrite']>): void {
+  Object.assign(database, { admitWrite });
+  onTestFinished(() => void Reflect.deleteProperty(database, 'admitWrite'));
 }
 
 describe.each(['0.9', '0.8'])('with hosts of %s', (release) => {
@@ -105,7 +136,7 @@ it("a node's own streams have no limit, and leave a client its share", async () 
 
 it('a client cannot name another one, or read a forbidden database', async () => {
   const payload = new Uint8Array(0);
-  const named = { group, client: 'client/admin', snapshotTimeoutMs: null, payload };
+  const named = { group, client: 'client/admin', isShortened: false, snapshotTimeoutMs: null, payload };
   for (const reply of [
     tryControl(clientMessenger, other.nodeId, forwardedRows, named, {}),
     tryControl(clientMessenger, other.nodeId, forwardedQuery, named, {}),
@@ -156,6 +187,104 @@ it('a write behind a lock fails as on a host, in time, and is applied if the loc
     await settle(holder.abort());
     expect(await codeOf(waiting)).toBe('ok');
   }
+});
+
+it.each([
+  ['the session of its message', (session: SessionMark) => session],
+  ['a copy of it', (session: SessionMark) => ({ ...session })],
+])(
+  "a queued handler that passes on %s gives a client its own session, and not the node's",
+  async (_what, pass) => {
+    for (const node of [other, cluster.at(hosts[0] ?? '')]) {
+      const caller =
+        node === other ? client : await simulatedClient(cluster, `web-${++clients}`, [node.nodeId]);
+      for (const [owner, expected] of [
+        [node, 'MANAGER_SESSION_FORBIDDEN'],
+        [caller, 'ok'],
+      ] as const) {
+        const session = { clientId: await settle(owner.openSession({ group })), sequence: 1 };
+        let take = (_named: SessionMark): void => undefined;
+        const taken = new Promise<SessionMark>((resolve) => (take = resolve));
+        // The continuation has the async context of the test.
+        const written = taken.then((named) =>
+          node.forClient('web', () => node.query('ADD a 1', { group, session: pass(named) })),
+        );
+        const remove = node.onMessage('Query', async (message) => {
+          take(message.session as SessionMark);
+          await written.catch(() => undefined);
+          return { kind: 'QueryResult', nodeId: node.nodeId };
+        });
+        await settle(caller.query('ADD a 1', { session, local: true }).finally(remove));
+        expect(await codeOf(written)).toBe(expected);
+      }
+    }
+  },
+);
+
+it("a write reaches the database under the name of its client through a host's handler", async () => {
+  const nodes = withAsyncContext(new PlacedCluster({ count: 1 }));
+  await nodes.startAll(['n1', 'n2'], { voters: ['n1'] });
+  await nodes.untilReady('n1', 'n2');
+  const [host, gateway] = [nodes.at('n1'), nodes.at('n2')];
+  const writers: unknown[] = [];
+  admitWith(nodes.databaseOf('n1', 0), (_sql, _params, caller) => void writers.push(caller));
+  host.onMessage('Query', async ({ session, sql }) => {
+    await host.query(sql, session === null ? {} : { session });
+    return { kind: 'QueryResult', nodeId: 'n1' };
+  });
+  const session = { clientId: await nodes.world.settle(gateway.openSession()), sequence: 1 };
+  for (const options of [{}, { session }])
+    await nodes.world.settle(gateway.forClient('app', () => gateway.query('ADD a 1', options)));
+  expect(writers).toEqual(['client/app', 'client/app']);
+});
+
+it('a write waits for the lock until its deadline, also after a long dry run', async () => {
+  const host = cluster.at(hosts[0] ?? '');
+  for (const name of hosts)
+    admitWith(cluster.databaseOf(name, group), (sql, _params, _caller, admission) => {
+      if (sql !== 'ADD slow 1') return undefined;
+      admission?.started();
+      return cluster.world.wait(1500);
+    });
+  const clientId = await settle(other.openSession({ group }));
+  for (const [sequence, timeoutMs, expected, atMs] of [
+    [1, 3100, 'MANAGER_DATA_HELD', 2850],
+    [2, 6000, 'ok', 3150],
+  ] as const) {
+    // The lock is held from the second attempt on, until after the timeout of that attempt.
+    const released = cluster.world.wait(1250).then(async () => {
+      const holder = await host.transactions.begin();
+      await holder.query('BEGIN IMMEDIATE', { participant: 'shard-3' });
+      await cluster.world.wait(1900);
+      return holder.abort();
+    });
+    const options = { group, timeoutMs, session: { clientId, sequence } };
+    const { code, tookMs } = await cluster.outcome(other.query('ADD slow 1', options));
+    await settle(released);
+    expect(tookMs).toBeGreaterThanOrEqual(atMs);
+    expect(code).toBe(expected);
+  }
+  expect(await cluster.queryShard(other.nodeId, group, 'GET slow')).toBe(1);
+});
+
+it('a stream waits until a host serves it, for at most its timeout', async () => {
+  const notServing = vi.spyOn(Replicas.prototype, 'serving');
+  onTestFinished(() => notServing.mockRestore());
+  for (const reader of [other, client]) {
+    // As during a move, no node that the reader knows as a host has a usable replica.
+    notServing.mockReturnValue(null);
+    void cluster.world.wait(1000).then(() => notServing.mockReset());
+    const rows = reader.rows('GET a', { group });
+    expect(await settle(rows.next())).toEqual({ done: false, value: [0] });
+    await settle(rows.return(undefined));
+  }
+  notServing.mockReturnValue(null);
+  const { code, tookMs } = await cluster.outcome(other.rows('GET a', { group, timeoutMs: 1500 }).next());
+  expect([code, tookMs >= 1500 && tookMs < 1600]).toEqual(['MANAGER_QUERY_TIMEOUT', true]);
+  const cancel = new AbortController();
+  void cluster.world.wait(500).then(() => cancel.abort());
+  expect(await codeOf(other.rows('GET a', { group, signal: cancel.signal }).next())).toMatch(/_ABORTED$/);
+  expect(cursors).toEqual([]);
 });
 
 it('a stream starts although the first host is frozen, and fails at its timeout without a quorum', async () => {

@@ -5,8 +5,8 @@
 import type { ClusterError, TimerHandle } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
 import type { CompleteContext } from '../../context.ts';
-import { Deadline } from '../../deadline.ts';
-import { managerError } from '../../errors.ts';
+import type { Deadline } from '../../deadline.ts';
+import { asClusterError, managerError } from '../../errors.ts';
 import { isCancelled } from '../../messaging/cancellation.ts';
 import { handleControl } from '../../messaging/control.ts';
 import { controlMessages } from '../../messaging/control-messages.ts';
@@ -28,15 +28,18 @@ interface Part {
 }
 
 export interface Forwarder {
-  readonly context: Pick<CompleteContext, 'clock'>;
   readonly messenger: Pick<MessengerComponent, 'request'>;
   readonly silence: Silence;
 }
 
 export interface ForwardedStream extends StreamedQuery {
   readonly group: number;
-  /** Null: the application of this node reads it, and `timeoutMs` also limits the search for a snapshot. */
+  /** Null: the application of this node reads it. */
   readonly client: string | null;
+  /** Limits the search for a snapshot. Null: each host gets the timeout of a page. */
+  readonly deadline: Deadline | null;
+  /** Whether the caller tries the hosts again, so that it must not wait for a frozen last one either. */
+  readonly isRetried: boolean;
 }
 
 /** Streams a result from the first host that responds. @throws ClusterError as `rowsOf`, and `MANAGER_QUERY_TIMEOUT`. */
@@ -45,22 +48,25 @@ export function forwardedRows(
   hosts: readonly string[],
   stream: ForwardedStream,
 ): AsyncGenerator<readonly SqlValue[]> {
-  const { client, timeoutMs } = stream;
-  const deadline =
-    client === null && timeoutMs !== undefined
-      ? new Deadline(forwarder.context.clock, timeoutMs, undefined).ofRead()
-      : null;
   return rowsOf(
-    hosts.map((to) => pagesOfHost(forwarder, to, stream, deadline, to === hosts.at(-1))),
+    hosts.map((to) => pagesOfHost(forwarder, to, stream, !stream.isRetried && to === hosts.at(-1))),
     stream,
   );
+}
+
+const transientCodes =
+  /^(TRANSPORT_(?!CLOSED$)|RAFT_|MANAGER_(NO_ENDPOINT|NO_LEADER|PEER_LOST|REPLICA_BEHIND|GROUP_UNAVAILABLE)$)/;
+
+/** Whether a stream could not start because of a move or a failover. An error of the database, or a full share, is final. */
+export function isTransient(error: unknown): boolean {
+  const { code, fault } = asClusterError(error);
+  return fault !== 'caller' && transientCodes.test(code);
 }
 
 function pagesOfHost(
   { messenger, silence }: Forwarder,
   to: string,
-  { client, group }: ForwardedStream,
-  deadline: Deadline | null,
+  { client, deadline, group }: ForwardedStream,
   isLastHost: boolean,
 ): AskPage {
   const released = pagesOf(group === mainGroup ? messenger : inGroup(messenger, group), to);

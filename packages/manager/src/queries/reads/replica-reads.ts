@@ -3,7 +3,7 @@ import { throwIfAborted } from '@cluster/core/support';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
 import { shardCounter } from '../../base/metrics.ts';
 import { type CompleteContext, queryDeadline } from '../../context.ts';
-import { Deadline, messageTimeoutMs } from '../../deadline.ts';
+import { Deadline, messageTimeoutMs, retryPauseMs } from '../../deadline.ts';
 import { logMissing, managerError } from '../../errors.ts';
 import { MessageCodec } from '../../messaging/codec.ts';
 import { handleControl, settled, unwrap } from '../../messaging/control.ts';
@@ -19,7 +19,7 @@ import { isInterruption, type Replica } from '../../replication/replica.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import { databaseError, requireDatabase, rowsToSend } from '../database-error.ts';
 import type { ReadOptions } from '../options.ts';
-import { forwardedRows } from './forwarded-rows.ts';
+import { forwardedRows, isTransient } from './forwarded-rows.ts';
 import type { Reader, RowsOptions } from './row-streams.ts';
 import { executeRead, rejectAsBehind } from './local-reads.ts';
 import { classifyStatement } from '../statement.ts';
@@ -112,44 +112,66 @@ export class ReplicaReads {
     const { group = mainGroup, signal, timeoutMs } = options;
     const locator = replicas.locate(group);
     const database = this.#database(group);
-    throwIfAborted(signal);
-    const replica = replicas.serving(group);
-    const release = replica?.handoff.hold();
-    if (!replica || !release) {
+    const deadline = queryDeadline(context, options).ofRead();
+    const startMs = context.clock.nowMs();
+    for (let hasBegun = false; ;) {
+      throwIfAborted(signal);
+      const replica = replicas.serving(group);
+      const release = replica?.handoff.hold();
+      if (replica && release) {
+        try {
+          if (database.rows === undefined)
+            return yield* (await this.read(sql, params, { ...options, group })).rows;
+          await replica.barrier({ timeoutMs: deadline.leftMs, signal });
+          await replica.decided(deadline);
+          hasBegun = true;
+          for await (const row of database.rows(
+            sql,
+            params,
+            reader?.client ?? reader?.sender ?? replicas.self,
+          )) {
+            throwIfAborted(signal);
+            yield row;
+          }
+          return;
+        } catch (error) {
+          if (hasBegun || !replicas.route(group, 'pinned').mayForward || !replica.isBypassed)
+            throw reader === undefined ? error : databaseError(error, database.retriesReads);
+          continue;
+        } finally {
+          release();
+        }
+      }
       // A forwarded request is never forwarded again.
       if (reader?.sender.startsWith('node/') === true) throw replicas.notServing(group);
+      const isRetried = replicas.route(group, 'pinned').mayForward;
       const stream = {
         sql,
         params,
         group,
         signal,
+        isRetried,
         client: reader?.sender ?? null,
         timeoutMs: reader?.timeoutMs ?? timeoutMs,
+        deadline: reader === undefined && timeoutMs !== undefined ? deadline : null,
       };
-      return yield* forwardedRows(
-        { context, messenger, silence: this.#silence },
-        locator.candidates(),
-        stream,
-      );
-    }
-    let hasBegun = false;
-    try {
-      if (database.rows === undefined)
-        return yield* (await this.read(sql, params, { ...options, group })).rows;
-      const deadline = queryDeadline(context, options).ofRead();
-      await replica.barrier({ timeoutMs: deadline.leftMs, signal });
-      await replica.decided(deadline);
-      hasBegun = true;
-      for await (const row of database.rows(sql, params, reader?.client ?? reader?.sender ?? replicas.self)) {
-        throwIfAborted(signal);
-        yield row;
+      try {
+        for await (const row of forwardedRows(
+          { messenger, silence: this.#silence },
+          locator.candidates(),
+          stream,
+        )) {
+          hasBegun = true;
+          yield row;
+        }
+        return;
+      } catch (error) {
+        const isOver = replicas.isStopped || reader?.isCancelled?.() === true;
+        if (hasBegun || !isRetried || isOver || !isTransient(error)) throw error;
+        // The shard may be moving, to this node too.
+        await deadline.sleep(retryPauseMs(context.clock.nowMs() - startMs));
+        deadline.check('MANAGER_QUERY_TIMEOUT', error);
       }
-    } catch (error) {
-      if (hasBegun || !replicas.route(group, 'pinned').mayForward || !replica.isBypassed)
-        throw reader === undefined ? error : databaseError(error, database.retriesReads);
-      yield* this.rows(sql, params, options, reader);
-    } finally {
-      release();
     }
   }
 

@@ -20,6 +20,8 @@ export interface RemoteCall {
   readonly priority?: Priority | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs: number;
+  /** As in `Attempt`. */
+  readonly isShortened?: boolean | undefined;
   /** As in `QueryToSend`. */
   readonly client?: string | undefined;
 }
@@ -159,9 +161,10 @@ export class RemoteQueries {
     const answer = await this.#options.failover.call(
       deadline,
       { seeksLeader, isWrite: true, isRelayed },
-      async (to, { hasOthers, mayBeApplied, signal, timeoutMs }) => {
+      async (to, { hasOthers, isShortened, mayBeApplied, signal, timeoutMs }) => {
         const result = await this.#options.port.query(to, queryMessage(query, session, timeoutMs), {
           client: query.client,
+          isShortened,
           priority,
           signal,
           timeoutMs,

@@ -45,6 +45,8 @@ export interface Writing {
   readonly actor: string;
   /** The node whose application makes the call. It may act for a client, and use a client session of its own meanwhile. */
   readonly node?: string | undefined;
+  /** Whether the deadline is that of an attempt of another node, whose caller waits longer. */
+  readonly isShortened?: boolean | undefined;
 }
 
 export interface Write extends Omit<Statement, 'readOnly'>, Writing {
@@ -120,12 +122,14 @@ export class WritePipeline {
 
   #forward(write: Write, deadline: Deadline): Promise<QueryResult> {
     const { noVoters, remote, replica, replicas } = this.#options;
-    const { actor, idempotencyKey, params, priority, session, source, sql } = write;
+    const { actor, idempotencyKey, node, params, priority, session, source, sql } = write;
     if (source === 'routed')
       throw replica === null
         ? managerError('MANAGER_NOT_VOTER', 'A write was routed to this node, which is not a replica.')
         : managerError('MANAGER_NO_ENDPOINT', 'A write was routed to this node, which has lost its leader.');
     if (replicas().length === 0) throw noVoters('a write');
+    // A handler may write in the session of the node that has forwarded its query.
+    const owner = node === undefined || node === this.#self ? actor : node;
     const query = {
       sql: joinIdempotencyKey(sql, idempotencyKey),
       params,
@@ -134,8 +138,8 @@ export class WritePipeline {
       minIndex: 0,
       routed: true,
       // With its own client session, this node acts under its own identity.
-      actor: session === undefined || actor === this.#self ? null : actor,
-      client: write.node !== undefined && isClient(actor) ? actor : undefined,
+      actor: session === undefined || owner === this.#self ? null : owner,
+      client: node !== undefined && isClient(actor) ? actor : undefined,
     } as const;
     return remote.write(query, session, priority, deadline, source !== 'application');
   }
@@ -182,7 +186,12 @@ export class WritePipeline {
       }
     };
     const isOfNode = write.node !== undefined || !isClient(actor);
-    const mark = session && { session, isRetried: write.source !== 'application', isOfNode };
+    const mark = session && {
+      session,
+      isRetried: write.source !== 'application',
+      isOfNode,
+      isShortened: write.isShortened,
+    };
     const propose = (): Promise<QueryResult> => replica.proposeFor(source, deadline, mark, decode);
     try {
       return await (this.#queue !== null && isClient(actor)
