@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { describeError } from '@cluster/core';
 import type { ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
-import { TestCluster } from '@cluster/manager/testing/cluster';
+import { crashable, TestCluster } from '@cluster/manager/testing/cluster';
 import { libsqlClient, sqlite } from '@cluster/sql';
 import { serveSql } from '@cluster/sql/server';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -342,11 +342,13 @@ const table: readonly Row[] = [
 ];
 
 let lastWriter: unknown;
+/** Called when a database gets a write. */
+let onWrite: (() => void) | undefined;
 
 function openShard({ dir }: { readonly dir: string }): ReturnType<typeof sqlite> {
   const database = sqlite({ dir, resultBytesMax });
   const admitWrite = database.admitWrite.bind(database);
-  database.admitWrite = (...call) => ((lastWriter = call[2]), admitWrite(...call));
+  database.admitWrite = (...call) => ((lastWriter = call[2]), onWrite?.(), admitWrite(...call));
   return database;
 }
 
@@ -359,6 +361,7 @@ const cluster = new TestCluster((dataDir) => ({
   database: sqlite({ dir: join(dataDir, 'sql') }),
 }));
 const places = new Map<string, Place>();
+const crashes = new Map<string, () => Promise<void>>();
 const at = (nodeId: string): Place => places.get(nodeId) as Place;
 const roles = { leader: '', follower: '', 'node without the shard': 'd' };
 const onLeader = new Map<Row, Readonly<Record<string, string>>>();
@@ -400,7 +403,7 @@ async function assignRoles(): Promise<void> {
 }
 
 beforeAll(async () => {
-  for (const id of ['a', 'b', 'c']) await cluster.join(id);
+  for (const id of ['a', 'b', 'c']) crashes.set(id, await crashable(() => cluster.join(id)));
   await cluster.node('a').query('CREATE TABLE t (id INTEGER PRIMARY KEY, n); INSERT INTO t VALUES (1, 1)', {
     ...shard,
     timeoutMs: 60_000,
@@ -447,8 +450,13 @@ async function expectServed(nodes: readonly string[]): Promise<void> {
 
 it('a failover fails no call', async () => {
   await assignRoles();
-  await cluster.node(roles.leader).stop();
-  await expectServed([roles.follower, 'd']);
+  const nodes = [roles.follower, 'd'];
+  // With open client sessions, the writes are in flight when the leader crashes.
+  await expectServed(nodes);
+  const crashed = new Promise<void>((resolve) => (onWrite = resolve)).then(crashes.get(roles.leader));
+  await Promise.all([expectServed(nodes), crashed]);
+  expect(cluster.node(roles.leader).state).toBe('stopped');
+  await expectServed(nodes);
   await enter(await cluster.restart(roles.leader));
 });
 

@@ -4,7 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { formatAddress, silentLogger } from '@cluster/core';
-import { onTestFinished } from 'vitest';
+import { Transport } from '@cluster/transport';
+import { onTestFinished, vi } from 'vitest';
 import {
   type CertificateAndKey,
   createAuthority,
@@ -45,6 +46,24 @@ export async function startCluster(
 /** Starts the single node `a`, until the end of the current test. */
 export async function startNode(options: NodeOptions = {}): Promise<ClusterNetworkManager> {
   return (await startCluster()).startNode('a', options);
+}
+
+/**
+ * Runs `start`, which starts one node and nothing else.
+ * @returns a function that crashes the node as its peers see it: the connections close first, so no call in flight gets a response.
+ */
+export async function crashable(start: () => Promise<ClusterNetworkManager>): Promise<() => Promise<void>> {
+  const started = vi.spyOn(Transport.prototype, 'start');
+  try {
+    const node = await start();
+    const transport = started.mock.contexts[0] as Transport;
+    return async () => {
+      await transport.stop();
+      await node.stop();
+    };
+  } finally {
+    started.mockRestore();
+  }
 }
 
 /**
