@@ -11,6 +11,7 @@ export const sqlErrors = {
   SQL_DATABASE_FAILED: 'The database of this node has failed.',
   SQL_DISK_FULL: 'The disk of this node is almost full, so it rejects writes.',
   SQL_EMPTY: 'The SQL string contains no statement.',
+  SQL_ENTRY_SKIPPED: 'A warning: the deprecated option `skipEntries` has skipped a Raft log entry.',
   SQL_IDEMPOTENCY_KEY_REUSED:
     'The idempotency key was already used for a different statement or different parameters.',
   SQL_MIGRATION_CHANGED: 'A schema migration was edited after it was applied.',

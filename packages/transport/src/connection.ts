@@ -51,7 +51,7 @@ export interface ConnectedPeer {
   readonly activity: number;
   readonly isBusy: boolean;
   /** It has announced its shutdown. */
-  readonly isLeaving: boolean;
+  readonly isLeaving?: boolean;
   /** Whether a part of a large message of this priority has arrived, and the rest has not. */
   isAssembling(priority: number): boolean;
   receive(connection: Connection, frame: IncomingFrame): boolean;

@@ -74,6 +74,7 @@ for await (const { index } of manager.changes({ fromIndex: 1 })) {
 await manager.backup('data-backup');
 //: planShardRecovery
 //: recoverShard
+//: retryShard
 //: database
 
 //## Messages

@@ -135,6 +135,7 @@ export type ClusterErrorCode =
   | 'RAFT_ABORTED'
   | 'RAFT_ARGUMENT_INVALID'
   | 'RAFT_BACKUP_DAMAGED'
+  | 'RAFT_BACKUP_PARTIAL'
   | 'RAFT_BUG'
   | 'RAFT_BUSY'
   | 'RAFT_CHANGES_GONE'

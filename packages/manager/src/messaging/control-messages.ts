@@ -571,6 +571,13 @@ export const controlMessages = {
     request: json('recovery step', recovery.recoveryStepSchema, perGroupBytesMax),
     response: result(json('survivor report', recovery.survivorReportSchema, perGroupBytesMax)),
   }),
+  /** A step of a shard's recovery that 0.8 lacks. */
+  extendedRecoveryStep: since('0.9', {
+    id: extended(177),
+    from: nodes,
+    request: json('recovery step', recovery.extendedRecoveryStepSchema),
+    response: result(json('survivor report', recovery.survivorReportSchema, perGroupBytesMax)),
+  }),
   /** Inspects, holds or skips an entry of a shard that ends the process, or never ends. */
   entryStep: since('0.9', {
     id: extended(187),

@@ -73,7 +73,9 @@ export async function restoreHost(file: BackupInput, options: RestoreHostOptions
   const { dataDir, empty, hosts: given, nodeId, onWarning } = options ?? {};
   const voters = options?.voters ?? sortedIds('hosts', given).slice(0, defaultVoters);
   let placement: RestoredHost['placement'] = null;
-  const share = (seeds: readonly LogSeed[], omits: readonly number[]): RestoreShare | null => {
+  let omits: readonly number[] = [];
+  const onPartial = (groups: readonly number[]): void => void (omits = groups);
+  const share = (seeds: readonly LogSeed[]): RestoreShare | null => {
     const seed = seeds.find(({ folder }) => folder === catalogueSeedPlace.folder);
     const catalogue = decodeStoredCatalogue(seed?.commands[0])?.catalogue;
     if (catalogue?.replicas === undefined) {
@@ -125,6 +127,6 @@ export async function restoreHost(file: BackupInput, options: RestoreHostOptions
       ],
     };
   };
-  const logs = await restoreBackup(file, { dataDir, nodeId, voters }, { empty, onWarning, share });
+  const logs = await restoreBackup(file, { dataDir, nodeId, voters }, { empty, onPartial, onWarning, share });
   return { logs, voters, placement };
 }

@@ -10,7 +10,7 @@
  */
 import { tryControl } from '../messaging/peer-support.ts';
 import type { ExtendedRecoveryStep, SurvivorReport } from '../messaging/recovery-schemas.ts';
-import { extendedRecoveryStep } from './extended-step.ts';
+import { controlMessages } from '../messaging/control-messages.ts';
 import { isMajority, refusal, type SurvivorReports, survivorsIn } from './recovery-plan.ts';
 import type { RecoveryServerParts } from './recovery-server.ts';
 import { reservedBytes } from './set-aside-adapter.ts';
@@ -32,7 +32,7 @@ export async function votersToStop(
   const problems = await Promise.all(
     voters.map(async (id) => {
       if (!reports.has(id)) return `${id} does not respond`;
-      const reply = await tryControl(messenger, id, extendedRecoveryStep, request, call);
+      const reply = await tryControl(messenger, id, controlMessages.extendedRecoveryStep, request, call);
       if (reply.type === 'unsupported')
         throw refusal(
           group,

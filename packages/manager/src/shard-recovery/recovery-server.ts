@@ -13,7 +13,6 @@ import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
 import { cannotHost, type ShardHostComponent } from '../replication/hosting/ports.ts';
 import type { CompleteLog } from '../replication/ports.ts';
 import type { Shard } from '../replication/shard.ts';
-import { extendedRecoveryStep } from './extended-step.ts';
 import type { Generations } from './generations.ts';
 
 export interface RecoveryServerParts {
@@ -109,7 +108,9 @@ export function serveRecovery(parts: RecoveryServerParts, generations: Generatio
     return before;
   };
 
-  handleControl(messenger, extendedRecoveryStep, (request) => settled(nodeId, () => takeExtended(request)));
+  handleControl(messenger, controlMessages.extendedRecoveryStep, (request) =>
+    settled(nodeId, () => takeExtended(request)),
+  );
   const takeAboutEntry = async (request: EntryStep): Promise<EntryReport> => {
     const { group, index, log } = request;
     const [host, { guard }] = [generations?.of(group), parts.shardHost];

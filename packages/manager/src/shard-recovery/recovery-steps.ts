@@ -11,7 +11,6 @@ import type { ExtendedRecoveryStep, RecoveryStep, SurvivorReport } from '../mess
 import { Silence } from '../messaging/silence.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import { cannotHost } from '../replication/hosting/ports.ts';
-import { extendedRecoveryStep } from './extended-step.ts';
 import { checkHeld, hostsAmong, skipOf, sourcesFor } from './entry-skip.ts';
 import type { Generations } from './generations.ts';
 import { QuorumStop } from './quorum-stop.ts';
@@ -233,7 +232,7 @@ export class RecoverySteps {
     timeoutMs = copyTimeoutMs,
   ): Promise<SurvivorReport> {
     const signal = request.step === 'resume' ? undefined : this.#options.signal;
-    return this.#send(to, extendedRecoveryStep, request, timeoutMs, signal);
+    return this.#send(to, controlMessages.extendedRecoveryStep, request, timeoutMs, signal);
   }
 
   async #send<Request extends { readonly step: string }, Report>(

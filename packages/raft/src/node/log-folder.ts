@@ -30,7 +30,7 @@ export interface LogFolder {
       'afterPoll' | 'afterTurn' | 'clock' | 'markShared' | 'snapshots' | 'storage' | 'wallClock'
     >
   > &
-    Pick<RaftPorts, 'snapshotLimiter' | 'stalls'>;
+    Pick<RaftPorts, 'snapshotLimiter'> & { readonly stalls?: RaftPorts['stalls'] };
   /** Closes the files, and releases the data directory. The replicas must have stopped. */
   readonly close: () => Promise<void>;
 }

@@ -34,8 +34,10 @@ export interface RestoreShare {
 export interface RestoreOptions extends BackupReadOptions {
   /** The groups that may be missing. A partial backup is refused unless this names all that it lacks. It discards no group. */
   readonly empty?: readonly number[] | undefined;
-  /** Gets the seeds of the backup, and the groups that it lacks, before any log is written. Null restores everything. */
-  readonly share?: ((seeds: readonly LogSeed[], omits: readonly number[]) => RestoreShare | null) | undefined;
+  /** Gets the groups that a partial backup lacks, before `share` is called. */
+  readonly onPartial?: ((groupIds: readonly number[]) => void) | undefined;
+  /** Gets the seeds of the backup before any log is written. Null restores everything. */
+  readonly share?: ((seeds: readonly LogSeed[]) => RestoreShare | null) | undefined;
 }
 
 /**
@@ -50,7 +52,7 @@ export interface RestoreOptions extends BackupReadOptions {
 export async function restoreBackup(
   file: BackupInput,
   owner: NewLogOwner,
-  { empty, onWarning, share: shareOf }: RestoreOptions = {},
+  { empty, onPartial, onWarning, share: shareOf }: RestoreOptions = {},
 ): Promise<readonly RestoredLog[]> {
   const { dataDir, nodeId, voters } = owner ?? {};
   calls.check('restoreBackup', { file, dataDir, nodeId, voters });
@@ -59,7 +61,6 @@ export async function restoreBackup(
     const restored: RestoredLog[] = [];
     const seeds: LogSeed[] = [];
     let share: RestoreShare | null | undefined;
-    let omits: readonly number[] = [];
     let checksum: number | undefined;
     const originOf = (groupId: number): number => originOfSeed(checksumOf([checksum, groupId]));
     const ownerOf = (groupId: number): LogOwner | null => {
@@ -69,14 +70,15 @@ export async function restoreBackup(
       return own && { nodeId, voters: own, ...(groupId === 0 ? { checksum } : { logId: originOf(groupId) }) };
     };
     for await (const head of source.logs()) {
-      omits = head.omits ?? omits;
+      const { omits = [] } = head;
       if (omits.some((groupId) => groupId === 0 || !Array.isArray(empty) || !empty.includes(groupId)))
         throw backupPartial(omits);
+      if (omits.length > 0) onPartial?.(omits);
       if (head.isSeed === true) {
         seeds.push(await readSeed(source, head));
         continue;
       }
-      if (share === undefined) share = shareOf?.(seeds, omits) ?? null;
+      if (share === undefined) share = shareOf?.(seeds) ?? null;
       checksum ??= checksumOf([head, share?.layout]);
       const own = ownerOf(head.groupId);
       if (own !== null) restored.push(await restoreOne(source, head, folder, own));

@@ -20,7 +20,7 @@ export type QuorumConfigInput = {
   quorumTtlMs?: QuorumConfigInputValues['quorumTtlMs'];
   /** Clock drift allowance: other nodes wait this share longer before they treat a grant or lease as expired. Set it above the largest clock drift between two nodes. Default `0.1`, 0.01 to 1. */
   clockMargin?: QuorumConfigInputValues['clockMargin'];
-  /** How long reachability must be stable before a partition is resolved. Default by roster size: 7 s for 5, 10 s for 10, 30 s for 1000 members. With keep-majority, at least the failure detection bound: 34 s for 5 members with the default gossip timings. 0 to 600000 ms. */
+  /** How long reachability must be stable before a partition is resolved. Default by roster size: 7 s for 5, 10 s for 10, 30 s for 1000 members. By default, keep-majority instead waits for each missing member for the failure detection bound: 34 s for 5 members. 0 to 600000 ms. */
   stabilityMs?: QuorumConfigInputValues['stabilityMs'];
   /** If members keep flapping for the stability window plus this share of it, the node stands down. Default `0.75`, 0.1 to 10. */
   unstableRatio?: QuorumConfigInputValues['unstableRatio'];

@@ -48,7 +48,7 @@ export interface ReplicaProgressOptions {
 export type ReceivedReport = ProgressReport & {
   readonly atMs: number;
   /** The report is no older than this, even if it was buffered during a stall: when the last answered poll of that member began. */
-  readonly polledMs: number;
+  readonly polledMs?: number;
 };
 type LongWork = Pick<ProgressReport, 'applying' | 'hasLongTransaction'>;
 /** Gets a read index for the reads that began before its poll; null: there is none. */
