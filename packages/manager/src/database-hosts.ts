@@ -49,8 +49,10 @@ export function attachDatabases(
   { database, logger, metrics, shards = [], tracer }: Environment,
   spans: CallSpans | undefined,
 ): ReadonlyMap<string, DatabaseManager> {
+  const node = { shardCount: shards.filter(({ group }) => group !== mainGroup).length };
   const hostOf = (group: number, bound: DatabaseManager): DatabaseHost => ({
     manager: bound,
+    node,
     channel: runtime.gatewayChannels.of(group),
     tracer,
     logger,

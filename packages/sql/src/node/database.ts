@@ -50,6 +50,7 @@ import { type Open, ReplicaFiles } from './files/replica-files.ts';
 import { BlockChecksums, endOfBlock } from './integrity/block-checksums.ts';
 import { StaleIndexes } from './integrity/stale-indexes.ts';
 import { inCurrentWording } from './legacy/error-wording.ts';
+import { NodeResources } from './node-resources.ts';
 import type { SqlPorts } from './ports.ts';
 import type { ReaderThread } from './reads/read-pool.ts';
 import type { ShortResult } from './reads/short-reads.ts';
@@ -151,6 +152,7 @@ export class SqliteDatabase implements Database {
   readonly #dir: string;
   readonly #resultBytesMax: number;
   readonly #ports: SqlPorts;
+  readonly #node: NodeResources;
   readonly #snapshots: Snapshots;
   /** Null without child processes: then writes get no dry run. */
   readonly #dryRuns: DryRuns | null;
@@ -184,6 +186,7 @@ export class SqliteDatabase implements Database {
       scrubBytesPerSecond = sqliteDefaults.scrubBytesPerSecond,
     } = options;
     const ports = (this.#ports = givenPorts.get(options) ?? systemPorts(options.worker));
+    const node = (this.#node = new NodeResources(ports, givenPorts.get(options) ?? String(options.worker)));
     const { startProcess } = ports;
     const applying = { skipEntries, currentEntry: new SharedArrayBuffer(8) };
     this.#dir = dir;
@@ -197,6 +200,7 @@ export class SqliteDatabase implements Database {
     this.#files = new ReplicaFiles({
       path,
       ports,
+      node,
       applying,
       lightFirst,
       scrubBytesPerSecond,
@@ -469,6 +473,7 @@ export class SqliteDatabase implements Database {
   /** Called by the manager when it is created. */
   attach(host: DatabaseHost): void {
     this.#local.host = host;
+    this.#node.attach(host);
     serveGateways(host, this.#disk);
   }
 

@@ -62,6 +62,11 @@ export interface DatabaseSpans {
 export interface DatabaseHost {
   /** The `ClusterNetworkManager`, or for a shard the result of its `forShard()`. */
   readonly manager: DatabaseManager;
+  /**
+   * The same object for all databases of one node, and so a key for what they share, such as a thread pool. `shardCount` is the configured
+   * number of shards, without the main database.
+   */
+  readonly node?: { readonly shardCount: number };
   readonly channel: DatabaseChannel;
   readonly tracer: Tracer | undefined;
   readonly logger?: Logger | undefined;

@@ -14,6 +14,7 @@ import { ReadDispatch } from '../reads/read-dispatch.ts';
 import { type ScrubCounters, Scrubber } from '../integrity/scrubber.ts';
 import { finishInstall, removeSnapshotFiles } from '../snapshots/snapshot-install.ts';
 import { failed, Thread, type ThreadPort } from '../threads/thread.ts';
+import type { NodeResources } from '../node-resources.ts';
 import type { SqlPorts } from '../ports.ts';
 
 /** The open parts of the database while a node runs. */
@@ -28,6 +29,7 @@ export interface ReplicaFilesOptions {
   /** The database file. */
   readonly path: string;
   readonly ports: SqlPorts;
+  readonly node: NodeResources;
   readonly applying: ApplyOptions;
   readonly lightFirst: boolean;
   readonly scrubBytesPerSecond: number;
