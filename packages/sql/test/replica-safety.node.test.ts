@@ -7,6 +7,7 @@ import { DatabaseSync } from '@photostructure/sqlite';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { newestRules } from '../src/command-version.ts';
 import { readCommand } from '../src/commands.ts';
+import { forbiddenKey } from '../src/node/admission/worker/schema-simulation.ts';
 import { Executor } from '../src/node/apply/worker/executor.ts';
 import { sqlite } from '../src/node/database.ts';
 import { Reader } from '../src/node/reads/worker/read-worker.ts';
@@ -180,6 +181,20 @@ describe('a foreign key that a temporary table hides', () => {
     run('CREATE TABLE child (a REFERENCES t (a))');
     await expect(admit(sql)).resolves.toBeUndefined();
     expect(run(sql)).toEqual([]);
+  });
+
+  it('is rejected if a step that fails only on the real rows would uncover it', () => {
+    run(`${fullText}; CREATE TABLE child (a); INSERT INTO child VALUES (1), (1)`);
+    const steps = [
+      'CREATE UNIQUE INDEX z ON child (a)',
+      'CREATE TEMP TABLE z (a)',
+      'CREATE TABLE main.z (a REFERENCES f_data (id))',
+      'DROP TABLE temp.z',
+    ].map((sql, at) => ({ kind: 'sql' as const, sql, params: [], mayFail: at === 0 }));
+    const source = new Connection(replica.path, 'write', systemWorkerPorts);
+    const failure = forbiddenKey(source, { steps });
+    source.close();
+    expect(failure?.error).toContain('a schema change that may fail');
   });
 
   it('is rejected in a transaction with two-phase commit', () => {

@@ -83,19 +83,24 @@ export function forbiddenKey(source: Connection, script: Script): SqlFailure | n
       for (const statement of step.kind === 'sql' ? parseStatements(step.sql).filter(isSchemaChange) : []) {
         const result = executor.step(withoutQuery(connection, statement), options, { atMs: 0, seed: 0 });
         if (!result.ok && [onShadow, reservedName].includes(result.error)) return result;
+        // It may fail on the real rows, and the later steps would then meet another schema than here.
+        if (result.ok && step.kind === 'sql' && step.mayFail === true && step !== script.steps.at(-1))
+          return uncheckable('the transaction continues after a schema change that may fail');
       }
     }
     return null;
   } catch (error) {
     if (!isSqliteError(error)) throw error;
-    return {
-      ok: false,
-      error: `cannot check the foreign keys behind a temporary table: ${(error as Error).message}`,
-    };
+    return uncheckable((error as Error).message);
   } finally {
     executor.close();
   }
 }
+
+const uncheckable = (reason: string): SqlFailure => ({
+  ok: false,
+  error: `cannot check the foreign keys behind a temporary table: ${reason}`,
+});
 
 /** The query of `CREATE TABLE … AS` may never end, or fail without rows. Its table must still exist, because it may hide another. */
 function withoutQuery(connection: Connection, statement: Statement): Step {
