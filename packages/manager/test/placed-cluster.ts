@@ -11,6 +11,8 @@ export class PlacedCluster extends SimulatedCluster {
   shards: Shards;
   /** See `StoredKvDatabase.survives`. */
   survives = (_name: string, _command: string, _index: number): boolean => true;
+  /** See `StoredKvDatabase.opens`. */
+  opens = (_name: string, _group: number): boolean => true;
   readonly #databases = new Map<string, StoredKvDatabase>();
 
   /** Declares the machines `n1` to `n9`. */
@@ -69,6 +71,7 @@ export class PlacedCluster extends SimulatedCluster {
   #open(name: string, group: number, dir: string): StoredKvDatabase {
     const database = new StoredKvDatabase(this.world.diskOf(name), dir);
     database.survives = (command, index) => this.survives(name, command, index);
+    database.opens = () => this.opens(name, group);
     this.#databases.set(`${name}/${group}`, database);
     return database;
   }

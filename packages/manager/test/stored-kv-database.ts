@@ -27,6 +27,8 @@ export class StoredKvDatabase extends KvDatabase {
   #appliedIndex = 0;
   /** Called before a batch, with each of its commands. False: the batch never completes. */
   survives = (_command: string, _index: number): boolean => true;
+  /** False: opening the database fails. */
+  opens = (): boolean => true;
   #sessions = new Map<number, SessionRecord>();
 
   /** The file `<dir>/state` exists once the replica has opened. */
@@ -38,6 +40,7 @@ export class StoredKvDatabase extends KvDatabase {
 
   override readonly stateMachine: StateMachine = {
     restore: (done) => {
+      if (!this.opens()) throw new Error('The database cannot be opened.');
       const file = this.#disk.names.get(this.#path);
       if (typeof file === 'object')
         this.#load(unpackPlain(file.current.read(0, file.current.length)) as State);

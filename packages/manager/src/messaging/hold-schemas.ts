@@ -20,8 +20,11 @@ export const entryStepSchema = z.discriminatedUnion('step', [
 export type EntryStep = z.output<typeof entryStepSchema>;
 
 export const entryReportSchema = z.object({
-  /** Where the replica stands with respect to the requested entry. `applying` and `failed` refer to a batch that contains it. */
-  state: z.enum(['applied', 'applying', 'failed', 'held', 'pending']),
+  /**
+   * Where the replica stands with respect to the requested entry. `applying` and `failed` refer to a batch that contains it.
+   * It is `unknown` if the database has not opened.
+   */
+  state: z.enum(['applied', 'applying', 'failed', 'held', 'pending', 'unknown']),
   /** The entry that the replica is held before, which may be another one. */
   held: index.nullable(),
 });

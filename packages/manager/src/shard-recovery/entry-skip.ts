@@ -87,7 +87,7 @@ export async function planSkip(
     );
   const all = [...states.values()];
   const other = all.find(({ held }) => held !== null && held !== index)?.held;
-  if (all.every(({ state }) => state === 'applied' || state === 'pending'))
+  if (all.every(({ state }) => state === 'applied' || state === 'pending' || state === 'unknown'))
     throw refusal(
       group,
       `no reachable replica is stopped at entry ${index}`,
@@ -95,7 +95,33 @@ export async function planSkip(
         ? 'Pass the entry that the log output names.'
         : `A replica is held before entry ${other}.`,
     );
+  if (skip.appliedOn.length === 0) checkNoneMayHaveApplied(group, index, running, states);
   return skip;
+}
+
+/** A replica that has applied the entry may have acknowledged it. @throws ClusterError `MANAGER_RECOVERY_REFUSED` */
+function checkNoneMayHaveApplied(
+  group: number,
+  index: number,
+  running: readonly ShardSurvivor[],
+  states: States,
+): void {
+  for (const { lastIndex, nodeId } of running) {
+    const { held = null, state } = states.get(nodeId) ?? {};
+    if (state === 'unknown' && lastIndex >= index)
+      throw refusal(
+        group,
+        `the database of ${nodeId} has not opened, so it may have applied entry ${index}`,
+        'Repair or stop that node.',
+      );
+    // The others have got past that entry, so kills have interrupted a replay, which includes acknowledged writes.
+    if (held !== null && held < index)
+      throw refusal(
+        group,
+        `${nodeId} is held before the earlier entry ${held}`,
+        'Retry that replica with `retryShard()` (`--retry`) on its node.',
+      );
+  }
 }
 
 /** A survivor would take a held entry into the new generation. @throws ClusterError `MANAGER_RECOVERY_REFUSED` */

@@ -31,6 +31,23 @@ it('only logs an entry of the main group', async () => {
   expect(await bad.cluster.isReady('n2')).toBe(true);
 });
 
+it('holds no replica of the main group after a start that ended before it opened', async () => {
+  const bad = await BadEntryCluster.started();
+  const { world } = bad.cluster;
+  bad.effect = (name) => (name === 'n2' ? 'hang' : 'none');
+  bad.send(0);
+  await bad.supervise(1000);
+  world.crash('n2');
+  const holds = [{ group: 0, index: bad.index, log: null, reason: 'crashed' }];
+  const state = { isRunning: false, restarts: [], markers: [], holds };
+  world.diskOf('n2').writeFile('_cluster.apply', new TextEncoder().encode(JSON.stringify(state)));
+  bad.effect = () => 'none';
+  world.restart('n2');
+  await world.settle(bad.cluster.at('n2').start());
+  await bad.supervise(2000);
+  expect(bad.cluster.databaseOf('n2', 0).values.get('bad')).toBe(1);
+});
+
 it('blames no entry for kills with progress between them', async () => {
   const bad = await BadEntryCluster.started();
   for (let round = 0; round < 3; round++) {

@@ -84,6 +84,23 @@ it('recovers from the replica that has applied the entry', async () => {
   await expectReplicas(bad, 1, 1);
 });
 
+it('skips nothing while the database of a host that has applied the entry has not opened', async () => {
+  const bad = await BadEntryCluster.started();
+  const { cluster } = bad;
+  bad.effect = (name) => (name === 'n3' ? 'none' : 'crash');
+  bad.send();
+  await bad.supervise(15_000);
+  cluster.opens = (name, opened) => name !== 'n3' || opened !== group;
+  cluster.world.crash('n3');
+  cluster.world.restart('n3');
+  cluster
+    .at('n3')
+    .start()
+    .catch(() => undefined);
+  await bad.supervise(5000);
+  await expect(planOf(bad, { skipEntry: bad.blamed })).rejects.toThrow('the database of n3 has not opened');
+});
+
 it('replaces no held replica, and applies its entry after a retry', async () => {
   const bad = await BadEntryCluster.started(4);
   const { cluster } = bad;

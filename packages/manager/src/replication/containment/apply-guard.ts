@@ -54,7 +54,8 @@ interface Replica {
   /** The end of its Raft log at the start. */
   readonly replayIndex: number;
   status: (() => ReplicaStatus) | null;
-  appliedIndex: number;
+  /** Null until the state machine has reported it. */
+  appliedIndex: number | null;
   /** The batch in flight, or the one that has failed. */
   batch: Batch | null;
   /** Null once that batch has failed. */
@@ -104,15 +105,18 @@ export class ApplyGuard {
       isPlaced,
       replayIndex,
       status: null,
-      appliedIndex: 0,
+      appliedIndex: null,
       batch: null,
       beganMs: null,
       isStopped: false,
     };
     const isFirst = this.#replicas.size === 0;
     this.#replicas.set(group, replica);
+    // The hold may be older than this start, if the last one ended before the group opened.
+    const isReleased =
+      !isPlaced() && this.#holds.get(group)?.reason === 'crashed' && this.#holds.delete(group);
     // A full disk must not keep a node from starting.
-    if (isFirst) await this.#file.write().catch(() => undefined);
+    if (isFirst || isReleased) await this.#file.write().catch(() => undefined);
     if (this.#blamed?.group === group) this.#reportBlamed(replica, this.#blamed);
     return {
       stateMachine: this.#guarded(replica, inner),
@@ -149,7 +153,8 @@ export class ApplyGuard {
       return 'applied';
     if (replica?.batch?.entries.some((entry) => entry.index === index) === true)
       return replica.beganMs === null ? 'failed' : 'applying';
-    return hold?.index === index ? 'held' : 'pending';
+    if (hold?.index === index) return 'held';
+    return hold === undefined && (replica?.appliedIndex ?? null) === null ? 'unknown' : 'pending';
   }
 
   /** Durably keeps the replica from starting to apply this entry. A hold before an earlier entry stays. */
@@ -206,9 +211,6 @@ export class ApplyGuard {
         ];
     const message = `the last process ended while it applied entry ${index} of ${name}: ${consequence}`;
     this.#options.logger.log('error', message, { group, index });
-    if (isPlaced() || this.#holds.get(group)?.reason !== 'crashed') return;
-    this.#holds.delete(group);
-    void this.#store();
   }
 
   async #close(replica: Replica): Promise<void> {
@@ -218,7 +220,9 @@ export class ApplyGuard {
     const markers = [...this.#markers].filter(({ group }) => group === replica.group);
     for (const marker of markers) this.#markers.delete(marker);
     this.#checkReplays();
-    if (this.#replicas.size === 0 || markers.length > 0) await this.#file.write().catch(() => undefined);
+    const mayBeMarked = this.#restarts.get(replica.group) === guardedFromRestart;
+    if (this.#replicas.size === 0 || markers.length > 0 || mayBeMarked)
+      await this.#file.write().catch(() => undefined);
   }
 
   #guarded(replica: Replica, inner: StateMachine): StateMachine {
@@ -273,17 +277,25 @@ export class ApplyGuard {
         if (isPromise(returned)) returned.then(undefined, reject);
       });
     const results: Results[] = [];
-    for (let rest: Batch | null = batch; rest !== null;) {
-      const index: number = rest.entries[0]?.index ?? Infinity;
-      const position = this.#heldPosition(replica, rest);
-      const isMarked: boolean =
-        position !== 0 && index <= replayIndex && this.#restarts.get(group) === guardedFromRestart;
-      const [part, after]: readonly [Batch, Batch | null] = splitBatch(
-        rest,
-        isMarked ? 1 : position > 0 ? position : Infinity,
-      );
-      results.push(await (isMarked ? this.#behindMarker(replica, index, () => apply(part)) : apply(part)));
-      rest = after;
+    // One write replaces a marker with the next, so only the last of a series needs a write to remove it.
+    let wasMarked = false;
+    try {
+      for (let rest: Batch | null = batch; rest !== null;) {
+        const index: number = rest.entries[0]?.index ?? Infinity;
+        const position = this.#heldPosition(replica, rest);
+        const isMarked: boolean =
+          position !== 0 && index <= replayIndex && this.#restarts.get(group) === guardedFromRestart;
+        const [part, after]: readonly [Batch, Batch | null] = splitBatch(
+          rest,
+          isMarked ? 1 : position > 0 ? position : Infinity,
+        );
+        if (wasMarked && !isMarked) await this.#store();
+        wasMarked = isMarked;
+        results.push(await (isMarked ? this.#behindMarker(replica, index, () => apply(part)) : apply(part)));
+        rest = after;
+      }
+    } finally {
+      if (wasMarked && !replica.isStopped) await this.#store();
     }
     return results.flat();
   }
@@ -309,7 +321,7 @@ export class ApplyGuard {
       }
       return await apply();
     } finally {
-      if (this.#markers.delete(marker)) await this.#store();
+      this.#markers.delete(marker);
       timer.cancel();
       endTurn();
     }
