@@ -69,6 +69,16 @@ it('a setting whose default the manager overrides shows both defaults', () => {
   expect(page).toMatch(/`raft\.commandBytesMax` \| `8388608` in a manager, `1048576` alone/);
 });
 
+it('the settings of counted shards are listed with their defaults', () => {
+  const page = readFileSync(join(workspaceRoot(), reference.folder, 'settings.md'), 'utf8');
+  expect(page.match(/^\| `shards\.\w+` \| [^|]+/gm)).toEqual([
+    '| `shards.count` | required ',
+    '| `shards.open` | required ',
+    "| `shards.replicas` | `'all'` ",
+    '| `shards.replaceAfterMs` | `300000` ',
+  ]);
+});
+
 it.each(Object.entries(mainNames))('the page of %s opens with its main names', (name, names) => {
   const page = readFileSync(join(workspaceRoot(), reference.folder, `${name}.md`), 'utf8');
   const [, first = ''] = page.split(/^## /m);

@@ -25,7 +25,7 @@ export const reference: GeneratedFolder = {
     const entries = packages.toSorted((a, b) => rank(a) - rank(b)).flatMap((one) => one.entries);
     const main = [
       ...classPages(root, entries),
-      await settingsPage(root),
+      await settingsPage(root, entries),
       await commandsPage(members),
       await errorsPage(packages),
       eventsPage(members),

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { type ConfigEntry, describeConfig } from '@cluster/core';
 import { settingAliases } from '@cluster/core/support';
+import type { ApiEntry } from './api-exports.ts';
 import { anchorOf, code, type Page, tableOf } from './page.ts';
 
 type Schema = Parameters<typeof describeConfig>[0];
@@ -107,7 +108,8 @@ export function objectIn(schema: Schema): Schema {
   return options.find(({ def }) => def.type === 'object') ?? schema;
 }
 
-export async function settingsPage(root: string): Promise<Page> {
+/** @param api the entry points of all packages. */
+export async function settingsPage(root: string, api: readonly ApiEntry[]): Promise<Page> {
   const load = async (module: string): Promise<Record<string, unknown>> => {
     const file = join(root, 'packages', module);
     return existsSync(file) ? ((await import(pathToFileURL(file).href)) as Record<string, unknown>) : {};
@@ -136,6 +138,11 @@ export async function settingsPage(root: string): Promise<Page> {
       for (const { key } of settings)
         entries.push({ kind: 'setting', name: prefix + key, link: `settings.md#${anchorOf(title)}` });
     }
+    if (prefix !== '') continue;
+    const shards = shardSettings(api);
+    const rows = shards.map(({ key, usual, what }) => [code(key), usual, what]);
+    parts.push(`## Shards\n\n${shardsNote}\n\n${tableOf(['setting', 'default', 'what it does'], rows)}`);
+    for (const { key } of shards) entries.push({ kind: 'setting', name: key, link: 'settings.md#shards' });
   }
   return {
     file: 'settings.md',
@@ -147,6 +154,31 @@ flags and environment variables. Each name ends with the unit of its value. If a
 that you give, as \`health.timeoutMs\` does with \`health.intervalMs: 1000\`, it is derived from that setting instead.\n\n${parts.join('\n\n')}`,
     entries,
   };
+}
+
+const shardsNote = `The settings of [counted shards](../guides/sharding.md). \`shards\` can also be [an array](../guides/sharding.md#add-rename-or-retire-a-shard).
+\`cluster node\` opens the databases itself, and takes the other settings as \`shards\`, \`shardReplicas\` and \`shardReplaceAfterMs\`: in its config file, or as
+\`CLUSTER_SHARDS\`, \`CLUSTER_SHARD_REPLICAS\` and \`CLUSTER_SHARD_REPLACE_AFTER_MS\`. The first two have the flags \`--shards\` and \`--replicas\`.`;
+
+interface ShardSetting {
+  readonly key: string;
+  readonly usual: string;
+  readonly what: string;
+}
+
+/** `shards` has no schema, so its settings are the members of its type. */
+function shardSettings(api: readonly ApiEntry[]): readonly ShardSetting[] {
+  const type = api.flatMap(({ exports }) => exports).find(({ name }) => name === 'CountedShards');
+  if (type === undefined) throw new Error('No package exports the type CountedShards.');
+  return type.members.map(({ signature, comment }) => {
+    const [, name, optional] = /^(?:readonly )?(\w+)(\?)?/.exec(signature) ?? [];
+    const [sentence = '', number] = / Default (\d+)\./.exec(comment) ?? [];
+    const value = number ?? /`([^`]+)`, the default/.exec(comment)?.[1];
+    if (optional !== undefined && value === undefined)
+      throw new Error(`The comment of CountedShards.${name} states no default.`);
+    const usual = value === undefined ? 'required' : code(value);
+    return { key: `shards.${name}`, usual, what: comment.replace(sentence, '').replaceAll('\n', ' ') };
+  });
 }
 
 /** Whether a key stands for settings that have a table of their own. */
