@@ -1,4 +1,4 @@
-/** What depends on the number of live nodes. docs/guides/large-clusters.md lists every use. */
+/** What depends on the number of live nodes. docs/guides/large-clusters.md describes the effects. */
 
 /** Up to this many nodes, work that grows with the cluster is done immediately and for every peer. */
 export const smallClusterNodesMax = 12;
