@@ -190,6 +190,22 @@ await Promise.all(nodes.map((node) => node.stop()));
   if (manager.quorum?.holdsQuorum === true) await device.write(value, { epoch: manager.quorum.epoch }); // → on { epoch: … }
   await manager.stop();
 }
+{
+  const manager = await ClusterNetworkManager.create({ nodeId: 'n1', voters: ['n1'], quorum: {} });
+  const [primaryId, isPrimary, isFirstStart] = ['n1', true, true];
+  let isAcquired = false;
+  const address = { acquire: () => (isAcquired = true), release: () => (isAcquired = false) };
+  let isOwner = isPrimary && isFirstStart; // After a restart, the standby may have the address.
+  manager.onEvent((event) => {
+    if (event.type === 'TakenOver' && event.nodeIds.includes(primaryId)) isOwner = true;
+    if (event.type === 'StoodDown') isOwner = false;
+    if (event.type === 'QuorumLost' || event.type === 'StoodDown') address.release();
+    if (isOwner && (event.type === 'QuorumRegained' || event.type === 'TakenOver')) address.acquire();
+  });
+  await manager.start();
+  await until(() => isAcquired);
+  await manager.stop();
+}
 
 // Monitor
 {
