@@ -124,8 +124,10 @@ describe('a write', () => {
   /** @param answers of the reader thread: whether the work of a SQL string is proportional to the data. */
   const trials = (answers: boolean[]): DryRuns =>
     new DryRuns({
-      ports,
-      startProcess: (data) => startProcess(new URL('../src/node/worker.ts', import.meta.url), data),
+      ports: {
+        ...ports,
+        startProcess: (data) => startProcess(new URL('../src/node/worker.ts', import.meta.url), data),
+      },
       path: replica.path,
       timeMaxMs: 1000,
       exclusively: (work) => work(),

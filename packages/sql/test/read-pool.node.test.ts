@@ -1,11 +1,14 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { Reply, Request } from '../src/node/threads/messages.ts';
 import { ReadPool } from '../src/node/reads/read-pool.ts';
+import type { SharedFile } from '../src/node/threads/shared-thread.ts';
 import type { ThreadPort } from '../src/node/threads/thread.ts';
 import { fakeableClock } from './support/ports.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
+
+const file = { path: 'a' };
 
 /** A thread that is ready after 100 ms, and answers each query after `tookMs`. */
 function threadOf(tookMs: number): ThreadPort {
@@ -31,9 +34,10 @@ async function run(tookMs: number): Promise<{ threads: number; totalMs: number }
     threads++;
     return threadOf(tookMs);
   }, fakeableClock);
+  readers.open(file);
   const startMs = performance.now();
   const query = async (): Promise<void> => {
-    const thread = await readers.take();
+    const thread = await readers.take(file);
     await new Promise<void>((resolve) =>
       thread.call('read', [{ sql: '', params: [] }, 1], () => {
         readers.giveBack(thread);
@@ -44,7 +48,7 @@ async function run(tookMs: number): Promise<{ threads: number; totalMs: number }
   const all = Promise.all(Array.from({ length: 10 }, query)).then(() => performance.now() - startMs);
   await vi.runAllTimersAsync();
   const totalMs = await all;
-  await Promise.all([readers.close(), vi.runAllTimersAsync()]);
+  await Promise.all([readers.close(file), vi.runAllTimersAsync()]);
   return { threads, totalMs };
 }
 
@@ -69,8 +73,9 @@ test('a query gets the error of a thread that cannot start, and the next query a
     };
     return { ...port, on };
   }, fakeableClock);
+  readers.open(file);
   const query = async (): Promise<boolean> => {
-    const thread = await readers.take();
+    const thread = await readers.take(file);
     return new Promise((resolve) =>
       thread.call('read', [{ sql: '', params: [] }, 1], ({ ok }) => {
         readers.giveBack(thread);
@@ -78,7 +83,7 @@ test('a query gets the error of a thread that cannot start, and the next query a
       }),
     );
   };
-  const both = Promise.all([query(), query()]);
+  const both = Promise.all([query().catch(() => false), query()]);
   await vi.runAllTimersAsync();
   expect(await both).toEqual([false, true]);
   expect(threads).toBe(2);
@@ -91,14 +96,78 @@ test('ends further threads once they are idle, and replaces a retired one', asyn
     calls.push('start');
     return { ...port, postMessage: (request) => (calls.push(request.call), port.postMessage(request)) };
   }, fakeableClock);
+  readers.open(file);
   const count = (): number =>
     calls.filter((call) => call === 'start').length - calls.filter((call) => call === 'close').length;
-  const taking = Promise.all([readers.take(), readers.take(), readers.take()]);
+  const taking = Promise.all([readers.take(file), readers.take(file), readers.take(file)]);
   await vi.advanceTimersByTimeAsync(1000);
   for (const thread of await taking) readers.giveBack(thread);
   expect(count()).toBe(3);
   await vi.advanceTimersByTimeAsync(30_000);
   expect(count()).toBe(1);
-  readers.retire(await readers.take());
+  readers.retire(await readers.take(file));
   expect(calls.slice(-3)).toEqual(['close', 'start', 'stop']);
+});
+
+/** A pool with so many open files, and a function that runs one query. */
+function sharedPool(count: number): {
+  readonly readers: ReadPool;
+  readonly files: readonly SharedFile[];
+  readonly threads: { started: number; closed: number };
+  readonly query: (at: number, tookMs: number) => Promise<void>;
+} {
+  const threads = { started: 0, closed: 0 };
+  const readers = new ReadPool(() => {
+    const port = threadOf(0);
+    threads.started++;
+    return {
+      ...port,
+      postMessage: (request) => {
+        threads.closed += Number(request.call === 'close');
+        port.postMessage(request);
+      },
+    };
+  }, fakeableClock);
+  const files = Array.from({ length: count }, (_, at) => ({ path: `shard-${at}` }));
+  for (const one of files) readers.open(one);
+  const query = async (at: number, tookMs: number): Promise<void> => {
+    const thread = await readers.take(files[at] as SharedFile);
+    await new Promise((resolve) => setTimeout(resolve, tookMs));
+    readers.giveBack(thread);
+  };
+  return { readers, files, threads, query };
+}
+
+test('256 databases share one thread, which ends with the last of them', async () => {
+  const { readers, files, threads, query } = sharedPool(256);
+  const reading = (async () => {
+    for (const at of files.keys()) await query(at, 1);
+    await Promise.all(files.map((one) => readers.close(one)));
+  })();
+  await vi.runAllTimersAsync();
+  await reading;
+  expect(threads).toEqual({ started: 1, closed: 1 });
+});
+
+test('slow queries of one database leave threads for another', async () => {
+  const { readers, files, threads, query } = sharedPool(2);
+  for (let i = 0; i < 20; i++) void query(0, 60_000);
+  await vi.advanceTimersByTimeAsync(6000);
+  expect(threads.started).toBe(4);
+  const answered = vi.fn<() => void>();
+  void query(1, 1).then(answered);
+  await vi.advanceTimersByTimeAsync(300);
+  expect(answered).toHaveBeenCalledOnce();
+  expect(files.map((one) => readers.stuckMs(one) > 5000)).toEqual([true, false]);
+});
+
+test("a thread that has served a closed file ends after another database's query, which the closing does not wait for", async () => {
+  const { readers, files, threads, query } = sharedPool(2);
+  await vi.advanceTimersByTimeAsync(200);
+  void query(1, 5000);
+  await readers.close(files[0] as SharedFile);
+  await expect(query(0, 1)).rejects.toMatchObject({ code: 'SQL_DATABASE_FAILED' });
+  expect(threads.closed).toBe(0);
+  await vi.advanceTimersByTimeAsync(5001);
+  expect(threads).toEqual({ started: 1, closed: 1 });
 });

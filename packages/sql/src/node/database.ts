@@ -83,7 +83,8 @@ export interface SqliteOptions {
   readonly lightFirst?: boolean;
   /**
    * Rate at which the background scrub verifies the page checksums of the database, in bytes per second. 0 turns it off; pages are then
-   * still verified at startup, at checkpoints and for snapshots. Default 4 MiB.
+   * still verified at startup, at checkpoints and for snapshots. Default 4 MiB for all databases of a node together. A rate that is set
+   * applies to this database alone.
    */
   readonly scrubBytesPerSecond?: number;
   /**
@@ -183,7 +184,7 @@ export class SqliteDatabase implements Database {
       writeTimeMaxMs: timeMaxMs = sqliteDefaults.writeTimeMaxMs,
       skipEntries = [],
       lightFirst = sqliteDefaults.lightFirst,
-      scrubBytesPerSecond = sqliteDefaults.scrubBytesPerSecond,
+      scrubBytesPerSecond,
     } = options;
     const ports = (this.#ports = givenPorts.get(options) ?? systemPorts(options.worker));
     const node = (this.#node = new NodeResources(ports, givenPorts.get(options) ?? String(options.worker)));
@@ -215,7 +216,7 @@ export class SqliteDatabase implements Database {
       startProcess &&
       new DryRuns({
         ports,
-        startProcess,
+        node,
         path,
         timeMaxMs,
         read: (ask) => this.#read(ask),

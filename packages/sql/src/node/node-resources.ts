@@ -2,11 +2,14 @@
 import type { DatabaseHost } from '@cluster/transactions/database';
 import type { SqlPorts } from './ports.ts';
 
-type Create<T> = (ports: SqlPorts) => T;
+type Create<T> = (ports: SqlPorts, node: Pick<NodeResources, 'isAlone' | 'shardCount'>) => T;
 type Instances = Map<Create<unknown>, unknown>;
 
 /** By `DatabaseHost.node`, and then by what starts the threads. */
 const byNode = new WeakMap<object, Map<unknown, Instances>>();
+
+/** The nodes with a main database, which is attached before the shards. */
+const withMain = new WeakSet<object>();
 
 /** One database's view of its node. Until {@link attach}, the database is alone. */
 export class NodeResources {
@@ -15,6 +18,7 @@ export class NodeResources {
   #instances: Instances = new Map();
   #isShard = false;
   #shardCount = 0;
+  #isAlone = true;
 
   /** @param program identifies what the ports' threads run. Only databases with the same one can share threads. */
   constructor(ports: SqlPorts, program: unknown = ports) {
@@ -32,6 +36,11 @@ export class NodeResources {
     return this.#shardCount;
   }
 
+  /** Whether the node has no other database. */
+  get isAlone(): boolean {
+    return this.#isAlone;
+  }
+
   /** A manager calls this before it opens the database. */
   attach({ node, manager }: Pick<DatabaseHost, 'node' | 'manager'>): void {
     if (node === undefined) return;
@@ -40,6 +49,8 @@ export class NodeResources {
     byNode.set(node, programs.set(this.#program, this.#instances));
     this.#isShard = manager.shard !== undefined;
     this.#shardCount = node.shardCount;
+    if (!this.#isShard) withMain.add(node);
+    this.#isAlone = node.shardCount + Number(withMain.has(node)) === 1;
   }
 
   /**
@@ -47,7 +58,7 @@ export class NodeResources {
    * @param create is also the key, so it must be a constant.
    */
   shared<T>(create: Create<T>): T {
-    if (!this.#instances.has(create)) this.#instances.set(create, create(this.#ports));
+    if (!this.#instances.has(create)) this.#instances.set(create, create(this.#ports, this));
     return this.#instances.get(create) as T;
   }
 }

@@ -22,6 +22,9 @@ import type { DryRunCalls } from '../threads/messages.ts';
 import { isMigration } from '../import/migration-table.ts';
 import type { ReaderThread } from '../reads/read-pool.ts';
 import { withFewRows } from '../sqlite/plans.ts';
+import { NodeResources } from '../node-resources.ts';
+import { FairSlots } from '../threads/fair-slots.ts';
+import type { SharedFile } from '../threads/shared-thread.ts';
 import { WorkerPool } from '../threads/worker-pool.ts';
 import type { Thread } from '../threads/thread.ts';
 import { randomId, type SqlPorts } from '../ports.ts';
@@ -29,7 +32,7 @@ import { randomId, type SqlPorts } from '../ports.ts';
 /** New statistics change the plan. */
 const verdictTtlMs = 60_000;
 const verdictsMax = 4096;
-/** One caller gets half of them. */
+/** For the whole node. One caller gets half of them. */
 const processesMax = 4;
 /** Literals do not change a statement's plan. */
 const values = /'[^']*(?:''[^']*)*'|-?\b\d[\w.]*(?:[-+]\d+)?\b|\bNULL\b/g;
@@ -44,8 +47,9 @@ const migrationFactor = 12;
 const watchMs = 100;
 
 export interface DryRunsOptions {
+  /** With `startProcess`. */
   readonly ports: SqlPorts;
-  readonly startProcess: NonNullable<SqlPorts['startProcess']>;
+  readonly node?: NodeResources;
   readonly path: string;
   readonly timeMaxMs: number;
   readonly read: <T>(ask: (thread: ReaderThread, done: Done<T>) => void) => Promise<T>;
@@ -65,26 +69,37 @@ export interface DryRunCall {
 /** Makes a call to the process. @returns null if it has exceeded its time or failed. */
 type Limited = <T>(timeMaxMs: number, call: (done: Done<T>) => void) => Promise<{ readonly value: T } | null>;
 
+interface Processes {
+  readonly pool: WorkerPool<DryRunCalls>;
+  readonly slots: FairSlots;
+}
+
+function createProcesses(ports: SqlPorts, { isAlone }: Pick<NodeResources, 'isAlone'>): Processes {
+  const start = ports.startProcess as NonNullable<SqlPorts['startProcess']>;
+  return {
+    pool: new WorkerPool((path) => start({ purpose: 'dryRun', path }), ports.backgroundClock),
+    slots: new FairSlots(ports.backgroundClock, { max: processesMax, isDivided: !isAlone }),
+  };
+}
+
 export class DryRuns {
   /** How many dry runs of `migrate()` are in flight. */
   migrations = 0;
   readonly #options: DryRunsOptions;
   /** SQL strings whose work is proportional to the data, each with its expiry time. */
   readonly #proportional = new Map<string, number>();
-  readonly #processes: WorkerPool<DryRunCalls>;
+  readonly #node: NodeResources;
+  readonly #file: SharedFile;
   readonly #copiesDir: string;
   #schemaChanges = 0;
   #classifying: Promise<unknown> = Promise.resolve();
 
   constructor(options: DryRunsOptions) {
     this.#options = options;
-    const { ports, startProcess, path } = options;
+    const { ports, path, node = new NodeResources(ports) } = options;
     this.#copiesDir = join(dirname(path), 'dry-runs');
-    this.#processes = new WorkerPool(
-      () => startProcess({ purpose: 'dryRun', path }),
-      ports.backgroundClock,
-      processesMax,
-    );
+    this.#node = node;
+    this.#file = { path };
   }
 
   /** The limit of a dry run in a transaction that changes the schema. */
@@ -154,7 +169,9 @@ export class DryRuns {
   }
 
   close(): Promise<void> {
-    return this.#processes.close();
+    const { pool, slots } = this.#node.shared(createProcesses);
+    slots.close(this.#file);
+    return pool.close(this.#file);
   }
 
   /** A batch gets no dry run: its client then runs it as an interactive transaction, which has one for each step that needs it. */
@@ -259,7 +276,8 @@ export class DryRuns {
   ): Promise<void> {
     const { ports } = this.#options;
     const signal = admission?.signal;
-    const { thread, leave } = await this.#processes.take(caller, signal);
+    const { pool, slots } = this.#node.shared(createProcesses);
+    const { thread, leave } = await pool.take(slots, { file: this.#file, caller, signal });
     admission?.started?.();
     const limited: Limited = async (timeMaxMs, call) => {
       const dueMs = ports.clock.nowMs() + timeMaxMs;

@@ -32,7 +32,7 @@ export interface ReplicaFilesOptions {
   readonly node: NodeResources;
   readonly applying: ApplyOptions;
   readonly lightFirst: boolean;
-  readonly scrubBytesPerSecond: number;
+  readonly scrubBytesPerSecond: number | undefined;
   /** False: the directory is not this database's now, and a late call must not create it again. */
   readonly mayOpen?: () => boolean;
   /** Called before the threads end. */
@@ -151,11 +151,14 @@ export class ReplicaFiles {
       if (statSync(path).uid === process.getuid?.()) chmodSync(path, 0o600);
       // Two threads that create a file concurrently conflict.
       await toPromise<void>((done) => writer.call('start', [], done));
-      const reading = main.keepFor(new ReadDispatch(ports, path, lightFirst, this.#guarded));
-      const checkStructure = (): Promise<void> =>
-        reading.run((thread, done) => thread.call('checkStructure', [], done));
+      const { node } = this.#options;
+      // A shared thread may outlive the rest, and keep its connection until then.
+      const guard = (port: ThreadPort): ThreadPort => main.keepFor(this.#guarded(port));
+      const reading = main.keepFor(new ReadDispatch(ports, path, { node, lightFirst, guard }));
+      const checkStructure = (): Promise<void> => reading.checkStructure();
       const scrubber = new Scrubber({
         ports,
+        node,
         writer,
         bytesPerSecond,
         counters: this.counters,

@@ -1,13 +1,20 @@
 /** Verifies the pages of the database in the background. Each step is a short call to the writer thread, so writes continue in between. */
 import { type TimerHandle, toPromise } from '@cluster/core';
+import { sqliteDefaults } from '../../defaults.ts';
+import type { NodeResources } from '../node-resources.ts';
 import type { SqlPorts } from '../ports.ts';
 import type { WriterCalls } from '../threads/messages.ts';
 import { chunkBytes } from '../files/pages.ts';
 import type { Thread } from '../threads/thread.ts';
+import { ScrubBudget } from './scrub-budget.ts';
 import { VerificationBudget } from './verification-budget.ts';
 
 /** Between two passes. Without it, a small database would be read all the time. */
 const pauseMs = 10_000;
+/** With the node's rate, the pause is at least this long for each shard. So small shards leave three quarters of the rate to large ones. */
+const pausePerShardMs = 1000;
+
+const createRate = ({ backgroundClock }: SqlPorts): ScrubBudget => new ScrubBudget(backgroundClock);
 
 /** It outlives the threads. */
 export interface ScrubCounters {
@@ -18,8 +25,9 @@ export interface ScrubCounters {
 export interface ScrubberOptions {
   readonly ports: SqlPorts;
   readonly writer: Thread<WriterCalls>;
-  /** 0: only on demand. */
-  readonly bytesPerSecond: number;
+  readonly node: NodeResources;
+  /** 0: only on demand. Undefined: the default, which the databases of the node share. */
+  readonly bytesPerSecond: number | undefined;
   readonly counters: ScrubCounters;
   /** Checks the b-trees, on another thread. */
   readonly checkStructure: () => Promise<void>;
@@ -28,6 +36,9 @@ export interface ScrubberOptions {
 export class Scrubber {
   readonly #options: ScrubberOptions;
   readonly #budget: VerificationBudget;
+  /** Null: this database has a rate of its own. */
+  readonly #sharedRate: ScrubBudget | null;
+  readonly #pauseMs: number;
   #timer: TimerHandle | undefined;
   #isStopped = false;
   #verifying: Promise<void> | null = null;
@@ -37,7 +48,11 @@ export class Scrubber {
     this.#options = options;
     this.#budget = new VerificationBudget(options.ports.clock);
     options.counters.lastScrubAtMs = options.ports.wallClock.nowMs();
-    if (options.bytesPerSecond > 0) this.#schedule(1, pauseMs);
+    const { node, bytesPerSecond } = options;
+    const isShared = bytesPerSecond === undefined && !node.isAlone;
+    this.#sharedRate = isShared ? node.shared(createRate) : null;
+    this.#pauseMs = Math.max(pauseMs, isShared ? node.shardCount * pausePerShardMs : 0);
+    if (bytesPerSecond !== 0) this.#schedule(1, this.#pauseMs);
   }
 
   /** Verifies everything at full speed. The thread that finds corruption reports it, so this never rejects. */
@@ -66,15 +81,21 @@ export class Scrubber {
   }
 
   #schedule(page: number, delayMs: number): void {
-    const { bytesPerSecond, ports } = this.#options;
+    const { bytesPerSecond = sqliteDefaults.scrubBytesPerSecond, ports } = this.#options;
     const bytes = Math.min(chunkBytes, bytesPerSecond);
+    const stepMs = (1000 * bytes) / bytesPerSecond;
     const step = async (): Promise<void> => {
       // After an error, such as a lack of file descriptors, the pass starts again.
       const next = await this.#step(page, bytes).catch(() => null);
-      if (next === null) this.#schedule(1, pauseMs);
-      else this.#schedule(next, (1000 * bytes) / bytesPerSecond);
+      if (next === null) this.#schedule(1, this.#pauseMs);
+      else this.#schedule(next, stepMs);
     };
-    if (!this.#isStopped) this.#timer = ports.backgroundClock.setTimer(delayMs, () => void step());
+    const due = (): void => {
+      const waitMs = this.#sharedRate?.reserve(stepMs) ?? 0;
+      if (waitMs === 0) void step();
+      else this.#timer = ports.backgroundClock.setTimer(waitMs, () => void step());
+    };
+    if (!this.#isStopped) this.#timer = ports.backgroundClock.setTimer(delayMs, due);
   }
 
   /** @returns the next page; null at the end. */

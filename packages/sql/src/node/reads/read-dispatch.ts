@@ -3,7 +3,7 @@
  *
  * Point reads run on the main thread. The SQLite binding cannot interrupt a statement, and a thread inside one cannot be terminated. So
  * threads run only queries whose plan bounds their run time. Any other query runs in a child process, which is killed when the caller
- * cancels.
+ * cancels. The threads and processes belong to the node, and serve all its databases.
  */
 import { type Clock, type Done, toPromise } from '@cluster/core';
 import { onAbort, StatementTimes } from '@cluster/core/support';
@@ -12,17 +12,27 @@ import { accepted, errorOf } from '../../errors.ts';
 import { columnsOf, type SqlColumn, type SqlResult } from '../../results.ts';
 import { readScript, scriptKind } from '../../script.ts';
 import type { ReaderCalls, SnapshotCalls } from '../threads/messages.ts';
+import { FairSlots } from '../threads/fair-slots.ts';
+import type { SharedFile } from '../threads/shared-thread.ts';
 import { type PooledWorker, WorkerPool } from '../threads/worker-pool.ts';
 import { ReadPool, type ReaderThread } from './read-pool.ts';
 import { ShortReads, type ShortResult } from './short-reads.ts';
-import { Thread, type ThreadPort } from '../threads/thread.ts';
+import { ReadTransactions } from './read-transactions.ts';
+import { failed, type ThreadPort } from '../threads/thread.ts';
+import { NodeResources } from '../node-resources.ts';
 import type { SqlPorts } from '../ports.ts';
 
-/** Processes for queries that may take long, and threads for results that are read in pages. One caller gets half of them. */
+/** Processes of a node for queries that may take long. One caller gets half of them. */
 const processesMax = 8;
 /** With `lightFirst`. So a single caller can run three heavy queries and one light one. */
 const heavyMax = 6;
-const downloadsMax = 32;
+/**
+ * The results that one database reads in pages, and the threads of a node for them. Further streams of other databases share these threads
+ * and do not wait, because a caller may merge the streams of all shards.
+ */
+const streamsMax = 32;
+/** Beyond so many databases with open read transactions, some share a thread. */
+const snapshotThreadsMax = 16;
 const largeLength = 512 * 1024;
 
 const mayBeLong = (result: SqlResult): boolean => !result.ok && result.mayBeLong === true;
@@ -37,58 +47,75 @@ const isLarge = ({ sql, params }: Statement): boolean =>
 
 type Ask<T> = (thread: ReaderThread, done: Done<T>) => void;
 
+interface Pools {
+  readonly readers: ReadPool;
+  readonly streams: WorkerPool<ReaderCalls>;
+  readonly snapshots: WorkerPool<SnapshotCalls>;
+  /** Null without child processes: then threads run all queries. */
+  readonly processes: WorkerPool<ReaderCalls> | null;
+  readonly processSlots: FairSlots;
+}
+
+function createPools(ports: SqlPorts, { isAlone }: Pick<NodeResources, 'isAlone'>): Pools {
+  const { backgroundClock: clock, startProcess } = ports;
+  const isOnlyForShort = startProcess !== null;
+  const startReader = (path: string): ThreadPort =>
+    ports.startThread({ purpose: 'query', path, isOnlyForShort });
+  return {
+    readers: new ReadPool(startReader, clock),
+    streams: new WorkerPool(startReader, clock, streamsMax),
+    snapshots: new WorkerPool(
+      (path) => ports.startThread({ purpose: 'snapshot', path }),
+      clock,
+      snapshotThreadsMax,
+    ),
+    processes: startProcess && new WorkerPool((path) => startProcess({ purpose: 'query', path }), clock),
+    processSlots: new FairSlots(clock, { max: processesMax, limitedMax: heavyMax, isDivided: !isAlone }),
+  };
+}
+
+export interface ReadDispatchOptions extends Pick<SharedFile, 'guard'> {
+  readonly node?: NodeResources;
+  readonly lightFirst?: boolean;
+}
+
 export class ReadDispatch {
   readonly #clock: Clock;
+  readonly #file: SharedFile;
+  readonly #lightFirst: boolean;
   readonly #short: ShortReads;
-  readonly #readers: ReadPool;
-  readonly #downloads: WorkerPool<ReaderCalls>;
-  /** Null without child processes: then threads run all queries. */
-  readonly #processes: WorkerPool<ReaderCalls> | null;
-  readonly #startSnapshots: () => Thread<SnapshotCalls>;
-  /** Started by the first read transaction. */
-  #snapshots: Thread<SnapshotCalls> | null = null;
+  readonly #pools: Pools;
+  readonly #streamSlots: FairSlots;
+  readonly #transactions: ReadTransactions;
   /** Of the queries in processes. */
   readonly #times = new StatementTimes();
+  #isClosed = false;
 
-  /** @param guard is applied to every thread and process. */
-  constructor(
-    ports: SqlPorts,
-    path: string,
-    lightFirst = false,
-    guard = (port: ThreadPort): ThreadPort => port,
-  ) {
-    const data = { purpose: 'query', path } as const;
-    const { backgroundClock, startProcess } = ports;
+  constructor(ports: SqlPorts, path: string, options: ReadDispatchOptions = {}) {
+    const { node = new NodeResources(ports), lightFirst = false, guard } = options;
     this.#clock = ports.clock;
+    this.#file = { path, ...(guard && { guard }) };
+    this.#lightFirst = lightFirst;
     this.#short = new ShortReads(path, ports);
-    const isOnlyForShort = startProcess !== null;
-    const start = (): ThreadPort => guard(ports.startThread({ ...data, isOnlyForShort }));
-    this.#readers = new ReadPool(start, backgroundClock);
-    this.#readers.prepare();
-    this.#startSnapshots = () => new Thread(guard(ports.startThread({ purpose: 'snapshot', path })));
-    this.#downloads = new WorkerPool(start, backgroundClock, downloadsMax);
-    this.#processes =
-      startProcess &&
-      new WorkerPool(
-        () => guard(startProcess(data)),
-        backgroundClock,
-        processesMax,
-        lightFirst ? heavyMax : processesMax,
-      );
+    this.#pools = node.shared(createPools);
+    this.#streamSlots = new FairSlots(ports.backgroundClock, { max: streamsMax });
+    this.#transactions = new ReadTransactions(this.#pools.snapshots, this.#file, node.isAlone);
+    this.#pools.readers.open(this.#file);
   }
 
   /** Queries that wait for a thread. */
   get waiting(): number {
-    return this.#readers.waiting;
+    return this.#pools.readers.waiting(this.#file);
   }
 
   get stuckMs(): number {
-    return this.#readers.stuckMs;
+    return this.#pools.readers.stuckMs(this.#file);
   }
 
   /** How long the oldest query has waited for a thread or a process. */
   get queuedMs(): number {
-    return Math.max(this.#readers.queuedMs, this.#processes?.queuedMs ?? 0);
+    const { readers, processSlots } = this.#pools;
+    return Math.max(readers.queuedMs(this.#file), processSlots.queuedMs(this.#file));
   }
 
   /** Runs a query in this thread, in this turn of the event loop or in the next one. Null: it has to wait for a thread, with `query`. */
@@ -107,19 +134,11 @@ export class ReadDispatch {
 
   /** Runs a query of a read transaction. */
   inSnapshot(...call: Parameters<SnapshotCalls['read']>): Promise<ReturnType<SnapshotCalls['read']>> {
-    const thread = (this.#snapshots ??= this.#startSnapshots());
-    return toPromise((done) =>
-      thread.call('read', call, (outcome) => {
-        // A thread that could not start, for lack of file descriptors, holds no snapshot. The next transaction tries again.
-        const hasNotStarted = !outcome.ok && outcome.error.message.includes('Worker initialization failure');
-        if (hasNotStarted && this.#snapshots === thread) this.#snapshots = null;
-        done(outcome);
-      }),
-    );
+    return this.#transactions.read(call);
   }
 
   endSnapshot(transaction: number): void {
-    this.#snapshots?.call('end', [transaction], () => undefined);
+    this.#transactions.end(transaction);
   }
 
   position(): ReturnType<ShortReads['position']> {
@@ -140,8 +159,17 @@ export class ReadDispatch {
   ): Promise<SqlResult> {
     const ask: Ask<SqlResult> = (thread, done) => thread.call('read', [query, resultBytesMax], done);
     const result = await this.run(ask, caller, signal, isLarge(query));
-    if (this.#processes === null || !mayBeLong(result)) return result;
-    const place = await this.#processes.take(caller, signal, this.#times.isHeavy(query.sql));
+    const { processes, processSlots } = this.#pools;
+    if (processes === null || !mayBeLong(result)) return result;
+    const isHeavy = this.#times.isHeavy(query.sql);
+    const isLimited = isHeavy && this.#lightFirst;
+    const place = await processes.take(processSlots, {
+      file: this.#file,
+      caller,
+      signal,
+      isHeavy,
+      isLimited,
+    });
     const startMs = this.#clock.nowMs();
     const stopWaiting = onAbort(signal, () => place.thread.kill());
     try {
@@ -172,12 +200,14 @@ export class ReadDispatch {
   async #open(
     query: Statement,
     caller: string | undefined,
-    places = this.#downloads,
+    pool = this.#pools.streams,
+    slots = this.#streamSlots,
   ): Promise<PooledWorker<ReaderCalls>> {
-    const place = await places.take(caller);
+    const { processes, processSlots } = this.#pools;
+    const place = await pool.take(slots, { file: this.#file, caller });
     try {
       const result = await toPromise<SqlResult>((done) => place.thread.call('open', [query], done));
-      if (this.#processes === null || !mayBeLong(result)) {
+      if (processes === null || !mayBeLong(result)) {
         accepted(result);
         return place;
       }
@@ -186,28 +216,41 @@ export class ReadDispatch {
       throw error;
     }
     place.leave();
-    return this.#open(query, caller, this.#processes);
+    return this.#open(query, caller, processes, processSlots);
   }
 
   /** Runs work that ends soon. @param retires whether its thread ends afterwards. */
   async run<T>(ask: Ask<T>, caller?: string, signal?: AbortSignal, retires = false): Promise<T> {
-    const thread = await this.#readers.take(caller, signal);
+    const { readers } = this.#pools;
+    const thread = await readers.take(this.#file, caller, signal);
     return toPromise<T>((done) =>
       ask(thread, (outcome) => {
-        if (retires) this.#readers.retire(thread);
-        else this.#readers.giveBack(thread);
+        if (retires) readers.retire(thread);
+        else readers.giveBack(thread);
         done(outcome);
       }),
     );
   }
 
+  /** Checks the b-trees. The queries that have provoked this keep their threads meanwhile, so it must not wait for one of those. */
+  async checkStructure(): Promise<void> {
+    if (this.#isClosed) throw failed('it is closed');
+    const { thread, leave } = this.#pools.streams.lease(this.#file);
+    await toPromise<void>((done) => thread.call('checkStructure', [], done)).finally(leave);
+  }
+
   async close(): Promise<void> {
+    this.#isClosed = true;
     this.#short.close();
+    const { readers, streams, processes, processSlots } = this.#pools;
+    const file = this.#file;
+    this.#streamSlots.close(file);
+    processSlots.close(file);
     await Promise.all([
-      this.#readers.close(),
-      this.#downloads.close(),
-      this.#processes?.close(),
-      this.#snapshots?.close(),
+      readers.close(file),
+      streams.close(file),
+      processes?.close(file),
+      this.#transactions.close(),
     ]);
   }
 }

@@ -1,11 +1,13 @@
-/** The pool of threads for short queries: usually one, and more while queries have to wait. */
+/** The threads of a node for short queries: usually one, and more while queries have to wait. */
 import { type Clock, type ClusterError, type Done, type TimerHandle, toPromise } from '@cluster/core';
-import { aborted, FairQueue, onAbort } from '@cluster/core/support';
+import { aborted, onAbort, Shares } from '@cluster/core/support';
+import { DatabaseQueue } from '../threads/database-queue.ts';
 import type { ReaderCalls } from '../threads/messages.ts';
-import { failed, Thread, type ThreadPort } from '../threads/thread.ts';
-import { longestWaitMs } from '../threads/worker-pool.ts';
+import { type SharedFile, SharedThread } from '../threads/shared-thread.ts';
+import { failed, type Thread, type ThreadPort } from '../threads/thread.ts';
 
-const threadsMax = 4;
+/** One database gets half of them. */
+const threadsMax = 8;
 /**
  * How long a query waits before a further thread is started for it. To start one takes about as long, and costs 9 MB. On a machine that is
  * short of CPUs, queries wait although none is long, and a further thread would not help.
@@ -15,24 +17,31 @@ const growAfterMs = 100;
 const shrinkAfterMs = 20_000;
 const closed = (): ClusterError => failed('it is closed');
 
+/** The connection of one thread to one file. */
 export type ReaderThread = Thread<ReaderCalls>;
+type Reader = SharedThread<ReaderCalls>;
 
 interface Waiting {
+  readonly file: SharedFile;
   readonly sinceMs: number;
   readonly done: Done<ReaderThread>;
 }
 
 export class ReadPool {
-  readonly #start: () => ThreadPort;
+  readonly #start: (path: string) => ThreadPort;
   readonly #clock: Clock;
-  readonly #idle: ReaderThread[] = [];
-  readonly #all = new Set<ReaderThread>();
-  /** Queries without a thread. Callers are served round-robin. */
-  readonly #waiting = new FairQueue<Waiting>();
-  /** Since when queries have waited without any being served; null: none waits. */
-  #stuckSinceMs: number | null = null;
-  /** Number of threads that are not ready yet. */
-  #starting = 0;
+  /** The open files, each with the time when one of its queries was last served. */
+  readonly #servedMs = new Map<SharedFile, number>();
+  readonly #all = new Set<Reader>();
+  #idle: Reader[] = [];
+  /** The threads that are not ready yet. */
+  readonly #starting = new Set<Reader>();
+  readonly #busy = new Map<ReaderThread, { readonly reader: Reader; readonly file: SharedFile }>();
+  /** Threads that have served a closed file. They end when their query has. */
+  readonly #stale = new WeakSet<Reader>();
+  readonly #shares = new Shares(threadsMax);
+  /** Queries without a thread. */
+  readonly #waiting = new DatabaseQueue<Waiting>();
   /** When the latest thread became ready. */
   #readyMs = 0;
   #growTimer: TimerHandle | null = null;
@@ -40,96 +49,147 @@ export class ReadPool {
   /** When several threads were last busy at the same time. */
   #busyMs = -Infinity;
   /** The threads that are ending. */
-  readonly #retiring = new Set<Promise<unknown>>();
-  #isClosed = false;
+  readonly #retiring = new Map<Reader, Promise<unknown>>();
 
-  constructor(start: () => ThreadPort, clock: Clock) {
+  constructor(start: (path: string) => ThreadPort, clock: Clock) {
     this.#start = start;
     this.#clock = clock;
   }
 
-  /** Starts the first thread, so that no query has to wait for it. */
-  prepare(): void {
-    this.#add();
+  /** The first file of a node starts a thread, so that no query has to wait for it. */
+  open(file: SharedFile): void {
+    if (this.#all.size === 0) this.#add(file);
+    this.#servedMs.set(file, -Infinity);
   }
 
-  get waiting(): number {
-    return this.#waiting.size;
+  waiting(file: SharedFile): number {
+    return this.#waiting.sizeOf(file);
   }
 
-  /** How long no query was served while others had to wait. */
-  get stuckMs(): number {
-    return this.#stuckSinceMs === null ? 0 : this.#clock.nowMs() - this.#stuckSinceMs;
+  /** How long no query of this file was served while others had to wait. */
+  stuckMs(file: SharedFile): number {
+    return Math.min(this.queuedMs(file), this.#clock.nowMs() - (this.#servedMs.get(file) ?? -Infinity));
   }
 
-  /** How long the oldest query has waited. */
-  get queuedMs(): number {
-    return longestWaitMs(this.#clock, this.#waiting);
+  /** How long its oldest query has waited. */
+  queuedMs(file: SharedFile): number {
+    return Math.max(0, this.#clock.nowMs() - this.#waiting.oldestMs(file));
   }
 
-  /** Waits for the running queries, and refuses new ones. */
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#growTimer?.cancel();
-    this.#shrinkTimer?.cancel();
-    for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift())
-      next.done({ ok: false, error: closed() });
-    await Promise.all([...this.#retiring, ...[...this.#all].map((thread) => thread.close())]);
-    this.#all.clear();
-    this.#idle.length = 0;
+  /** Waits for the running queries of this file, and refuses new ones. The last file ends all threads. */
+  async close(file: SharedFile): Promise<void> {
+    this.#servedMs.delete(file);
+    const isLast = this.#servedMs.size === 0;
+    for (const { done } of this.#waiting.drain(file)) done({ ok: false, error: closed() });
+    for (const [thread, lease] of this.#busy) if (lease.file === file) this.#release(thread);
+    const inUse = new Set([...this.#busy.values()].map(({ reader }) => reader));
+    for (const reader of this.#all) {
+      if (inUse.has(reader) && reader.hasServed(file)) this.#stale.add(reader);
+      else if (isLast || reader.hasServed(file)) this.#end(reader);
+    }
+    if (isLast) {
+      this.#growTimer?.cancel();
+      this.#shrinkTimer?.cancel();
+      this.#growTimer = this.#shrinkTimer = null;
+    }
+    const ending = [...this.#retiring].filter(([reader]) => isLast || reader.hasServed(file));
+    this.#refill();
+    await Promise.all(ending.map(([, ended]) => ended));
   }
 
   /**
    * A thread for one query. It must be a short one: a thread inside a statement cannot be ended.
    * @param signal aborts when the caller cancels, which removes the query from the queue.
    */
-  take(caller = '', signal?: AbortSignal): Promise<ReaderThread> {
-    if (this.#isClosed) return Promise.reject(closed());
-    const idle = this.#idle.pop();
-    if (this.#idle.length === 0 && this.#all.size - this.#starting > 1) this.#busyMs = this.#clock.nowMs();
-    if (idle !== undefined) return Promise.resolve(idle);
+  take(file: SharedFile, caller = '', signal?: AbortSignal): Promise<ReaderThread> {
+    if (!this.#servedMs.has(file)) return Promise.reject(closed());
+    while (this.#idle.at(-1)?.hasFailed === true) this.#end(this.#idle.pop() as Reader);
+    const idle = this.#fits(file) ? this.#idle.pop() : undefined;
+    if (this.#idle.length === 0 && this.#all.size - this.#starting.size > 1)
+      this.#busyMs = this.#clock.nowMs();
+    if (idle !== undefined) return Promise.resolve(this.#lease(idle, file));
     return toPromise((done) => {
       const waiting: Waiting = {
+        file,
         sinceMs: this.#clock.nowMs(),
         done: (outcome) => {
           stopWaiting();
           done(outcome);
         },
       };
-      this.#waiting.push(caller, waiting);
-      this.#stuckSinceMs ??= waiting.sinceMs;
+      // Starting a thread may throw.
+      if (this.#all.size === 0) this.#add(file);
+      this.#waiting.push(file, caller, waiting);
       const stopWaiting = onAbort(signal, () => {
-        if (this.#waiting.remove(caller, waiting))
+        if (this.#waiting.remove(file, caller, waiting))
           done({ ok: false, error: aborted(signal as AbortSignal, { retry: 'safe' }) });
       });
-      if (this.#all.size === 0) this.#add();
       this.#growTimer ??= this.#clock.setTimer(growAfterMs, this.#grow);
     });
   }
 
   giveBack(thread: ReaderThread): void {
-    if (!this.#all.has(thread)) return;
-    this.#stuckSinceMs = null;
-    if (thread.hasFailed) {
-      this.#all.delete(thread);
-      if (this.#waiting.size > 0) this.#add();
-      return;
-    }
-    const next = this.#waiting.shift();
-    if (next === undefined) {
-      this.#idle.push(thread);
-      return;
-    }
-    if (this.#waiting.size > 0) this.#stuckSinceMs = this.#clock.nowMs();
-    next.done({ ok: true, value: thread });
+    const reader = this.#release(thread);
+    if (reader === undefined) return;
+    if (reader.hasFailed || this.#stale.has(reader)) this.#end(reader);
+    else this.#idle.push(reader);
+    if (this.#all.has(reader)) this.#dispatch();
+    else this.#refill();
   }
 
   /** Instead of {@link giveBack}: ends the thread, which frees its memory. */
   retire(thread: ReaderThread): void {
-    if (this.#isClosed || !this.#all.delete(thread)) return;
-    const closing: Promise<unknown> = thread.close().then(() => this.#retiring.delete(closing));
-    this.#retiring.add(closing);
-    if (this.#all.size === 0 || this.#waiting.size > 0) this.#add();
+    const lease = this.#busy.get(thread);
+    if (lease === undefined) return;
+    this.#stale.add(lease.reader);
+    this.giveBack(thread);
+    if (this.#all.size === 0) this.#add(lease.file);
+  }
+
+  readonly #fits = ({ path }: SharedFile): boolean => this.#shares.fits(path);
+
+  #lease(reader: Reader, file: SharedFile): ReaderThread {
+    const thread = reader.connect(file);
+    this.#busy.set(thread, { reader, file });
+    this.#shares.add(file.path);
+    return thread;
+  }
+
+  #release(thread: ReaderThread): Reader | undefined {
+    const lease = this.#busy.get(thread);
+    if (lease === undefined) return undefined;
+    const { reader, file } = lease;
+    this.#busy.delete(thread);
+    this.#shares.remove(file.path);
+    if (this.#servedMs.has(file)) this.#servedMs.set(file, this.#clock.nowMs());
+    return reader;
+  }
+
+  /** Gives the idle threads to the queries that wait. */
+  #dispatch(): void {
+    while (this.#idle.length > 0) {
+      const next = this.#waiting.shift(this.#fits);
+      if (next === undefined) return;
+      this.#servedMs.set(next.file, this.#clock.nowMs());
+      next.done({ ok: true, value: this.#lease(this.#idle.pop() as Reader, next.file) });
+    }
+  }
+
+  /** After a thread has ended: replaces it if queries wait. */
+  #refill(): void {
+    this.#dispatch();
+    const file = this.#waiting.files.find(this.#fits);
+    if (file !== undefined && this.#starting.size === 0) this.#add(file);
+  }
+
+  #end(reader: Reader): void {
+    if (!this.#all.delete(reader)) return;
+    this.#starting.delete(reader);
+    this.#idle = this.#idle.filter((idle) => idle !== reader);
+    this.#retiring.set(
+      reader,
+      reader.end().then(() => this.#retiring.delete(reader)),
+    );
   }
 
   readonly #shrink = (): void => {
@@ -137,36 +197,44 @@ export class ReadPool {
     this.#shrinkTimer = leftMs > 0 ? this.#clock.setTimer(leftMs, this.#shrink) : null;
     if (leftMs > 0) return;
     // The thread that has been idle for longest comes first.
-    while (this.#all.size > 1 && this.#idle.length > 1) this.retire(this.#idle.shift() as ReaderThread);
+    for (const reader of this.#idle.slice(0, -1)) this.#end(reader);
     if (this.#all.size > 1) this.#shrinkTimer = this.#clock.setTimer(shrinkAfterMs, this.#shrink);
   };
 
   /** Starts a thread, which serves the first waiting query when it is ready. */
-  #add(): void {
-    const thread: ReaderThread = new Thread(this.#start());
-    this.#all.add(thread);
+  #add(file: SharedFile): void {
+    const reader: Reader = new SharedThread(this.#start(file.path));
+    this.#all.add(reader);
     if (this.#all.size > 1) this.#shrinkTimer ??= this.#clock.setTimer(shrinkAfterMs, this.#shrink);
-    this.#starting++;
+    this.#starting.add(reader);
     // This call does nothing. Its response shows that the thread is ready.
-    thread.call('stop', [], () => {
-      this.#starting--;
+    reader.connect(file).call('stop', [], (outcome) => {
+      if (!this.#starting.delete(reader)) return;
       this.#readyMs = this.#clock.nowMs();
-      // The query gets the error from the failed thread.
-      if (thread.hasFailed) this.#waiting.shift()?.done({ ok: true, value: thread });
-      this.giveBack(thread);
+      if (outcome.ok || !reader.hasFailed) {
+        this.#idle.push(reader);
+        return this.#dispatch();
+      }
+      this.#end(reader);
+      // One query gets the error, so that the attempts end.
+      this.#waiting.shift(this.#fits)?.done(outcome);
+      this.#refill();
     });
   }
 
   /** Starts a further thread if a query has waited for too long, and not only because a thread was not ready. */
   readonly #grow = (): void => {
     this.#growTimer = null;
-    if (this.#waiting.size === 0 || this.#all.size >= threadsMax) return;
-    const waitedMs = Math.min(this.queuedMs, this.#clock.nowMs() - this.#readyMs);
-    const isDue = this.#starting === 0 && waitedMs >= growAfterMs;
-    if (isDue) this.#add();
+    const { files } = this.#waiting;
+    if (files.length === 0) return;
+    const servable = files.filter(this.#fits);
+    const queuedMs = Math.max(0, ...servable.map((file) => this.queuedMs(file)));
+    const waitedMs = Math.min(queuedMs, this.#clock.nowMs() - this.#readyMs);
+    const isLate = waitedMs >= growAfterMs;
     this.#growTimer = this.#clock.setTimer(
-      isDue ? growAfterMs : Math.max(1, growAfterMs - waitedMs),
+      isLate ? growAfterMs : Math.max(1, growAfterMs - waitedMs),
       this.#grow,
     );
+    if (isLate && this.#starting.size === 0) this.#add(servable[0] as SharedFile);
   };
 }

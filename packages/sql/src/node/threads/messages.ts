@@ -105,8 +105,10 @@ export type CallName = keyof WriterCalls | keyof ReaderCalls | keyof SnapshotCal
 
 export interface Request {
   readonly id: number;
-  readonly call: CallName | 'close';
+  readonly call: CallName | 'close' | 'disconnect' | 'shrink';
   readonly args: readonly unknown[];
+  /** In a thread that reads several files; see `shared-thread.ts`. `disconnect` closes this connection, and `shrink` frees its cache. */
+  readonly connection?: { readonly id: number; readonly path: string };
 }
 
 export type Reply = {

@@ -1,142 +1,119 @@
-/**
- * A pool of threads or processes for long-running work. Each serves one caller at a time and starts on demand. Callers get fair shares of
- * the pool.
- */
+/** The threads or processes of a node for long-running work. They start on demand, serve any of its databases, and end when idle. */
 import type { Clock, TimerHandle } from '@cluster/core';
-import { aborted, FairQueue, onAbort, Shares } from '@cluster/core/support';
+import type { FairSlots, SlotRequest } from './fair-slots.ts';
 import type { Calls } from './messages.ts';
-import { failed, Thread, type ThreadPort } from './thread.ts';
+import { type SharedFile, SharedThread } from './shared-thread.ts';
+import type { Thread, ThreadPort } from './thread.ts';
 
 /** A process costs some 60 MB, and 0.3 s to start. */
 const idleMs = 30_000;
 
 export interface PooledWorker<C extends Calls> {
+  /** A connection to the file, which no other lease has. */
   readonly thread: Thread<C>;
   /** Returns the worker to the pool. */
   readonly leave: () => void;
 }
 
-interface Waiting {
-  readonly sinceMs: number;
-  go(): void;
-}
-
-/** How long the oldest item of a queue has waited; 0 if it is empty. */
-export function longestWaitMs<T extends { readonly sinceMs: number }>(
-  clock: Clock,
-  queue: FairQueue<T>,
-): number {
-  if (queue.size === 0) return 0;
-  return clock.nowMs() - Math.min(...[...queue.heads()].map(({ sinceMs }) => sinceMs));
+interface Worker<C extends Calls> {
+  readonly thread: SharedThread<C>;
+  readonly leases: Map<Thread<C>, SharedFile>;
+  idleTimer: TimerHandle | null;
+  /** It has served a file that is closed, and ends with its last lease. */
+  isStale: boolean;
 }
 
 export class WorkerPool<C extends Calls> {
-  readonly #start: () => ThreadPort;
+  readonly #start: (path: string) => ThreadPort;
   readonly #clock: Clock;
-  readonly #shares: Shares;
-  /** Heavy work must also fit within these shares. */
-  readonly #heavyShares: Shares;
-  readonly #idle = new Map<Thread<C>, TimerHandle>();
-  readonly #all = new Set<Thread<C>>();
-  readonly #waiting = new FairQueue<Waiting>();
-  readonly #heavyWaiting = new FairQueue<Waiting>();
-  #isClosed = false;
+  readonly #max: number;
+  /** In the order in which they were started. The first ones are preferred, so that the others can end. */
+  readonly #workers = new Set<Worker<C>>();
+  readonly #ending = new Set<Promise<unknown>>();
 
   /**
    * @param clock ends idle workers.
-   * @param max for all callers together; one alone gets half of them.
-   * @param heavyMax for heavy work.
+   * @param max beyond so many leases, they share workers. Processes, which may be killed, are limited by their slots instead.
    */
-  constructor(start: () => ThreadPort, clock: Clock, max: number, heavyMax: number = max) {
-    this.#clock = clock;
+  constructor(start: (path: string) => ThreadPort, clock: Clock, max: number = Infinity) {
     this.#start = start;
-    this.#shares = new Shares(max);
-    this.#heavyShares = new Shares(heavyMax);
+    this.#clock = clock;
+    this.#max = max;
   }
 
-  /** How long the oldest caller has waited for a worker. */
-  get queuedMs(): number {
-    return Math.max(
-      longestWaitMs(this.#clock, this.#waiting),
-      longestWaitMs(this.#clock, this.#heavyWaiting),
-    );
-  }
-
-  /** @throws ClusterError `MANAGER_ABORTED` when the signal aborts before a worker is free. */
-  async take(caller = '', signal?: AbortSignal, isHeavy = false): Promise<PooledWorker<C>> {
-    if (this.#fits(caller, isHeavy)) this.#add(caller, isHeavy);
-    else if (!this.#isClosed) await this.#waitForWorker(caller, signal, isHeavy);
-    if (this.#isClosed) throw failed('it is closed');
-    const thread = this.#next();
-    return { thread, leave: () => this.#leave(thread, caller, isHeavy) };
-  }
-
-  /** Kills the processes, and waits for the threads. */
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    for (const queue of [this.#waiting, this.#heavyWaiting]) while (queue.size > 0) queue.shift()?.go();
-    await Promise.all([...this.#all].map((thread) => this.#end(thread)));
-  }
-
-  #fits(caller: string, isHeavy: boolean): boolean {
-    return this.#shares.fits(caller) && (!isHeavy || this.#heavyShares.fits(caller));
-  }
-
-  #add(caller: string, isHeavy: boolean, amount = 1): void {
-    this.#shares.add(caller, amount);
-    if (isHeavy) this.#heavyShares.add(caller, amount);
-  }
-
-  /** An idle thread, or a new one. */
-  #next(): Thread<C> {
-    const [idle] = this.#idle.keys();
-    if (idle === undefined) {
-      const thread = new Thread<C>(this.#start());
-      this.#all.add(thread);
-      return thread;
-    }
-    this.#idle.get(idle)?.cancel();
-    this.#idle.delete(idle);
-    return idle;
-  }
-
-  #leave(thread: Thread<C>, caller: string, isHeavy: boolean): void {
-    if (thread.hasFailed || this.#isClosed) void this.#end(thread);
-    else
-      this.#idle.set(
+  /** Leases a worker once one of the slots is free. @throws as {@link FairSlots.take} */
+  take(slots: FairSlots, request: SlotRequest): Promise<PooledWorker<C>> {
+    return slots.take(request, (free) => {
+      const { thread, leave } = this.lease(request.file);
+      return {
         thread,
-        this.#clock.setTimer(idleMs, () => void this.#end(thread)),
-      );
-    this.#add(caller, isHeavy, -1);
-    // Heavy work comes first: there is always a worker that it may not take.
-    const next = (): Waiting | undefined =>
-      this.#heavyWaiting.shift((one) => this.#fits(one, true)) ??
-      this.#waiting.shift((one) => this.#fits(one, false));
-    for (let waiting = next(); waiting !== undefined; waiting = next()) waiting.go();
-  }
-
-  #waitForWorker(caller: string, signal: AbortSignal | undefined, isHeavy: boolean): Promise<void> {
-    const queue = isHeavy ? this.#heavyWaiting : this.#waiting;
-    return new Promise((resolve, reject) => {
-      const waiting: Waiting = {
-        sinceMs: this.#clock.nowMs(),
-        go: () => {
-          stopWaiting();
-          this.#add(caller, isHeavy);
-          resolve();
+        leave: () => {
+          leave();
+          free();
         },
       };
-      queue.push(caller, waiting);
-      const stopWaiting = onAbort(signal, () => {
-        if (queue.remove(caller, waiting)) reject(aborted(signal as AbortSignal, { retry: 'safe' }));
-      });
     });
   }
 
-  #end(thread: Thread<C>): Promise<void> {
-    this.#idle.get(thread)?.cancel();
-    this.#idle.delete(thread);
-    this.#all.delete(thread);
-    return thread.end();
+  /** The file must not be closed. */
+  lease(file: SharedFile): PooledWorker<C> {
+    const worker = this.#choose(file);
+    worker.idleTimer?.cancel();
+    const thread = worker.thread.connect(file, (connection) => !worker.leases.has(connection));
+    worker.leases.set(thread, file);
+    let hasLeft = false;
+    const leave = (): void => {
+      if (!hasLeft) this.#leave(worker, thread);
+      hasLeft = true;
+    };
+    return { thread, leave };
+  }
+
+  /** Kills the processes that work for this file, and waits for its calls on threads. The work of other files continues. */
+  async close(file: SharedFile): Promise<void> {
+    const closing: Promise<void>[] = [];
+    for (const worker of this.#workers) {
+      if (!worker.thread.hasServed(file)) continue;
+      const { leases } = worker;
+      const own = [...leases.keys()].filter((connection) => leases.get(connection) === file);
+      for (const connection of own) leases.delete(connection);
+      worker.isStale = true;
+      if (leases.size === 0) closing.push(this.#end(worker));
+      else if (own.length > 0) closing.push(worker.thread.disconnect(file));
+    }
+    await Promise.all([...closing, ...(this.#workers.size === 0 ? this.#ending : [])]);
+  }
+
+  #choose(file: SharedFile): Worker<C> {
+    for (const worker of this.#workers)
+      if (worker.leases.size === 0 && worker.thread.hasFailed) void this.#end(worker);
+    const usable = [...this.#workers].filter(({ isStale, thread }) => !isStale && !thread.hasFailed);
+    const idle = usable.find(({ leases }) => leases.size === 0);
+    if (idle !== undefined) return idle;
+    // A call in flight may be a long one.
+    if (usable.length >= this.#max)
+      return usable.reduce((best, worker) =>
+        (worker.thread.pending - best.thread.pending || worker.leases.size - best.leases.size) < 0
+          ? worker
+          : best,
+      );
+    const thread = new SharedThread<C>(this.#start(file.path));
+    const worker: Worker<C> = { thread, leases: new Map(), idleTimer: null, isStale: false };
+    this.#workers.add(worker);
+    return worker;
+  }
+
+  #leave(worker: Worker<C>, connection: Thread<C>): void {
+    if (!worker.leases.delete(connection) || worker.leases.size > 0) return;
+    if (worker.isStale || worker.thread.hasFailed) void this.#end(worker);
+    else worker.idleTimer = this.#clock.setTimer(idleMs, () => void this.#end(worker));
+  }
+
+  #end(worker: Worker<C>): Promise<void> {
+    worker.idleTimer?.cancel();
+    this.#workers.delete(worker);
+    const ending: Promise<void> = worker.thread.end().then(() => void this.#ending.delete(ending));
+    this.#ending.add(ending);
+    return ending;
   }
 }

@@ -166,6 +166,11 @@ export class Reader implements ReaderCalls {
     checkStructure(this.#path);
   }
 
+  /** Frees the page cache. */
+  shrink(): void {
+    this.#connection.run('PRAGMA shrink_memory');
+  }
+
   close(): void {
     this.stop();
     this.#connection.close();

@@ -7,6 +7,7 @@ import { Reader } from '../../reads/worker/read-worker.ts';
 import { DryRunWorker } from '../../admission/worker/dry-run-worker.ts';
 import { SnapshotWorker } from '../../transactions/worker/snapshot-worker.ts';
 import { Writer } from '../../apply/worker/writer.ts';
+import { byConnection } from './connections.ts';
 import type { WorkerPorts } from '../../worker-ports.ts';
 
 function open(data: ThreadData, ports: WorkerPorts): Writer | Reader | SnapshotWorker | DryRunWorker {
@@ -18,10 +19,14 @@ function open(data: ThreadData, ports: WorkerPorts): Writer | Reader | SnapshotW
 
 /** @returns a function that handles a request. */
 export function serve(data: ThreadData, ports: WorkerPorts): (request: Request) => Reply {
+  return byConnection(serveFile(data, ports), (path) => serveFile({ ...data, path }, ports));
+}
+
+function serveFile(data: ThreadData, ports: WorkerPorts): (request: Request) => Reply {
   let thread: ReturnType<typeof open> | undefined;
   // The first request opens the file, so that its reply tells if that is corrupt.
   const run = ({ call, args }: Request): unknown => {
-    if (call !== 'close') thread ??= open(data, ports);
+    if (call !== 'close' && call !== 'shrink') thread ??= open(data, ports);
     return (thread as Record<string, (...given: readonly unknown[]) => unknown> | undefined)?.[call]?.(
       ...args,
     );

@@ -61,6 +61,10 @@ export class SnapshotWorker implements SnapshotCalls {
     if (snapshot !== undefined && --snapshot.transactions === 0) this.#close(snapshot);
   }
 
+  shrink(): void {
+    for (const reader of this.#idle) reader.shrink();
+  }
+
   close(): void {
     for (const reader of [...this.#open.map((snapshot) => snapshot.reader), ...this.#idle]) reader.close();
   }
