@@ -117,17 +117,21 @@ function sharedPool(count: number): {
   readonly query: (at: number, tookMs: number) => Promise<void>;
 } {
   const threads = { started: 0, closed: 0 };
-  const readers = new ReadPool(() => {
-    const port = threadOf(0);
-    threads.started++;
-    return {
-      ...port,
-      postMessage: (request) => {
-        threads.closed += Number(request.call === 'close');
-        port.postMessage(request);
-      },
-    };
-  }, fakeableClock);
+  const readers = new ReadPool(
+    () => {
+      const port = threadOf(0);
+      threads.started++;
+      return {
+        ...port,
+        postMessage: (request) => {
+          threads.closed += Number(request.call === 'close');
+          port.postMessage(request);
+        },
+      };
+    },
+    fakeableClock,
+    true,
+  );
   const files = Array.from({ length: count }, (_, at) => ({ path: `shard-${at}` }));
   for (const one of files) readers.open(one);
   const query = async (at: number, tookMs: number): Promise<void> => {
@@ -138,7 +142,7 @@ function sharedPool(count: number): {
   return { readers, files, threads, query };
 }
 
-test('256 databases share one thread, which ends with the last of them', async () => {
+test('256 databases share two threads, which end with the last of them', async () => {
   const { readers, files, threads, query } = sharedPool(256);
   const reading = (async () => {
     for (const at of files.keys()) await query(at, 1);
@@ -146,28 +150,35 @@ test('256 databases share one thread, which ends with the last of them', async (
   })();
   await vi.runAllTimersAsync();
   await reading;
-  expect(threads).toEqual({ started: 1, closed: 1 });
+  expect(threads).toEqual({ started: 2, closed: 2 });
 });
 
-test('slow queries of one database leave threads for another', async () => {
+test('slow queries of one database do not delay another', async () => {
   const { readers, files, threads, query } = sharedPool(2);
   for (let i = 0; i < 20; i++) void query(0, 60_000);
   await vi.advanceTimersByTimeAsync(6000);
-  expect(threads.started).toBe(4);
+  expect(threads.started).toBe(5);
   const answered = vi.fn<() => void>();
   void query(1, 1).then(answered);
-  await vi.advanceTimersByTimeAsync(300);
+  await vi.advanceTimersByTimeAsync(2);
   expect(answered).toHaveBeenCalledOnce();
   expect(files.map((one) => readers.stuckMs(one) > 5000)).toEqual([true, false]);
 });
 
-test("a thread that has served a closed file ends after another database's query, which the closing does not wait for", async () => {
-  const { readers, files, threads, query } = sharedPool(2);
+test('the threads that have served closed files are replaced once, and no other database waits for that', async () => {
+  const { readers, files, threads, query } = sharedPool(50);
   await vi.advanceTimersByTimeAsync(200);
-  void query(1, 5000);
-  await readers.close(files[0] as SharedFile);
+  for (const at of files.keys()) await Promise.all([query(at, 1), vi.advanceTimersByTimeAsync(1)]);
+  void query(48, 5000);
+  const closed = vi.fn<() => void>();
+  void Promise.all(files.slice(0, 48).map((one) => readers.close(one))).then(closed);
+  await vi.advanceTimersByTimeAsync(200);
+  expect(closed).toHaveBeenCalledOnce();
   await expect(query(0, 1)).rejects.toMatchObject({ code: 'SQL_DATABASE_FAILED' });
-  expect(threads.closed).toBe(0);
-  await vi.advanceTimersByTimeAsync(5001);
-  expect(threads).toEqual({ started: 1, closed: 1 });
+  for (let i = 0; i < 100; i++) {
+    void query(49, 1);
+    expect(readers.waiting(files[49] as SharedFile)).toBe(0);
+    await vi.advanceTimersByTimeAsync(50);
+  }
+  expect(threads).toEqual({ started: 4, closed: 2 });
 });

@@ -87,24 +87,24 @@ it('40 shards answer from their own files, within the budgets of the node', asyn
   const shards = openShards(40);
   const expected = shards.map((_, at) => ({ rows: [[at]] }));
   expect(await Promise.all(shards.map((shard) => shard.query(short, 1000)))).toMatchObject(expected);
-  expect(started).toBe(1);
+  expect(started).toBe(2);
   gate = new Promise((resolve) => setTimeout(resolve, 50));
   const reports = Promise.all(shards.map((shard) => shard.query(long, 1000)));
   await vi.advanceTimersByTimeAsync(50);
   expect(await reports).toMatchObject(expected);
-  expect([countOf('process'), started]).toEqual([7, 8]);
+  expect([countOf('process'), started]).toEqual([7, 9]);
 
   // A merge needs all streams to be open together.
   const streams = shards.map((shard) => shard.rows({ sql: 'SELECT a FROM t', params: [] }));
   for (const [at, stream] of streams.entries()) expect((await stream.next()).value).toEqual([at]);
   const inTransactions = await Promise.all(shards.map((shard) => inTransaction(shard, 1)));
   expect(inTransactions).toMatchObject(shards.map((_, at) => ({ rows: [[BigInt(at)]] })));
-  expect(countOf('thread')).toBe(1 + 32 + 16);
+  expect(countOf('thread')).toBe(2 + 32 + 16);
 
   for (const stream of streams) await stream.return(undefined);
   for (const shard of shards) shard.endSnapshot(1);
   await vi.advanceTimersByTimeAsync(31_000);
-  expect(live.size).toBe(1);
+  expect(live.size).toBe(2);
   await Promise.all(shards.map((shard) => shard.close()));
   expect(live.size).toBe(0);
 });

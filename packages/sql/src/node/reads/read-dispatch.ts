@@ -62,7 +62,7 @@ function createPools(ports: SqlPorts, { isAlone }: Pick<NodeResources, 'isAlone'
   const startReader = (path: string): ThreadPort =>
     ports.startThread({ purpose: 'query', path, isOnlyForShort });
   return {
-    readers: new ReadPool(startReader, clock),
+    readers: new ReadPool(startReader, clock, !isAlone),
     streams: new WorkerPool(startReader, clock, streamsMax),
     snapshots: new WorkerPool(
       (path) => ports.startThread({ purpose: 'snapshot', path }),

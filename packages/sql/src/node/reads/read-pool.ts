@@ -1,4 +1,7 @@
-/** The threads of a node for short queries: usually one, and more while queries have to wait. */
+/**
+ * The threads of a node for short queries: usually one, and more while queries have to wait. A node with several databases has a spare one
+ * for a database that has none, so that its query does not wait for a slow query of another.
+ */
 import { type Clock, type ClusterError, type Done, type TimerHandle, toPromise } from '@cluster/core';
 import { aborted, onAbort, Shares } from '@cluster/core/support';
 import { DatabaseQueue } from '../threads/database-queue.ts';
@@ -15,6 +18,8 @@ const threadsMax = 8;
 const growAfterMs = 100;
 /** Further threads end when none has been needed for this time. Each keeps what its largest queries have allocated. */
 const shrinkAfterMs = 20_000;
+/** Threads that have served a closed file are replaced after this time, once for all files that close meanwhile. */
+const replaceAfterMs = 1000;
 const closed = (): ClusterError => failed('it is closed');
 
 /** The connection of one thread to one file. */
@@ -30,6 +35,7 @@ interface Waiting {
 export class ReadPool {
   readonly #start: (path: string) => ThreadPort;
   readonly #clock: Clock;
+  readonly #threadsMin: number;
   /** The open files, each with the time when one of its queries was last served. */
   readonly #servedMs = new Map<SharedFile, number>();
   readonly #all = new Set<Reader>();
@@ -37,7 +43,7 @@ export class ReadPool {
   /** The threads that are not ready yet. */
   readonly #starting = new Set<Reader>();
   readonly #busy = new Map<ReaderThread, { readonly reader: Reader; readonly file: SharedFile }>();
-  /** Threads that have served a closed file. They end when their query has. */
+  /** Threads that have served a closed file. They continue until their replacements are ready. */
   readonly #stale = new WeakSet<Reader>();
   readonly #shares = new Shares(threadsMax);
   /** Queries without a thread. */
@@ -46,19 +52,21 @@ export class ReadPool {
   #readyMs = 0;
   #growTimer: TimerHandle | null = null;
   #shrinkTimer: TimerHandle | null = null;
-  /** When several threads were last busy at the same time. */
+  #replaceTimer: TimerHandle | null = null;
+  /** When the further threads were last needed. */
   #busyMs = -Infinity;
   /** The threads that are ending. */
-  readonly #retiring = new Map<Reader, Promise<unknown>>();
+  readonly #retiring = new Map<Reader, Promise<void>>();
 
-  constructor(start: (path: string) => ThreadPort, clock: Clock) {
+  constructor(start: (path: string) => ThreadPort, clock: Clock, hasSpare = false) {
+    this.#threadsMin = hasSpare ? 2 : 1;
     this.#start = start;
     this.#clock = clock;
   }
 
-  /** The first file of a node starts a thread, so that no query has to wait for it. */
+  /** The first file of a node starts the threads, so that no query has to wait for them. */
   open(file: SharedFile): void {
-    if (this.#all.size === 0) this.#add(file);
+    if (this.#servedMs.size === 0) this.#replenish(file);
     this.#servedMs.set(file, -Infinity);
   }
 
@@ -79,22 +87,20 @@ export class ReadPool {
   /** Waits for the running queries of this file, and refuses new ones. The last file ends all threads. */
   async close(file: SharedFile): Promise<void> {
     this.#servedMs.delete(file);
-    const isLast = this.#servedMs.size === 0;
     for (const { done } of this.#waiting.drain(file)) done({ ok: false, error: closed() });
-    for (const [thread, lease] of this.#busy) if (lease.file === file) this.#release(thread);
-    const inUse = new Set([...this.#busy.values()].map(({ reader }) => reader));
-    for (const reader of this.#all) {
-      if (inUse.has(reader) && reader.hasServed(file)) this.#stale.add(reader);
-      else if (isLast || reader.hasServed(file)) this.#end(reader);
-    }
-    if (isLast) {
-      this.#growTimer?.cancel();
-      this.#shrinkTimer?.cancel();
-      this.#growTimer = this.#shrinkTimer = null;
-    }
-    const ending = [...this.#retiring].filter(([reader]) => isLast || reader.hasServed(file));
-    this.#refill();
-    await Promise.all(ending.map(([, ended]) => ended));
+    for (const reader of this.#all) if (reader.hasServed(file)) this.#stale.add(reader);
+    if (this.#servedMs.size === 0) return this.#endAll();
+    // No call for this file is queued behind the query of another.
+    const inUse = new Set(
+      [...this.#busy.values()].flatMap((lease) => (lease.file === file ? [] : lease.reader)),
+    );
+    const closing = [...this.#all].flatMap((reader) => {
+      const disconnected = reader.disconnect(file);
+      return inUse.has(reader) ? [] : [disconnected];
+    });
+    for (const [reader, ended] of this.#retiring) if (reader.hasServed(file)) closing.push(ended);
+    this.#replaceTimer ??= this.#clock.setTimer(replaceAfterMs, this.#replaceStale);
+    await Promise.all(closing);
   }
 
   /**
@@ -104,9 +110,8 @@ export class ReadPool {
   take(file: SharedFile, caller = '', signal?: AbortSignal): Promise<ReaderThread> {
     if (!this.#servedMs.has(file)) return Promise.reject(closed());
     while (this.#idle.at(-1)?.hasFailed === true) this.#end(this.#idle.pop() as Reader);
-    const idle = this.#fits(file) ? this.#idle.pop() : undefined;
-    if (this.#idle.length === 0 && this.#all.size - this.#starting.size > 1)
-      this.#busyMs = this.#clock.nowMs();
+    const idle = this.#mayTake(file) ? this.#idle.pop() : undefined;
+    if (this.#idle.length < this.#threadsMin && this.#hasFurther) this.#busyMs = this.#clock.nowMs();
     if (idle !== undefined) return Promise.resolve(this.#lease(idle, file));
     return toPromise((done) => {
       const waiting: Waiting = {
@@ -131,22 +136,31 @@ export class ReadPool {
   giveBack(thread: ReaderThread): void {
     const reader = this.#release(thread);
     if (reader === undefined) return;
-    if (reader.hasFailed || this.#stale.has(reader)) this.#end(reader);
-    else this.#idle.push(reader);
-    if (this.#all.has(reader)) this.#dispatch();
-    else this.#refill();
+    if (!reader.hasFailed) return this.#setIdle(reader);
+    this.#end(reader);
+    this.#refill();
   }
 
   /** Instead of {@link giveBack}: ends the thread, which frees its memory. */
   retire(thread: ReaderThread): void {
-    const lease = this.#busy.get(thread);
-    if (lease === undefined) return;
-    this.#stale.add(lease.reader);
-    this.giveBack(thread);
-    if (this.#all.size === 0) this.#add(lease.file);
+    const reader = this.#release(thread);
+    if (reader === undefined) return;
+    this.#end(reader);
+    const [file] = this.#servedMs.keys();
+    if (file !== undefined && this.#all.size < this.#threadsMin) this.#add(file);
+    this.#refill();
+  }
+
+  /** Whether more threads are ready than the pool always keeps. */
+  get #hasFurther(): boolean {
+    return this.#all.size - this.#starting.size > this.#threadsMin;
   }
 
   readonly #fits = ({ path }: SharedFile): boolean => this.#shares.fits(path);
+
+  /** Only a database without a thread gets the spare one. */
+  readonly #mayTake = (file: SharedFile): boolean =>
+    this.#fits(file) && (this.#idle.length >= this.#threadsMin || this.#shares.of(file.path) === 0);
 
   #lease(reader: Reader, file: SharedFile): ReaderThread {
     const thread = reader.connect(file);
@@ -165,10 +179,41 @@ export class ReadPool {
     return reader;
   }
 
+  #setIdle(reader: Reader): void {
+    this.#idle.push(reader);
+    this.#endStale();
+    this.#dispatch();
+  }
+
+  #endStale(): void {
+    for (const reader of this.#idle) if (this.#stale.has(reader) && this.#hasFurther) this.#end(reader);
+  }
+
+  /** Starts threads until the minimum is reached without the stale ones. */
+  #replenish(file: SharedFile): void {
+    const fresh = [...this.#all].filter((reader) => !this.#stale.has(reader)).length;
+    for (let count = fresh; count < this.#threadsMin; count++) this.#add(file);
+  }
+
+  readonly #replaceStale = (): void => {
+    this.#replaceTimer = null;
+    this.#endStale();
+    const [file] = this.#servedMs.keys();
+    if (file !== undefined) this.#replenish(file);
+  };
+
+  async #endAll(): Promise<void> {
+    for (const timer of [this.#growTimer, this.#shrinkTimer, this.#replaceTimer]) timer?.cancel();
+    this.#growTimer = this.#shrinkTimer = this.#replaceTimer = null;
+    for (const thread of this.#busy.keys()) this.#release(thread);
+    for (const reader of this.#all) this.#end(reader);
+    await Promise.all(this.#retiring.values());
+  }
+
   /** Gives the idle threads to the queries that wait. */
   #dispatch(): void {
     while (this.#idle.length > 0) {
-      const next = this.#waiting.shift(this.#fits);
+      const next = this.#waiting.shift(this.#mayTake);
       if (next === undefined) return;
       this.#servedMs.set(next.file, this.#clock.nowMs());
       next.done({ ok: true, value: this.#lease(this.#idle.pop() as Reader, next.file) });
@@ -188,7 +233,7 @@ export class ReadPool {
     this.#idle = this.#idle.filter((idle) => idle !== reader);
     this.#retiring.set(
       reader,
-      reader.end().then(() => this.#retiring.delete(reader)),
+      reader.end().then(() => void this.#retiring.delete(reader)),
     );
   }
 
@@ -197,24 +242,23 @@ export class ReadPool {
     this.#shrinkTimer = leftMs > 0 ? this.#clock.setTimer(leftMs, this.#shrink) : null;
     if (leftMs > 0) return;
     // The thread that has been idle for longest comes first.
-    for (const reader of this.#idle.slice(0, -1)) this.#end(reader);
-    if (this.#all.size > 1) this.#shrinkTimer = this.#clock.setTimer(shrinkAfterMs, this.#shrink);
+    for (const reader of this.#idle.slice(0, -this.#threadsMin)) this.#end(reader);
+    if (this.#all.size > this.#threadsMin)
+      this.#shrinkTimer = this.#clock.setTimer(shrinkAfterMs, this.#shrink);
   };
 
   /** Starts a thread, which serves the first waiting query when it is ready. */
   #add(file: SharedFile): void {
     const reader: Reader = new SharedThread(this.#start(file.path));
     this.#all.add(reader);
-    if (this.#all.size > 1) this.#shrinkTimer ??= this.#clock.setTimer(shrinkAfterMs, this.#shrink);
+    if (this.#all.size > this.#threadsMin)
+      this.#shrinkTimer ??= this.#clock.setTimer(shrinkAfterMs, this.#shrink);
     this.#starting.add(reader);
     // This call does nothing. Its response shows that the thread is ready.
     reader.connect(file).call('stop', [], (outcome) => {
       if (!this.#starting.delete(reader)) return;
       this.#readyMs = this.#clock.nowMs();
-      if (outcome.ok || !reader.hasFailed) {
-        this.#idle.push(reader);
-        return this.#dispatch();
-      }
+      if (outcome.ok || !reader.hasFailed) return this.#setIdle(reader);
       this.#end(reader);
       // One query gets the error, so that the attempts end.
       this.#waiting.shift(this.#fits)?.done(outcome);
