@@ -1,34 +1,14 @@
 /** Processes of `docs/examples/partitioned`, in a project that has the packed packages. The tests use only their HTTP ports and their disks. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Child, freePorts, Supervisor } from '@cluster/programs';
+import type { RaftStatus } from '@cluster/raft';
 import { run } from '@cluster/release';
-import { expect, onTestFailed, onTestFinished } from 'vitest';
+import { onTestFailed, onTestFinished, vi } from 'vitest';
 import { installPacked, type Project, root } from '../testing.ts';
 
-export interface Placement {
-  readonly groupId: number;
-  readonly version: number;
-  readonly wanted: readonly string[];
-  readonly voters: readonly string[];
-  readonly hosts: readonly string[];
-}
-
-const racks: Readonly<Record<string, string>> = {
-  n1: 'a',
-  n2: 'a',
-  n3: 'b',
-  n4: 'b',
-  n5: 'c',
-  n6: 'c',
-  n7: 'c',
-};
-const nodeIds = Object.keys(racks);
-
-export async function eventually<T>(read: () => Promise<T> | T, expected: T): Promise<void> {
-  await expect.poll(read, { timeout: 240_000, interval: 200 }).toEqual(expected);
-}
+const nodeIds = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
 
 /** Installs what the example says, and type-checks and compiles it. */
 export async function installExample(): Promise<Project> {
@@ -47,24 +27,24 @@ export async function installExample(): Promise<Project> {
 export class PartitionedCluster {
   readonly #directory: string;
   readonly #ports: readonly number[];
-  readonly #flags: readonly string[];
+  readonly #logBytes: number;
   readonly #supervisor = new Supervisor();
   readonly #nodes = new Map<string, Child>();
 
-  private constructor(directory: string, ports: readonly number[], flags: readonly string[]) {
+  private constructor(directory: string, ports: readonly number[], logBytes: number) {
     this.#directory = directory;
     this.#ports = ports;
-    this.#flags = flags;
+    this.#logBytes = logBytes;
     onTestFinished(() => this.#supervisor.killAll());
     onTestFailed(async () => {
       for (const { exited } of this.#nodes.values()) console.error(await exited);
     });
   }
 
-  /** Starts n1 to n6, two in each rack. They are killed at the end of the test. */
-  static async form({ directory }: Project, flags: readonly string[]): Promise<PartitionedCluster> {
-    const cluster = new PartitionedCluster(directory, await freePorts(nodeIds.length, 3), flags);
-    for (const id of nodeIds.slice(0, 6)) cluster.start(id);
+  /** Starts n1 to n6. They are killed at the end of the test. */
+  static async form({ directory }: Project, logBytes: number): Promise<PartitionedCluster> {
+    const cluster = new PartitionedCluster(directory, await freePorts(nodeIds.length, 3), logBytes);
+    for (const id of nodeIds) cluster.start(id);
     return cluster;
   }
 
@@ -73,10 +53,10 @@ export class PartitionedCluster {
   }
 
   start(id: string): void {
-    const seeds = this.#ports.slice(0, 6).map((port) => `127.0.0.1:${port}`);
-    const own = `--id ${id} --rack ${racks[id]} --port ${this.#port(id)} --join ${seeds.join()}`.split(' ');
+    const seeds = this.#ports.map((port) => `127.0.0.1:${port}`);
+    const own = `--id ${id} --port ${this.#port(id)} --join ${seeds.join()}`.split(' ');
     const env = { NODE_OPTIONS: '', NODE_PATH: '', XDG_CACHE_HOME: join(this.#directory, '.cache') };
-    const command = [process.execPath, 'partitioned/server.js', ...own, ...this.#flags];
+    const command = [process.execPath, 'partitioned/server.js', ...own, `--log-bytes=${this.#logBytes}`];
     this.#nodes.set(id, this.#supervisor.start(id, command, { cwd: this.#directory, env }));
   }
 
@@ -89,42 +69,20 @@ export class PartitionedCluster {
     return fetch(`http://127.0.0.1:${this.#port(id) + 2}/${key}`, init);
   }
 
-  /** The assignment, as a node last read it; empty while the node starts. */
-  placements(id = 'n3'): Promise<readonly Placement[]> {
-    return this.fetch(id, '').then(
-      (response) => response.json() as Promise<Placement[]>,
-      () => [],
-    );
-  }
-
-  async until(holds: (placements: readonly Placement[]) => boolean): Promise<void> {
-    await eventually(async () => holds(await this.placements()), true);
-  }
-
-  /** Waits until no partition moves, and each running node has this many replicas on its disk. Default: 12. */
-  async settle(counts: Readonly<Record<string, number>> = {}): Promise<void> {
-    const state = async (id: string): Promise<object> => {
-      const placements = await this.placements(id);
-      const own = placements.filter(({ voters }) => voters.includes(id)).map(({ groupId }) => groupId);
-      const moving = placements.filter(({ voters, hosts }) => voters.join() !== hosts.join());
-      return { id, moving, count: own.length, isStored: own.join() === this.stored(id).join() };
+  /** Waits until each running node has twelve partitions on its disk, in which it votes and knows a leader. */
+  async settle(): Promise<void> {
+    const check = async (id: string): Promise<void> => {
+      const replicas = (await (await this.fetch(id, '')).json()) as RaftStatus[];
+      const voting = replicas.filter(
+        (one) => one.leaderId !== null && one.admission === 'member' && !one.isLogIncomplete,
+      );
+      assert.deepEqual([id, voting.length, readdirSync(this.path(id, 'groups')).length], [id, 12, 12]);
     };
-    await eventually(
-      () => Promise.all(this.running.map(state)),
-      this.running.map((id) => ({ id, moving: [], count: counts[id] ?? 12, isStored: true })),
-    );
-    for (const { voters } of await this.placements())
-      assert.deepEqual(voters.map((id) => racks[id] ?? '').toSorted(), ['a', 'b', 'c']);
+    for (const id of this.running) await vi.waitFor(() => check(id), { timeout: 240_000, interval: 200 });
   }
 
   path(id: string, ...names: readonly string[]): string {
     return join(this.#directory, 'data', id, ...names);
-  }
-
-  /** The partitions that have a LevelDB on a node's disk. */
-  stored(id: string): number[] {
-    const path = this.path(id, 'partitions/groups');
-    return (existsSync(path) ? readdirSync(path) : []).map(Number).toSorted((a, b) => a - b);
   }
 
   /** The size of all files in a directory of a node. */

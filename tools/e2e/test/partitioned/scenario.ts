@@ -1,8 +1,10 @@
-/** Takes the partitioned store through the loss of a node, a new node and interrupted moves, under writes. */
+/** Takes the partitioned store through a wiped disk, a restart of all nodes and the loss of two, under writes. */
 import assert from 'node:assert/strict';
 import { hash, randomBytes } from 'node:crypto';
+import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PartitionedCluster, Placement } from './cluster.ts';
+import { expect } from 'vitest';
+import type { PartitionedCluster } from './cluster.ts';
 
 const blobBytes = 32_768;
 const concurrently = (work: () => Promise<void>): Promise<unknown> =>
@@ -71,34 +73,25 @@ export class Workload {
   }
 }
 
-/** Whether a partition is moving to n7, which has opened its replica. */
-export const isMovingToN7 = (cluster: PartitionedCluster, placements: readonly Placement[]): boolean =>
-  placements.some(
-    ({ groupId, wanted, voters }) =>
-      wanted.includes('n7') && !voters.includes('n7') && cluster.stored('n7').includes(groupId),
-  );
-
-/** Ends with n1 to n5 and n7, which hold twelve partitions each. */
-export async function replaceNode(cluster: PartitionedCluster, workload: Workload): Promise<void> {
-  await workload.during('n6 is killed for good', async () => {
-    await cluster.kill('n6');
-    await cluster.settle({ n5: 24 });
-  });
-  await workload.during('n7 joins, is killed during a move, and its partitions return to n5', async () => {
-    cluster.start('n7');
-    await cluster.until(
-      (placements) => cluster.stored('n5').length < 24 && isMovingToN7(cluster, placements),
-    );
-    await cluster.kill('n7');
-    await cluster.settle({ n5: 24 });
-  });
-  await workload.during('n7 returns with stale replicas, and n5 is restarted during a move', async () => {
-    cluster.start('n7');
-    await cluster.until((placements) => isMovingToN7(cluster, placements));
-    await cluster.kill('n5');
-    cluster.start('n5');
+/** Ends without n2 and n5, so that half of the partitions need the replica that was wiped. */
+export async function surviveFaults(cluster: PartitionedCluster, workload: Workload): Promise<void> {
+  await workload.during('n4 returns with a wiped disk', async () => {
+    await cluster.kill('n4');
+    rmSync(cluster.path('n4'), { recursive: true });
+    cluster.start('n4');
     await cluster.settle();
+    await expect
+      .poll(() => cluster.bytes('n4', 'groups') / workload.bytes, { timeout: 240_000, interval: 500 })
+      .toBeGreaterThan(0.45);
   });
+  const { running } = cluster;
+  await cluster.kill(...running);
+  for (const id of running) cluster.start(id);
+  await cluster.settle();
+  await workload.verify();
+  // Each partition loses one replica.
+  await cluster.kill('n2', 'n5');
+  await workload.verify();
 }
 
 /** Checks the size of a directory of each node, as a share of all data. */
