@@ -6,7 +6,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { Processes } from '@cluster/programs';
+import { Supervisor } from '@cluster/programs';
 import { run } from '@cluster/release';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { clusterCommand, commandPackages } from './command-processes.ts';
@@ -60,7 +60,7 @@ it(
         key: `certs/${host}.key`,
         'gossip-key': 'certs/gossip.key',
       };
-      processes.start(
+      processes.start(host, [
         ...clusterCommand,
         'node',
         ...flags({
@@ -72,7 +72,7 @@ it(
           'voters-expect': '3',
           shards: '1',
         }),
-      );
+      ]);
     }
     const config = {
       global: { scrape_interval: '2s' },
@@ -82,14 +82,14 @@ it(
       ],
     };
     writeFileSync(join(directory, 'prometheus.yml'), JSON.stringify(config));
-    processes.start(
+    processes.start('prometheus', [
       'prometheus',
       ...flags({
         'config.file': 'prometheus.yml',
         'storage.tsdb.path': 'metrics',
         'web.listen-address': '127.0.0.1:9090',
       }),
-    );
+    ]);
     const query = (expression: string): Promise<string> =>
       processes.run('promtool', 'query', 'instant', 'http://127.0.0.1:9090', expression);
     await vi.waitFor(async () => expect(await query('sum(cluster_ready)')).toContain('=> 3 '), patiently);
@@ -218,9 +218,9 @@ it(
   "the Dockerfile's installation runs a node, without the lab",
   async () => {
     const directory = mkdtempSync(join(tmpdir(), 'image-'));
-    const processes = new Processes(directory);
+    const processes = Supervisor.isolated(directory);
     onTestFinished(async () => {
-      await processes.kill();
+      await processes.killAll();
       rmSync(directory, { recursive: true, maxRetries: 5 });
     });
     const { whole } = await packedRelease();
@@ -230,7 +230,7 @@ it(
       /^RUN (npm ci[^]*?[^\\])$/m.exec(readFileSync(deployed('Dockerfile'), 'utf8')) ?? [];
     await run('sh', ['-c', install], directory);
     const cluster = 'node_modules/.bin/cluster';
-    const node = processes.start(cluster, 'node', '--bind', '127.0.0.1:0', '--sql', '127.0.0.1:0');
+    const node = processes.start('node', [cluster, 'node', '--bind', '127.0.0.1:0', '--sql', '127.0.0.1:0']);
     await vi.waitFor(() => expect(node.output).toContain('serving SQL'), patiently);
     expect(await processes.run(cluster, 'sql', '--csv', 'SELECT 6 * 7 AS answer')).toContain('42');
     await expect(processes.run(cluster, 'lab')).rejects.toThrow('The lab is not installed');

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Processes } from '@cluster/programs';
+import { Supervisor } from '@cluster/programs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { clusterCommand, commandPackages } from './command-processes.ts';
 import { installPacked, packTimeoutMs, type Project, root } from './testing.ts';
@@ -42,10 +42,10 @@ else {
 }`;
 
 let project: Project;
-let processes: Processes;
+let processes: Supervisor;
 beforeAll(async () => {
   project = await installPacked(commandPackages, ['@libsql/client']);
-  processes = new Processes(project.directory, {
+  processes = Supervisor.isolated(project.directory, {
     NODE_EXTRA_CA_CERTS: 'certs/authority.crt',
     // Other tests compete for the CPU.
     CLUSTER_QUERY_TIMEOUT_MS: '60000',
@@ -53,7 +53,7 @@ beforeAll(async () => {
   writeFileSync(join(project.directory, 'app.js'), application);
 }, packTimeoutMs);
 afterAll(async () => {
-  await processes.kill();
+  await processes.killAll();
   project.remove();
 });
 
@@ -68,7 +68,7 @@ async function startNodes(...flags: readonly string[]): Promise<void> {
       .replaceAll('n1', `n${n}`)
       .replace('--data shop', `--data n${n}`)
       .replaceAll(/(--bind|--sql) [\d.]*/g, `$1 ${subnet}${n}`);
-    return processes.start(...wordsOf(own), '--admin', `${subnet}${n}`, ...flags);
+    return processes.start(`n${n}`, [...wordsOf(own), '--admin', `${subnet}${n}`, ...flags]);
   });
   await vi.waitFor(async () => {
     for (const { output } of nodes) expect(output).toContain('serving SQL at https:');
@@ -81,7 +81,7 @@ it('every row that was acknowledged before a backup survives the loss of all thr
   await processes.run(...wordsOf(linesOf('cluster certs')[0]));
   writeFileSync(join(project.directory, 'certs/sql.token'), `${randomBytes(32).toString('hex')}\n`);
   await startNodes();
-  const writer = processes.start(process.execPath, 'app.js', 'write', ...hosts);
+  const writer = processes.start('writer', [process.execPath, 'app.js', 'write', ...hosts]);
   const acknowledged = (): string[] => writer.output.match(/^\d+(?=\n)/gm) ?? [];
   await vi.waitFor(() => expect(writer.output).toMatch(/(?:^\d+\n){100}/m), patiently);
 
@@ -90,7 +90,7 @@ it('every row that was acknowledged before a backup survives the loss of all thr
     await processes.run(...wordsOf(linesOf('cluster backup shop monday')[0]?.replace('shop', 'n1'))),
   ).toMatch(/index \d+, taken on n1 at 20/);
   await vi.waitFor(() => expect(acknowledged().length).toBeGreaterThan(before.length), patiently);
-  await processes.kill();
+  await processes.killAll();
   for (const n of numbers) rmSync(join(project.directory, `n${n}`), { recursive: true, maxRetries: 5 });
 
   await processes.run(...wordsOf(linesOf('cluster backup verify')[0]));

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
-import { Processes } from '@cluster/programs';
+import { Supervisor } from '@cluster/programs';
 import { expect, onTestFinished, vi } from 'vitest';
 
 const unshare = ['unshare', '--map-root-user', '--net'] as const;
@@ -17,19 +17,23 @@ export function obstacle(...programs: readonly string[]): string {
 }
 
 /** Runs programs in a network namespace that has only loopback. The directory is removed after the test. */
-export async function inNamespace(directory: string, env: NodeJS.ProcessEnv = {}): Promise<Processes> {
-  const outside = new Processes(directory);
-  const holder = outside.start(...unshare, 'sh', '-c', 'ip link set lo up && echo ready && exec cat');
-  const inside = new Processes(directory, env, [
+export async function inNamespace(directory: string, env: NodeJS.ProcessEnv = {}): Promise<Supervisor> {
+  // The holder of the namespace exits with this process, because only its IPC channel keeps it alive.
+  const holder = Supervisor.isolated(directory).startNode(
+    'holder',
+    ['-e', 'process.on("message", () => {}); console.log("ready")'],
+    { prefix: [...unshare, 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'] },
+  );
+  const inside = Supervisor.isolated(directory, env, [
     'nsenter',
-    `--target=${holder.child.pid}`,
+    `--target=${holder.pid}`,
     '--user',
     '--net',
     '--preserve-credentials',
   ]);
   onTestFinished(async () => {
-    await inside.kill();
-    await outside.kill();
+    await inside.killAll();
+    await holder.stop('SIGKILL');
     rmSync(directory, { recursive: true, maxRetries: 5 });
   });
   await vi.waitFor(() => expect(holder.output).toBe('ready\n'), 60_000);

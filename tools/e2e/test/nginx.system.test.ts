@@ -1,11 +1,10 @@
 // Three nodes restart in turn behind real nginx with deploy/nginx.conf, while a libSQL client reads and writes. No request may fail from a
 // restart.
 import { spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Processes, type Started } from '@cluster/programs';
+import { type Child, Supervisor } from '@cluster/programs';
 import { type Client, createClient } from '@libsql/client/http';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { clusterCommand, commandPackages } from './command-processes.ts';
@@ -67,11 +66,11 @@ it(
     skip(spawnSync('nginx', ['-v']).error !== undefined, 'nginx is not installed');
     const project = await installPacked(commandPackages);
     const { directory } = project;
-    const processes = new Processes(directory, { CLUSTER_SQL_DRAIN_DELAY_MS: '0' });
+    const processes = Supervisor.isolated(directory, { CLUSTER_SQL_DRAIN_DELAY_MS: '0' });
     const load = { isOn: true };
     onTestFinished(async () => {
       load.isOn = false;
-      await processes.kill();
+      await processes.killAll();
       project.remove();
     });
     await processes.run(
@@ -79,14 +78,14 @@ it(
       ...'certs certs --cluster shop --nodes n1,n2,n3 --hosts db.internal'.split(' '),
     );
     writeFileSync(join(directory, 'token'), 'secret');
-    const start = (number: number): Started => {
+    const start = (number: number): Child => {
       const [id, host] = [`n${number}`, hostOf(number)];
       const flags = [
         `--id ${id} --secrets certs --data ${id} --bind ${host} --admin ${host}`,
         `--voters-expect 3 --join ${numbers.map(hostOf).join()}`,
         `--sql ${host} --sql-token token --sql-cert certs/${id}.crt --sql-key certs/${id}.key`,
       ];
-      return processes.start(...clusterCommand, 'node', ...flags.join(' ').split(' '));
+      return processes.start(id, [...clusterCommand, 'node', ...flags.join(' ').split(' ')]);
     };
     const untilReady = (number: number): Promise<void> =>
       vi.waitFor(
@@ -96,7 +95,7 @@ it(
     const nodes = numbers.map(start);
     await Promise.all(numbers.map(untilReady));
     writeNginxConfig(directory);
-    processes.start('nginx', '-p', directory, '-c', 'nginx.conf', '-e', 'error.log');
+    processes.start('nginx', ['nginx', '-p', directory, '-c', 'nginx.conf', '-e', 'error.log']);
     const client = createClient({ url: `http://${proxy}`, authToken: 'secret' });
     await vi.waitFor(() => fetch(`http://${proxy}/v3`), patiently);
     await client.execute('CREATE TABLE events (id INTEGER PRIMARY KEY, kind)');
@@ -115,10 +114,9 @@ it(
       const hasRun = (kind: string): boolean => (counts[kind] ?? 0) > (before[kind] ?? 0) + 10;
       await vi.waitUntil(() => failures.length > 0 || Object.keys(calls).every(hasRun), patiently);
     };
-    for (const [at, { child }] of nodes.entries()) {
+    for (const [at, node] of nodes.entries()) {
       await untilProgress();
-      child.kill('SIGTERM');
-      expect(await once(child, 'exit')).toEqual([0, null]);
+      expect([node.running, await node.stop('SIGTERM')]).toEqual([true, 0]);
       start(at + 1);
       await untilReady(at + 1);
       // nginx's `fail_timeout`, which counts in whole seconds.

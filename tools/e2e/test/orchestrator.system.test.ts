@@ -2,7 +2,7 @@
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Processes, type Started, stopProcess } from '@cluster/programs';
+import { type Child, Supervisor } from '@cluster/programs';
 import { afterAll, beforeAll, expect, it, onTestFailed, vi } from 'vitest';
 import { clusterCommand, commandPackages } from './command-processes.ts';
 import { installPacked, packTimeoutMs, type Project } from './testing.ts';
@@ -22,19 +22,19 @@ const settings = {
 };
 
 let project: Project;
-let processes: Processes;
+let processes: Supervisor;
 /** The nodes that have not been told to stop. */
-const nodes = new Map<string, Started>();
-const everStarted: (readonly [string, Started])[] = [];
+const nodes = new Map<string, Child>();
+const everStarted: Child[] = [];
 const acknowledged = new Map(shards.map((shard) => [shard, [] as number[]]));
 let attempts = 0;
 
 beforeAll(async () => {
   project = await installPacked(commandPackages);
-  processes = new Processes(project.directory, settings);
+  processes = Supervisor.isolated(project.directory, settings);
 }, packTimeoutMs);
 afterAll(async () => {
-  await processes.kill();
+  await processes.killAll();
   project.remove();
 });
 
@@ -49,9 +49,9 @@ async function start(ids: readonly string[], bootstrap: 'auto' | 'never' = 'neve
   for (const id of ids) {
     const flags = `--id ${id} --data ${id} --bootstrap ${bootstrap} --join ${seeds}`.split(' ');
     const addresses = ['--bind', '--sql', '--admin'].flatMap((flag) => [flag, hostOf(id)]);
-    const node = processes.start(...clusterCommand, 'node', ...flags, ...addresses);
+    const node = processes.start(id, [...clusterCommand, 'node', ...flags, ...addresses]);
     nodes.set(id, node);
-    everStarted.push([id, node]);
+    everStarted.push(node);
   }
   await vi.waitFor(async () => {
     for (const id of ids) {
@@ -64,17 +64,16 @@ async function start(ids: readonly string[], bootstrap: 'auto' | 'never' = 'neve
 
 /** Stops a node, and destroys its disk. */
 async function terminate(id: string, signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
-  const node = nodes.get(id) as Started;
+  const node = nodes.get(id) as Child;
   nodes.delete(id);
-  await stopProcess(node.child, signal);
-  expect(node.child.exitCode ?? node.child.signalCode).toBe(signal === 'SIGTERM' ? 0 : signal);
+  expect(await node.stop(signal)).toBe(signal === 'SIGTERM' ? 0 : signal);
   expect(node.output).not.toContain('keep the disk');
   rmSync(pathOf(id), { recursive: true });
 }
 
 /** Copies the disk of a frozen node, like a snapshot of a virtual machine. */
 async function snapshot(id: string, to: string): Promise<void> {
-  const { child } = nodes.get(id) as Started;
+  const child = nodes.get(id) as Child;
   child.kill('SIGSTOP');
   await vi.waitFor(async () => {
     expect(await processes.run('ps', '-o', 'state=', '-p', String(child.pid))).toMatch(/^T/);
@@ -140,7 +139,7 @@ it(
   { timeout: 1_800_000 },
   async () => {
     onTestFailed(() => {
-      for (const [id, { output }] of everStarted) console.error(`${id}:\n${output.slice(-6000)}`);
+      for (const { name, output } of everStarted) console.error(`${name}:\n${output.slice(-6000)}`);
     });
     await start(['n1', 'n2', 'n3'], 'auto');
     for (const shard of shards)

@@ -55,7 +55,7 @@ it.for([
       'localhost',
     ])
       expect(certificate.checkHost(name)).toBe(name);
-    const node = pod.start(...clusterCommand, 'node');
+    const node = pod.start('node', [...clusterCommand, 'node']);
     await vi.waitFor(() => expect(node.output).toContain('serving SQL'), 60_000);
     // The kubelet forwards a port to localhost in the pod's namespace.
     for (const hosts of [

@@ -1,6 +1,6 @@
 /** Bank transfers through the two-phase commit example, while PostgreSQL and the nodes fail. Skipped where PostgreSQL is not installed. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts, stopProcess } from '@cluster/programs';
+import { freePorts } from '@cluster/programs';
 import { startPostgres, urlOf } from '@cluster/programs/postgres';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { type BankNode, installBank, type Step } from './postgres-example.ts';
@@ -85,8 +85,8 @@ it.skipIf(postgresBin === undefined || process.platform !== 'linux')(
       );
     };
     const kill = async (at: number) => {
-      expect(nodes[at]!.child.exitCode, 'the node has not exited by itself').toBeNull();
-      await stopProcess(nodes[at]!.child, 'SIGKILL');
+      expect(nodes[at]!.child.exit, 'the node has not exited by itself').toBeNull();
+      await nodes[at]!.child.stop('SIGKILL');
       await start(at);
     };
 

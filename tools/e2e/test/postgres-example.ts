@@ -1,56 +1,46 @@
 /** Installs a program of `docs/examples/postgres` with the packed packages. */
-import { type ChildProcessByStdio, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Readable } from 'node:stream';
-import { text } from 'node:stream/consumers';
 import type { HealthReport } from '@cluster/manager';
-import { stopProcess } from '@cluster/programs';
+import { bundleForProject, type Child, Remote, Supervisor } from '@cluster/programs';
 import { run } from '@cluster/release';
 import { onTestFinished } from 'vitest';
 import { installPacked, root } from './testing.ts';
 
 export interface Program {
-  readonly child: ChildProcessByStdio<null, Readable, Readable>;
+  readonly child: Child;
   /** After an early exit, the error output stands in for it. */
   readonly firstLine: Promise<string>;
 }
 
-/**
- * Installs and compiles an example.
- * @param driver a program of this directory that runs instead. It imports the example's participant from `./participant.js`.
- * @returns a function that starts it.
- */
-export async function install(name: string, driver?: string): Promise<(...args: string[]) => Program> {
+/** Installs and compiles an example. @returns its directory, and the supervisor of its processes. */
+async function compile(name: string): Promise<readonly [string, Supervisor]> {
   const source = join(root, 'docs/examples/postgres', name);
   const [, ours = '', others = ''] =
     /cluster-\{([\w,]+)\}-\*\.tgz (.*)$/m.exec(readFileSync(source, 'utf8')) ?? [];
   const project = await installPacked(ours.split(','), [...others.split(' '), '@types/node']);
-  onTestFinished(() => project.remove());
-  const inProject = (file: string) => join(project.directory, file);
-  cpSync(source, inProject(name));
+  const { directory } = project;
+  const env = { ...process.env, NODE_OPTIONS: '', XDG_CACHE_HOME: join(directory, '.cache') };
+  const supervisor = new Supervisor({ cwd: directory }, env);
+  onTestFinished(() => supervisor.killAll().then(() => project.remove()));
+  cpSync(source, join(directory, name));
   const options = '--strict --skipLibCheck --module nodenext --target es2023 --lib esnext --types node';
-  await run(join(root, 'node_modules/.bin/tsc'), [...options.split(' '), name], project.directory);
-  const compiled = name.replace(/ts$/, 'js');
-  if (driver !== undefined) {
-    const [definitions] = readFileSync(inProject(compiled), 'utf8').split(/^.*process\.argv/m);
-    writeFileSync(inProject('participant.js'), `${definitions}export { postgres };\n`);
-    cpSync(join(import.meta.dirname, driver), inProject(driver));
-  }
-  const env = { ...process.env, NODE_OPTIONS: '', XDG_CACHE_HOME: inProject('.cache') };
+  await run(join(root, 'node_modules/.bin/tsc'), [...options.split(' '), name], directory);
+  return [directory, supervisor];
+}
+
+/** @returns a function that starts an example. */
+export async function install(name: string): Promise<(...args: string[]) => Program> {
+  const [, supervisor] = await compile(name);
   return (...args) => {
-    const child = spawn(process.execPath, [driver ?? compiled, ...args], {
-      cwd: project.directory,
-      env,
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    onTestFinished(() => stopProcess(child, 'SIGKILL'));
-    const firstLine = Promise.race([
-      once(child.stdout, 'data').then(([bytes]) => String(bytes).trim()),
-      text(child.stderr),
-    ]);
-    return { child, firstLine };
+    let onLine: ((line: string) => void) | undefined;
+    const line = new Promise<string>((resolve) => (onLine = resolve));
+    const child = supervisor.start(name, [process.execPath, name.replace(/ts$/, 'js'), ...args], { onLine });
+    // Output can arrive after the exit.
+    return {
+      child,
+      firstLine: Promise.race([line, child.exited.then((text) => (child.exit === 0 ? line : text))]),
+    };
   };
 }
 
@@ -58,7 +48,7 @@ export async function install(name: string, driver?: string): Promise<(...args: 
 export type Step = readonly [string, string, (readonly unknown[])?];
 
 export interface BankNode {
-  readonly child: Program['child'];
+  readonly child: Remote['child'];
   /** Runs the statements in one transaction. Rejects if the node is down. */
   run(...steps: Step[]): Promise<{ rows?: unknown[][]; code?: string; message?: string }>;
   /** The failing health checks, as `name: detail`. */
@@ -67,18 +57,21 @@ export interface BankNode {
 
 /** @returns a function that starts a node. Its options are those of `create()`, and `databases`: the URL of each participant. */
 export async function installBank(): Promise<(options: object) => Promise<BankNode>> {
-  const start = await install('two-phase-commit.ts', 'postgres-node.mjs');
-  return async (options) => {
-    const { child, firstLine } = start(JSON.stringify(options));
-    const port = await firstLine;
-    if (!/^\d+$/.test(port)) throw new Error(`The node did not start: ${port}`);
-    const call = async <T>(init?: RequestInit) =>
-      (await (await fetch(`http://127.0.0.1:${port}`, init)).json()) as T;
+  const [directory, supervisor] = await compile('two-phase-commit.ts');
+  const [definitions] = readFileSync(join(directory, 'two-phase-commit.js'), 'utf8').split(
+    /^.*process\.argv/m,
+  );
+  writeFileSync(join(directory, 'participant.js'), `${definitions}export { postgres };\n`);
+  cpSync(join(import.meta.dirname, 'postgres-node.mjs'), join(directory, 'node.mjs'));
+  await bundleForProject(directory);
+  return async (config) => {
+    const node = new Remote(supervisor.startNode('node', ['node.mjs'], { config }));
+    await node.call('addresses');
     return {
-      child,
-      run: (...steps) => call({ method: 'POST', body: JSON.stringify(steps) }),
+      child: node.child,
+      run: (...steps) => node.call('run', steps),
       problems: async () =>
-        (await call<HealthReport>()).checks.flatMap(({ name, ok, detail }) =>
+        (await node.call<HealthReport>('health')).checks.flatMap(({ name, ok, detail }) =>
           ok ? [] : `${name}: ${detail}`,
         ),
     };

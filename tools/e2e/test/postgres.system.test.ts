@@ -1,5 +1,4 @@
 /** Runs the programs of `docs/examples/postgres` from the packed packages, against real PostgreSQL. Skipped where it is not installed. */
-import { once } from 'node:events';
 import { startPostgres, urlOf } from '@cluster/programs/postgres';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { install, installBank } from './postgres-example.ts';
@@ -96,7 +95,8 @@ describe.skipIf(postgresBin === undefined && process.env['CI'] === undefined)(
             child.kill('SIGKILL');
             return arrives;
           };
-        expect(await once(child, 'exit'), `${statement} ${nth}`).toEqual([null, 'SIGKILL']);
+        await child.exited;
+        expect(child.exit, `${statement} ${nth}`).toBe('SIGKILL');
         if (commits) moved += 10;
         await expectSettled();
       }
@@ -146,7 +146,7 @@ describe.skipIf(postgresBin === undefined && process.env['CI'] === undefined)(
         '7': 7,
         true: true,
         'NULL::date': null,
-        "bytea '\\x00ff'": [0, 255],
+        "bytea '\\x00ff'": Buffer.of(0, 255),
       };
       expect(await node.run(['east', `SELECT ${Object.keys(values).join()}`])).toEqual({
         rows: [Object.values(values)],

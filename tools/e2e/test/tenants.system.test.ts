@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ShardStatus } from '@cluster/manager';
-import { Processes, type Started, stopProcess } from '@cluster/programs';
+import { type Child, Supervisor } from '@cluster/programs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { clusterCommand, commandPackages } from './command-processes.ts';
 import { installPacked, packTimeoutMs, type Project } from './testing.ts';
@@ -33,13 +33,13 @@ if (mode === 'write') {
 const migrations = ['CREATE TABLE orders (tenant text NOT NULL);', 'ALTER TABLE orders ADD note text;'];
 
 let project: Project;
-let processes: Processes;
+let processes: Supervisor;
 const pathOf = (name: string): string => join(project.directory, name);
 
 beforeAll(async () => {
   project = await installPacked(commandPackages, ['drizzle-orm']);
   // Other tests compete for the CPU.
-  processes = new Processes(project.directory, {
+  processes = Supervisor.isolated(project.directory, {
     CLUSTER_QUERY_TIMEOUT_MS: '60000',
     CLUSTER_SQL_TRANSACTION_MAX_MS: '60000',
   });
@@ -50,7 +50,7 @@ beforeAll(async () => {
   for (const [at, sql] of migrations.entries()) writeFileSync(pathOf(`drizzle/${at}.sql`), sql);
 }, packTimeoutMs);
 afterAll(async () => {
-  await processes.kill();
+  await processes.killAll();
   project.remove();
 });
 
@@ -63,13 +63,13 @@ const app = async (id: string, ...args: readonly string[]): Promise<readonly str
   (await processes.run(process.execPath, 'app.js', hostOf(id), ...args)).trim().split('\n').toSorted();
 
 const founders = ['n1', 'n2', 'n3'];
-const nodes = new Map<string, Started>();
+const nodes = new Map<string, Child>();
 
 async function start(ids: readonly string[], bootstrap: 'auto' | 'never'): Promise<void> {
   for (const id of ids) {
     const addresses = ['--bind', '--sql', '--admin'].flatMap((flag) => [flag, hostOf(id)]);
     const flags = `--id ${id} --data ${id} --shards 8 --voters-expect 3 --bootstrap ${bootstrap} --join ${founders.map(hostOf).join()}`;
-    nodes.set(id, processes.start(...clusterCommand, 'node', ...flags.split(' '), ...addresses));
+    nodes.set(id, processes.start(id, [...clusterCommand, 'node', ...flags.split(' '), ...addresses]));
   }
   await vi.waitFor(async () => {
     for (const id of ids) {
@@ -94,7 +94,7 @@ it('the rows of 100 tenants stay in their shards through a node replacement, a r
   expect(first).toHaveLength(100);
   expect(new Set(first.map((row) => row.split(' ')[0])).size).toBe(8);
 
-  await stopProcess((nodes.get('n3') as Started).child, 'SIGKILL');
+  await (nodes.get('n3') as Child).stop('SIGKILL');
   await start(['n4'], 'never');
   await cluster('remove n3 --data n1 --timeout 120');
   await untilHostedBy(['n1', 'n2', 'n4']);
@@ -104,7 +104,7 @@ it('the rows of 100 tenants stay in their shards through a node replacement, a r
 
   // From the new node's own replicas.
   await cluster('backup n4 backup');
-  await processes.kill();
+  await processes.killAll();
   for (const id of founders) rmSync(pathOf(id), { recursive: true, maxRetries: 5 });
   expect((await cluster('backup verify backup')).match(/^Raft group /gm)).toHaveLength(9);
   await Promise.all(
@@ -115,7 +115,7 @@ it('the rows of 100 tenants stay in their shards through a node replacement, a r
   expect(all).toContain(`${(await cluster('shards --data n1 --of tenant-7')).trim()} tenant-7 first`);
   await expect(cluster('sql --data n1', 'SELECT * FROM orders')).rejects.toThrow('no such table');
 
-  await processes.kill();
+  await processes.killAll();
   await cluster('recover n4 --to n5 --id n5');
   await start(['n5'], 'never');
   expect(await app('n5', 'read')).toEqual(all);

@@ -1,7 +1,7 @@
 /** The packed lab in Chromium, on the wrapped traces of real processes that went through five incidents. */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { Processes } from '@cluster/programs';
+import { Supervisor } from '@cluster/programs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { executablePath } from './chromium.ts';
 import { canMount, sessionId, stageIncidents } from './five-incidents.ts';
@@ -11,9 +11,9 @@ describe.skipIf(executablePath === undefined || !canMount)(
   'five incidents (skipped without Chromium, or without the permission to mount a tmpfs)',
   () => {
     const lab = usePackedLab(['balancer', 'raft', 'swim', 'transport']);
-    let processes: Processes;
-    beforeAll(() => void (processes = new Processes(lab.directory())));
-    afterAll(() => processes.kill());
+    let processes: Supervisor;
+    beforeAll(() => void (processes = Supervisor.isolated(lab.directory())));
+    afterAll(() => processes.killAll());
 
     test('each cause is at most three clicks away, without a search', { timeout: 600_000 }, async () => {
       const { traces, stalled, full, usual, unexpected } = await stageIncidents(lab.directory(), processes);

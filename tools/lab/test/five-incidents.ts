@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { answerCalls, type Processes } from '@cluster/programs';
+import { bundleForProject, Remote, type Supervisor } from '@cluster/programs';
 
 export const sessionId = 'cookie-5f3a91c2';
 
@@ -17,6 +17,7 @@ import { channelOver } from '@cluster/raft';
 import { startRaft } from '@cluster/raft/node';
 import { startSwim } from '@cluster/swim/node';
 import { startTransport } from '@cluster/transport/node';
+import { serveParent } from './programs/child.mjs';
 
 const nodeId = process.argv[2];
 const isOutsider = nodeId === 'd';
@@ -82,7 +83,7 @@ const calls = {
   },
   dump: () => trace.dumpTrace(nodeId + '.cltrace'),
 };
-${answerCalls}`;
+serveParent(calls);`;
 
 /** Arguments of `unshare` that run a command with a small disk of its own at a directory. */
 const withSmallDisk = (directory: string): readonly string[] => [
@@ -118,9 +119,12 @@ const members = ['a', 'b', 'c'];
 const names = [...members, 'd'];
 
 /** @param directory a project in which the packages are installed. */
-export async function stageIncidents(directory: string, processes: Processes): Promise<Staged> {
-  const all = <T>(nodes: readonly string[], call: string, ...args: readonly unknown[]): Promise<T[]> =>
-    Promise.all(nodes.map((name) => processes.call<T>(name, call, ...args)));
+export async function stageIncidents(directory: string, processes: Supervisor): Promise<Staged> {
+  const remotes = new Map<string, Remote>();
+  const call = <T>(name: string, method: string, argument?: unknown): Promise<T> =>
+    (remotes.get(name) as Remote).call(method, argument);
+  const all = <T>(nodes: readonly string[], method: string, argument?: unknown): Promise<T[]> =>
+    Promise.all(nodes.map((name) => call<T>(name, method, argument)));
   const wrap = (): Promise<unknown> => all(names, 'wrap');
   const leader = async (): Promise<Status> => {
     for (; ; await sleep(20)) {
@@ -132,14 +136,14 @@ export async function stageIncidents(directory: string, processes: Processes): P
   };
 
   writeFileSync(join(directory, 'node.mjs'), program);
+  await bundleForProject(directory);
   for (const name of names) {
     mkdirSync(join(directory, name));
-    await processes.fork(name, {
-      execPath: 'unshare',
-      execArgv: [...withSmallDisk(name), process.execPath],
-      // The development CA is kept in the cache directory.
-      env: { PATH: process.env['PATH'], XDG_CACHE_HOME: join(directory, name === 'd' ? 'other-ca' : 'ca') },
-    });
+    // The development CA is kept in the cache directory.
+    const env = { XDG_CACHE_HOME: join(directory, name === 'd' ? 'other-ca' : 'ca') };
+    const prefix = ['unshare', ...withSmallDisk(name)];
+    remotes.set(name, new Remote(processes.startNode(name, ['node.mjs', name], { env, prefix })));
+    await call(name, 'address');
   }
   const addresses = await all<{ gossip: unknown; rpc: unknown }>(names, 'address');
   const seed = addresses[0]?.gossip;
@@ -150,21 +154,17 @@ export async function stageIncidents(directory: string, processes: Processes): P
 
   await wrap();
   // On a loaded machine an attempt may time out instead.
-  while ((await processes.call('d', 'join', seed)) !== 'SWIM_KEY_MISMATCH') await sleep(20);
+  while ((await call('d', 'join', seed)) !== 'SWIM_KEY_MISMATCH') await sleep(20);
 
   await wrap();
-  while ((await processes.call('d', 'ping', 'a')) !== 'TRANSPORT_CERTIFICATE_UNTRUSTED') await sleep(20);
+  while ((await call('d', 'ping', 'a')) !== 'TRANSPORT_CERTIFICATE_UNTRUSTED') await sleep(20);
 
   await wrap();
-  const backends = await processes.call<Pick<Staged, 'usual' | 'unexpected'>>('a', 'failOver', sessionId);
+  const backends = await call<Pick<Staged, 'usual' | 'unexpected'>>('a', 'failOver', sessionId);
 
   // A loaded machine may miss a stall, or have an election of its own. So the stall is repeated until it is what deposed the leader.
   const stallLeader = async (): Promise<string> => {
-    const old = await processes.call<Status & { readonly startMs: number }>(
-      (await leader()).nodeId,
-      'stall',
-      800,
-    );
+    const old = await call<Status & { readonly startMs: number }>((await leader()).nodeId, 'stall', 800);
     const next = await leader();
     const noticedMs = next.leaderLostMs - old.startMs;
     const isNext = old.role === 'leader' && next.term === old.term + 1 && next.nodeId !== old.nodeId;
@@ -176,11 +176,11 @@ export async function stageIncidents(directory: string, processes: Processes): P
   await wrap();
   const { nodeId: writer } = await leader();
   const full = members.find((name) => name !== writer) as string;
-  await processes.call(full, 'fillDisk');
+  await call(full, 'fillDisk');
   // The write-ahead log has preallocated some space.
-  while (!(await processes.call<boolean>(full, 'hasFailed'))) await processes.call(writer, 'write', 2 ** 18);
+  while (!(await call<boolean>(full, 'hasFailed'))) await call(writer, 'write', 2 ** 18);
 
   const traces = await all<string>(names, 'dump');
-  await processes.kill();
+  await processes.killAll();
   return { traces, stalled, full, ...backends };
 }

@@ -1,5 +1,5 @@
 /** The packed lab in Chromium, on three real processes of which the leader is killed. */
-import { answerCalls, Processes } from '@cluster/programs';
+import { bundleForProject, Remote, Supervisor } from '@cluster/programs';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { executablePath } from './chromium.ts';
@@ -9,21 +9,25 @@ import { patiently, usePackedLab } from './packed-lab.ts';
 const node = `
 import { startRaft } from '@cluster/raft/node';
 import { startSwim } from '@cluster/swim/node';
+import { serveParent, tellParent } from './programs/child.mjs';
 
 const nodeId = process.argv[2];
+let receive;
 const channel = {
-  send: (to, bytes) => void process.send({ to, bytes }),
-  onMessage: (receive) => void process.on('message', ({ from, bytes }) => bytes && receive(from, bytes)),
+  send: (to, bytes) => tellParent({ kind: 'raft', to, bytes }),
+  onMessage: (listener) => void (receive = listener),
 };
 const stateMachine = { apply: () => undefined, snapshot: () => new Uint8Array(), restore: () => undefined };
 const swim = await startSwim({ name: nodeId, bind: '127.0.0.1:0', inspect: true });
 const raft = await startRaft({ nodeId, voters: ['a', 'b', 'c'], dataDir: nodeId, inspect: true }, { channel, stateMachine });
-const calls = {
+serveParent({
+  deliver: ({ from, bytes }) => void receive(from, bytes),
   urls: () => [raft.inspectUrl, swim.inspectUrl],
   leader: () => raft.status().leaderId,
   dump: () => Promise.all([raft.dumpTrace(nodeId + '-raft.cltrace'), swim.dumpTrace(nodeId + '-swim.cltrace')]),
-};
-${answerCalls}`;
+});`;
+
+type Node = Remote<{ readonly kind: 'raft'; readonly to: string; readonly bytes: Uint8Array }>;
 
 /**
  * What the page shows at its current step. The ring and the timeline are canvases, so their texts are intercepted while they are redrawn.
@@ -51,18 +55,21 @@ const shown = (page: Page): Promise<Record<'table' | 'ring' | 'timeline', readon
 
 describe.skipIf(executablePath === undefined)('three processes and a kill (skipped without Chromium)', () => {
   const lab = usePackedLab(['raft', 'swim']);
-  let processes: Processes;
+  let processes: Supervisor;
+  const nodes = new Map<string, Node>();
+  const call = <T>(name: string, method: string, argument?: unknown): Promise<T> =>
+    (nodes.get(name) as Node).call(method, argument);
   const names = ['a', 'b', 'c'];
   const traces: string[] = [];
   let killed = '';
-  beforeAll(() => void (processes = new Processes(lab.directory())));
-  afterAll(() => processes.kill());
+  beforeAll(() => void (processes = Supervisor.isolated(lab.directory())));
+  afterAll(() => processes.killAll());
 
   async function leaderOtherThan(old: string): Promise<string> {
     let leader = '';
     const asked = old === 'a' ? 'b' : 'a';
     await expect
-      .poll(async () => (leader = (await processes.call<string | null>(asked, 'leader')) ?? old), patiently)
+      .poll(async () => (leader = (await call<string | null>(asked, 'leader')) ?? old), patiently)
       .not.toBe(old);
     return leader;
   }
@@ -88,15 +95,23 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
 
   test('live, with two URLs for each node, the killed leader is shown without data', async () => {
     lab.write({ 'node.mjs': node });
-    await Promise.all(names.map((name) => processes.fork(name)));
-    const urls = await Promise.all(names.map((name) => processes.call<readonly string[]>(name, 'urls')));
+    await bundleForProject(lab.directory());
+    for (const from of names) {
+      // A message to a killed node is lost.
+      const remote: Node = new Remote(
+        processes.startNode(from, ['node.mjs', from]),
+        ({ to, bytes }) => void call(to, 'deliver', { from, bytes }).catch(() => undefined),
+      );
+      nodes.set(from, remote);
+    }
+    const urls = await Promise.all(names.map((name) => call<readonly string[]>(name, 'urls')));
     const page = await lab.open('--live', ...urls.flat());
     await page.getByText(/^Live: [abc, ]{7}; receiving from 6 of 6 URLs/).waitFor();
     await expectNoSimulatorControls(page);
 
     killed = await leaderOtherThan('');
-    traces.push(...(await processes.call<readonly string[]>(killed, 'dump')));
-    await processes.kill([killed]);
+    traces.push(...(await call<readonly string[]>(killed, 'dump')));
+    await nodes.get(killed)?.kill();
     await leaderOtherThan(killed);
     await expectOneLeader(page);
     await page.getByText('receiving from 4 of 6 URLs').waitFor();
@@ -110,8 +125,8 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
 
   test('the same holds in the merged traces, which still show it as the leader before the kill', async () => {
     for (const name of names)
-      if (name !== killed) traces.push(...(await processes.call<readonly string[]>(name, 'dump')));
-    await processes.kill();
+      if (name !== killed) traces.push(...(await call<readonly string[]>(name, 'dump')));
+    await processes.killAll();
     const page = await lab.open(...traces);
     await page.getByText(/^Trace of [abc, ]{7}, recorded from \d\d:/).waitFor();
     await expectNoSimulatorControls(page);

@@ -8,11 +8,12 @@ import {
   historyHas,
   packagesOf,
   previousBinding,
+  Remote,
   Supervisor,
 } from '@cluster/programs';
 import { restoreBackup } from '@cluster/raft/node';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { Calls, Request, Response } from './sqlite-upgrade-node.ts';
+import type { Calls } from './sqlite-upgrade-node.ts';
 
 const released = '20293cd4';
 const patiently = { timeout: 120_000, interval: 100 };
@@ -34,46 +35,29 @@ class Node {
   readonly id: string;
   readonly directory: string;
   readonly address: string;
-  readonly #voters: string;
-  #send: (request: Request) => void = () => undefined;
-  #kill: () => Promise<unknown> = async () => undefined;
-  readonly #waiting: ((response: Response) => void)[] = [];
+  readonly #voters: readonly string[];
+  #remote!: Remote;
 
   constructor(id: string, directory: string, voters: readonly string[], port: number) {
-    [this.id, this.directory, this.#voters, this.address] = [
-      id,
-      directory,
-      voters.join(),
-      `127.0.0.1:${port}`,
-    ];
+    [this.id, this.directory, this.#voters, this.address] = [id, directory, voters, `127.0.0.1:${port}`];
   }
 
   start(version: keyof typeof programs): Promise<unknown> {
-    const args = [programs[version], this.id, this.directory, this.#voters, this.address];
-    return new Promise((resolve, reject) => {
-      const onFailure = (description: string): void => reject(new Error(description));
-      const child = supervisor.startNode<Request, Response>(this.id, args, { onFailure });
-      this.#waiting[0] = resolve;
-      child.onMessage((response) => this.#waiting[response[0]]?.(response));
-      this.#send = (request) => child.send(request);
-      this.#kill = () => (child.kill('SIGKILL'), child.exited);
-    });
+    const config = { nodeId: this.id, directory: this.directory, voters: this.#voters, bind: this.address };
+    this.#remote = new Remote(supervisor.startNode(this.id, [programs[version]], { config }));
+    return this.#remote.call('addresses');
   }
 
-  async call<Name extends keyof Calls>(
+  call<Name extends keyof Calls>(
     name: Name,
-    ...args: Parameters<Calls[Name]>
+    ...[argument]: Parameters<Calls[Name]>
   ): Promise<Awaited<ReturnType<Calls[Name]>>> {
-    const [, value, error] = await new Promise<Response>((resolve) =>
-      this.#send([this.#waiting.push(resolve) - 1, name, args]),
-    );
-    if (error !== undefined) throw new Error(`${this.id}: ${error}`);
-    return value as Awaited<ReturnType<Calls[Name]>>;
+    return this.#remote.call(name, argument);
   }
 
   async stop(): Promise<void> {
     await this.call('stop');
-    await this.#kill();
+    await this.#remote.kill();
   }
 
   async builds(): Promise<unknown[]> {
@@ -229,7 +213,7 @@ describe.skipIf(!(await historyHas(released)))(
         2n ** 62n,
       ];
       for (const value of [...numbers, '', 'é😀', null, Uint8Array.of(), Uint8Array.of(0, 255)])
-        await node.call('query', 'INSERT INTO t (value, text, extra) VALUES (?1, ?1, ?1 / 2)', [value]);
+        await node.call('queryWith', ['INSERT INTO t (value, text, extra) VALUES (?1, ?1, ?1 / 2)', value]);
       await node.call(
         'query',
         "INSERT INTO t VALUES (NULL, random(), datetime('now'), 'a' || char(0) || 'b')",

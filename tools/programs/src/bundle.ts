@@ -131,6 +131,16 @@ export async function bundleWithSql<Name extends string>(
   return { ...bundled, worker };
 }
 
+/** Writes `programs/child.mjs` and `programs/run-node.mjs` into a project. They use the packages that are installed there. */
+export async function bundleForProject(directory: string): Promise<void> {
+  const source = (name: string): string => join(import.meta.dirname, name);
+  await bundle({
+    programs: { child: source('child.ts'), 'run-node': source('run-node.ts') },
+    outdir: join(directory, 'programs'),
+    outside: Object.fromEntries(['@cluster/core', '@cluster/manager/node'].map((name) => [name, name])),
+  });
+}
+
 function importPackagesOf({ root, importer }: OtherCheckout): Plugin {
   // esbuild names every file by its real path.
   const inside = realpathSync(root) + sep;

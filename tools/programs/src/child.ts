@@ -1,9 +1,10 @@
 /**
- * The child's side of a {@link ProcessGroup}: its configuration, its messages and its failure. It is small, because every bundle contains
- * it.
+ * The child's side of the IPC protocol. Every message has a `kind`. A `call` gets a `reply` with its ID, and all other kinds are one-way.
+ * This file is small, because every bundle contains it.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Address, ClusterError } from '@cluster/core';
+import { startProfile, stopProfile } from './profile.ts';
 
 /** The environment variable with the configuration, as JSON. */
 export const configVariable = 'PROGRAM_CONFIG';
@@ -23,6 +24,22 @@ export type NodeMessage<Status> =
 export interface Stop {
   readonly kind: 'stop';
 }
+
+export interface Call {
+  readonly kind: 'call';
+  readonly id: number;
+  readonly method: string;
+  readonly argument: unknown;
+}
+
+export interface Reply {
+  readonly kind: 'reply';
+  readonly id: number;
+  readonly value?: unknown;
+  readonly error?: string;
+}
+
+export type Methods = Readonly<Record<string, (argument: never) => unknown>>;
 
 /** Makes this process exit with its parent, and on any uncaught error. @returns its configuration. */
 export function attachToParent(): unknown {
@@ -50,6 +67,34 @@ export function obeyParent(stop: () => Promise<unknown>, handle?: (message: neve
     process.disconnect();
   };
   process.on('message', (message: { readonly kind: string }) => void obey(message).catch(failWith));
+}
+
+/** Methods that every process serves. `cpuUs`: its CPU time so far. `rss`: its resident memory, in bytes. */
+const common: Methods = {
+  startProfile,
+  stopProfile,
+  rss: (): number => process.memoryUsage.rss(),
+  cpuUs: (): number => {
+    const { user, system } = process.cpuUsage();
+    return user + system;
+  },
+};
+
+/** Serves the calls of a {@link Remote} until the parent exits. Node queues earlier calls, as long as nothing else listens for messages. */
+export function serveParent(methods: Methods): void {
+  const reply: (message: Reply) => void = tellParent;
+  const serve = async ({ id, method, argument }: Call): Promise<void> => {
+    try {
+      const run = methods[method] ?? common[method];
+      if (run === undefined) throw new Error(`The program has no method ${method}.`);
+      reply({ kind: 'reply', id, value: await run(argument as never) });
+    } catch (error) {
+      const { code, message, stack = String(error) } = Object(error) as NodeJS.ErrnoException;
+      reply({ kind: 'reply', id, error: code === undefined ? stack : `${code}: ${message}` });
+    }
+  };
+  process.on('disconnect', () => process.exit());
+  process.on('message', (message: Call | Stop) => void (message.kind === 'call' && serve(message)));
 }
 
 interface Manager {

@@ -1,13 +1,12 @@
 /** Real PostgreSQL servers on loopback, for tests and benchmarks. */
-import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import pg from 'pg';
 import { freePorts } from './free-ports.ts';
-import { stopProcess } from './processes.ts';
+import { type Child, Supervisor } from './supervisor.ts';
 
 const debian = '/usr/lib/postgresql';
 const startMaxMs = 60_000;
@@ -52,7 +51,7 @@ export interface PostgresOptions {
 }
 
 /** Suspends a server, so that it neither starts nor reaps a process, and signals its children. Each has its own process group. */
-function signalChildren(server: ChildProcess, signal: NodeJS.Signals): void {
+function signalChildren(server: Child, signal: NodeJS.Signals): void {
   server.kill('SIGSTOP');
   const children = readFileSync(`/proc/${server.pid}/task/${server.pid}/children`, 'utf8');
   for (const pid of children.match(/\d+/g) ?? []) process.kill(Number(pid), signal);
@@ -68,9 +67,9 @@ export async function startPostgres({
   const bin = findPostgres();
   if (bin === undefined) throw new Error('PostgreSQL is not installed.');
   const directory = mkdtempSync(join(parent ?? tmpdir(), 'postgres-'));
-  let child: ChildProcess | undefined;
+  let child: Child | undefined;
   // SIGKILL would leave its shared memory behind.
-  const crash = async (): Promise<void> => child && stopProcess(child, 'SIGQUIT');
+  const crash = async (): Promise<void> => void (await child?.stop('SIGQUIT'));
   let isRemoved = false;
   defer(async () => {
     isRemoved = true;
@@ -83,11 +82,11 @@ export async function startPostgres({
     chownSync(directory, user.uid, user.gid);
     if (parent !== undefined) chmodSync(parent, 0o711);
   }
-  const options = { ...user, cwd: directory };
+  const supervisor = new Supervisor({ cwd: directory, user });
   const [program, ...args] = primary
     ? ['pg_basebackup', '-d', urlOf(primary.port), '-R', '-c', 'fast']
     : ['initdb', '-U', 'test', '-A', 'trust', '--no-locale'];
-  await promisify(execFile)(join(bin, program), [...args, '--no-sync', '-D', directory], options);
+  await supervisor.run(join(bin, program), ...args, '--no-sync', '-D', directory);
   const [port = 0] = await freePorts(1);
   const all = [`port=${port}`, 'listen_addresses=127.0.0.1', 'unix_socket_directories=', ...settings];
   const flags = ['-D', directory, ...all.flatMap((one) => ['-c', one])];
@@ -100,12 +99,11 @@ export async function startPostgres({
       await client.end();
     }
   };
-  const launch = async (): Promise<ChildProcess> => {
+  const launch = async (): Promise<Child> => {
     for (const dueMs = Date.now() + startMaxMs; ; await sleep(100)) {
       if (isRemoved) throw new Error('PostgreSQL was removed while it was starting.');
       // The server refuses to start while a process of its predecessor still has the shared memory.
-      if (child === undefined || child.exitCode !== null || child.signalCode !== null)
-        child = spawn(join(bin, 'postgres'), flags, { ...options, stdio: 'ignore' });
+      if (child?.running !== true) child = supervisor.start('postgres', [join(bin, 'postgres'), ...flags]);
       try {
         await query('SELECT 1');
         return child;
@@ -118,7 +116,7 @@ export async function startPostgres({
   let server = await launch();
   const restart = async (signal: NodeJS.Signals): Promise<void> => {
     if (signal === 'SIGKILL') signalChildren(server, signal);
-    await stopProcess(server, signal);
+    await server.stop(signal);
     server = await launch();
   };
   const freeze = async (forMs: number): Promise<void> => {

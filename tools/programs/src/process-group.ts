@@ -1,7 +1,7 @@
 /** Programs that work together. If one of them fails, every wait fails. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterError } from '@cluster/core';
-import { configVariable, type Stop } from './child.ts';
+import type { Stop } from './child.ts';
 import type { Child, Supervisor } from './supervisor.ts';
 
 export interface ProcessGroupOptions {
@@ -37,7 +37,8 @@ export class ProcessGroup {
     signal?.throwIfAborted();
     const child = processes.startNode<In | Stop, unknown>(name, [...(tuning?.nodeFlags ?? []), program], {
       prefix,
-      env: { ...tuning?.env, [configVariable]: JSON.stringify(config) },
+      env: tuning?.env,
+      config,
       onFailure: (description) => (this.#failure ??= description),
     });
     child.onMessage((message) => onMessage(message as never));

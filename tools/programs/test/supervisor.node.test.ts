@@ -1,3 +1,5 @@
+import { realpathSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { afterEach, expect, it } from 'vitest';
 import { Supervisor } from '../src/index.ts';
 
@@ -30,6 +32,23 @@ it('exchanges messages and passes on lines of output', async () => {
   child.send(Uint8Array.of(1, 2));
   expect([...(await new Promise<Uint8Array>((resolve) => child.onMessage(resolve)))]).toEqual([1, 2]);
   await expect.poll(() => lines).toEqual(['received']);
+});
+
+it('gives isolated children only PATH, a home and their own variables', async () => {
+  const directory = realpathSync(tmpdir());
+  const isolated = Supervisor.isolated(directory, { WORD: 'own' });
+  const command = [process.execPath, '-p', '[process.cwd(), ...Object.keys(process.env).sort()].join()'];
+  const expected = `${directory},HOME,PATH,WORD\n`;
+  expect(await isolated.run(...command)).toBe(expected);
+  const child = isolated.start('printer', command);
+  await expect.poll(() => child.output, { timeout: 60_000 }).toBe(expected);
+});
+
+it('kills a child that ignores SIGTERM after the grace period', async () => {
+  const script = 'process.on("SIGTERM", () => {}).on("message", () => {}).send("ready")';
+  const child = supervisor.startNode('stubborn', ['-e', script]);
+  await new Promise((resolve) => child.onMessage(resolve));
+  expect([child.exit, await child.stop('SIGTERM', 10)]).toEqual([null, 'SIGKILL']);
 });
 
 it('kills running and suspended children, and reports neither as a failure', async () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describeError } from '@cluster/core';
 import { machine } from '../machine.ts';
 import type { Say } from '../measure.ts';
-import { callAll, profiled } from '../process/remote.ts';
+import { callAll, profiled } from '../process/remotes.ts';
 import { Workplace } from '../process/workplace.ts';
 import { type BenchResult, combined, figure, markdownTable, plainRow } from '../result.ts';
 import { broadcast, commands, idle, locks, routing } from './calls.ts';

@@ -3,7 +3,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import type { ClusterStatus } from '@cluster/manager';
-import { totalOf } from '../process/remote.ts';
+import { totalOf } from '../process/remotes.ts';
 import { type BenchRow, combined, plainRow } from '../result.ts';
 import { sum } from '../statistics.ts';
 import { voterCount } from './fleet.ts';

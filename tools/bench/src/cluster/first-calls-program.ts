@@ -1,10 +1,10 @@
 /** A process of managers that each make their first calls as soon as they run. */
 import type { Address } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
+import { serveParent } from '@cluster/programs/child';
 import type { NodeIdentity } from '@cluster/programs/cluster';
 import { openCounter } from '../manager/counter-session.ts';
 import { countersDatabase } from '../manager/counters-database.ts';
-import { serveParent } from '../process/remote.ts';
 
 /** The options of a manager, and where it joins. */
 export interface FirstCallsOrder extends NodeIdentity {

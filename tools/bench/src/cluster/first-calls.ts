@@ -1,7 +1,7 @@
 /** A start of its own, with databases: every manager makes a write, a lock, a session call and a transaction as soon as it runs. */
 import { freePorts } from '@cluster/programs';
 import { Credentials } from '@cluster/programs/cluster';
-import { callAll, killAll } from '../process/remote.ts';
+import { callAll, killAll } from '../process/remotes.ts';
 import type { Workplace } from '../process/workplace.ts';
 import { plainRow } from '../result.ts';
 import type { FirstCallsOrder } from './first-calls-program.ts';

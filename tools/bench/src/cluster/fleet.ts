@@ -4,9 +4,9 @@ import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { freePorts } from '@cluster/programs';
+import { freePorts, type Remote } from '@cluster/programs';
 import type { Say } from '../measure.ts';
-import { callAll, killAll, type Remote } from '../process/remote.ts';
+import { callAll, killAll } from '../process/remotes.ts';
 import type { Workplace } from '../process/workplace.ts';
 import type { ManagerOrder, NodeView } from './manager-program.ts';
 

@@ -3,7 +3,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { describeError, type Logger, MetricsRegistry } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
-import { serveParent } from '../process/remote.ts';
+import { serveParent } from '@cluster/programs/child';
 
 /** What differs between the managers. */
 export interface ManagerOrder {

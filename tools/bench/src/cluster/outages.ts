@@ -1,6 +1,6 @@
 /** Nodes that are killed or restarted, while the others keep writing. */
 import { restartRunning } from '@cluster/manager/node';
-import { callAll } from '../process/remote.ts';
+import { callAll } from '../process/remotes.ts';
 import { combined, plainRow } from '../result.ts';
 import { type Fleet, summaryOf, unready, voterCount } from './fleet.ts';
 import type { NodeView, Writes } from './manager-program.ts';

@@ -1,5 +1,5 @@
 /** The start of all managers at the same time, as after a power cut, and whether they stay ready. */
-import { totalOf } from '../process/remote.ts';
+import { totalOf } from '../process/remotes.ts';
 import { plainRow } from '../result.ts';
 import { sum } from '../statistics.ts';
 import { unready, voterCount } from './fleet.ts';

@@ -1,8 +1,8 @@
 /** CPU and memory of an idle node in a cluster of three: with the defaults, and with quiescence disabled. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts, hasCommand } from '@cluster/programs';
+import { freePorts, hasCommand, type Remote } from '@cluster/programs';
 import type { Say } from '../measure.ts';
-import { type Remote, totalOf } from '../process/remote.ts';
+import { totalOf } from '../process/remotes.ts';
 import { type Usage, usageOf } from '../process/usage.ts';
 import { Workplace } from '../process/workplace.ts';
 import { serverNames } from '../raft/clusters.ts';

@@ -3,10 +3,9 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:tls';
 import { type Address, formatAddress, silentLogger } from '@cluster/core';
 import { ClusterNetworkManager } from '@cluster/manager/node';
-import { startAndJoin } from '@cluster/programs/child';
+import { serveParent, startAndJoin } from '@cluster/programs/child';
 import { startTransport } from '@cluster/transport/node';
 import { closedLoop, type Throughput } from '../measure.ts';
-import { serveParent } from '../process/remote.ts';
 import type { Credentials } from '../transport/contender.ts';
 import { listening, tlsOptions } from '../transport/contenders/raw.ts';
 

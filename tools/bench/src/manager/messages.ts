@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Credentials } from '@cluster/programs/cluster';
 import { inRounds, type Say, sayRates, type Throughput, untilSteady } from '../measure.ts';
-import { profiled, totalOf } from '../process/remote.ts';
+import { profiled, totalOf } from '../process/remotes.ts';
 import { Workplace } from '../process/workplace.ts';
 import { type BenchRow, comparedRows, cost, type Measured, rate } from '../result.ts';
 import type { Load, Receiver, Sender, SendOrder } from './message-program.ts';

@@ -1,7 +1,8 @@
 /** Managers as separate processes: all are voters, and have durable Raft logs. */
 import { join } from 'node:path';
+import type { Remote } from '@cluster/programs';
 import { Credentials } from '@cluster/programs/cluster';
-import { callAll, type Remote } from '../process/remote.ts';
+import { callAll } from '../process/remotes.ts';
 import type { Workplace } from '../process/workplace.ts';
 import type { ManagerOrder } from './session-program.ts';
 

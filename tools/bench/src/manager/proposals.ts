@@ -6,7 +6,7 @@
 import type { OtherCheckout } from '@cluster/programs';
 import { inRounds, type Say, sayRates, type Throughput } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
-import { profiled } from '../process/remote.ts';
+import { profiled } from '../process/remotes.ts';
 import { Workplace } from '../process/workplace.ts';
 import { issueServers, startOurs } from '../raft/clusters.ts';
 import { RaftClient } from '../raft/client.ts';

@@ -1,10 +1,9 @@
 /** A node of `bench manager` in a process of its own, as it is deployed: a manager that calls or serves sessions, or a bare transport. */
 import { type Address, formatAddress, silentLogger } from '@cluster/core';
 import { ClusterNetworkManager, type CreateOptions } from '@cluster/manager/node';
-import { startAndJoin } from '@cluster/programs/child';
+import { serveParent, startAndJoin } from '@cluster/programs/child';
 import { type NodeTransport, type StartOptions, startTransport } from '@cluster/transport/node';
 import { closedLoop, type Throughput } from '../measure.ts';
-import { serveParent } from '../process/remote.ts';
 import { countIn, openCounter, stateBytes } from './counter-session.ts';
 
 /** What the node does again and again: calls a session, sends a request over the bare transport, or writes to the log. */

@@ -13,9 +13,10 @@
  * - The CPU time of all nodes, which is the total cost of a call.
  */
 import type { Address } from '@cluster/core';
+import type { Remote } from '@cluster/programs';
 import { Credentials } from '@cluster/programs/cluster';
 import { inShortTurns, type Say, sayRates } from '../measure.ts';
-import { callAll, profiled, type Remote } from '../process/remote.ts';
+import { callAll, profiled } from '../process/remotes.ts';
 import { Workplace } from '../process/workplace.ts';
 import { type BenchRow, comparedRows, cost, type Measured, rate } from '../result.ts';
 import { sum } from '../statistics.ts';

@@ -2,15 +2,18 @@
 import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { formatAddress } from '@cluster/core';
+import type { Remote } from '@cluster/programs';
+import type { NodeAddresses } from '@cluster/programs/child';
 import { Credentials } from '@cluster/programs/cluster';
 import { machine } from '../machine.ts';
 import type { Say } from '../measure.ts';
-import { callAll, profiled, type Remote } from '../process/remote.ts';
+import { callAll, profiled } from '../process/remotes.ts';
 import { Workplace } from '../process/workplace.ts';
 import { type BenchResult, figure, markdownTable, plainRow } from '../result.ts';
 import { mean, sum } from '../statistics.ts';
 import type { WriteRun, WriteTotals } from './client-program.ts';
-import type { HostAddresses, HostOrder } from './node-program.ts';
+import type { HostConfig } from './node-program.ts';
 
 export interface PlacementBenchOptions {
   /** The numbers of nodes that the first three grow to, in turn. */
@@ -69,21 +72,19 @@ export function benchPlacement(options: PlacementBenchOptions, say: Say): Promis
     const [credentials, home] = [new Credentials('bench'), await place.directory('placement')];
     const client = place.start('client', programs.client);
     const nodes: Remote[] = [];
+    let added = 0;
     const dataDirs = (): string[] => nodes.map(({ name }) => join(home, name));
-    const addNode = async (seeds: readonly string[]): Promise<HostAddresses> => {
-      const node = place.start(`n${nodes.length + 1}`, programs.node);
+    const addNode = async (seeds: string[]): Promise<Required<NodeAddresses>> => {
+      const name = `n${++added}`;
+      const identity = await credentials.node(name);
+      const config: HostConfig = { ...identity, dataDir: join(home, name), shards, join: seeds };
+      const node = place.start(name, programs.node, { config });
       nodes.push(node);
-      const identity = await credentials.node(node.name);
-      return node.call('start', {
-        identity,
-        dataDir: join(home, node.name),
-        shards,
-        seeds,
-      } satisfies HostOrder);
+      return node.call('addresses');
     };
     const first = await addNode([]);
     const growTo = (size: number): Promise<unknown> =>
-      Promise.all(Array.from({ length: size - nodes.length }, () => addNode([first.gossip])));
+      Promise.all(Array.from({ length: size - nodes.length }, () => addNode([formatAddress(first.gossip)])));
     const underLoad = async (work: () => Promise<unknown>): Promise<WriteRun> => {
       const [run] = await Promise.all([
         client.call<WriteRun>('run', writesPerSecond),

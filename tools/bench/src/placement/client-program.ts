@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeError, silentLogger } from '@cluster/core';
 import { ClusterClient, type ConnectOptions } from '@cluster/manager/node';
-import { serveParent } from '../process/remote.ts';
+import { serveParent } from '@cluster/programs/child';
 import { ascending, quantile, sum } from '../statistics.ts';
 
 export interface WriteRun {

@@ -7,11 +7,11 @@ import {
   hasCommand,
   interruptedCode,
   type OtherCheckout,
+  Remote,
   type RunContext,
   type Supervisor,
   withRunContext,
 } from '@cluster/programs';
-import { Remote } from './remote.ts';
 
 interface Placement {
   /** The core to pin it to. Default: not pinned. */
@@ -24,6 +24,8 @@ export interface StartOptions extends Placement {
   readonly args?: readonly string[];
   readonly nodeFlags?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
+  /** The program reads it with `attachToParent()`. */
+  readonly config?: object;
 }
 
 export interface ForeignOptions extends Placement {
@@ -91,11 +93,12 @@ export class Workplace {
 
   /** Starts one of our programs, which serves calls over IPC. */
   start(name: string, program: string, options: StartOptions = {}): Remote {
-    const { args = [], nodeFlags = [], env } = options;
+    const { args = [], nodeFlags = [], env, config } = options;
     return new Remote(
       this.#supervisor.startNode(name, [...nodeFlags, program, ...args], {
         prefix: this.#prefixOf(options),
         env,
+        config,
         onLine: (line) => console.log(line),
       }),
     );
@@ -115,10 +118,7 @@ export class Workplace {
     });
     return {
       pid: child.pid,
-      kill: async (signal) => {
-        child.kill(signal);
-        await child.exited;
-      },
+      kill: async (signal) => void (await child.stop(signal)),
     };
   }
 

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { raftConfigSchema } from '@cluster/raft';
 import type { Say } from '../measure.ts';
-import { profiled } from '../process/remote.ts';
+import { profiled } from '../process/remotes.ts';
 import { type BenchRow, type Measured, plainRow } from '../result.ts';
 import { mean, summarize } from '../statistics.ts';
 import type { RaftClient } from './client.ts';

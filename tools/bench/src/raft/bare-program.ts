@@ -5,7 +5,7 @@
  */
 import { constants, openSync, write, writeFileSync } from 'node:fs';
 import type { Address } from '@cluster/core';
-import { serveParent } from '../process/remote.ts';
+import { serveParent } from '@cluster/programs/child';
 import { rawTls } from '../transport/contenders/raw.ts';
 import { framesOver } from '../transport/contenders/raw-server.ts';
 import type { Link, Place } from '../transport/contender.ts';

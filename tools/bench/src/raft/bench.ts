@@ -10,7 +10,7 @@ import { raftConfigSchema } from '@cluster/raft';
 import { machine } from '../machine.ts';
 import { inTurn, type Say, untilSteady } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
-import { profiled } from '../process/remote.ts';
+import { profiled } from '../process/remotes.ts';
 import { Workplace } from '../process/workplace.ts';
 import { annotations, type BenchResult, combined, type Measured, skippedPeer } from '../result.ts';
 import { measureAway } from './away.ts';

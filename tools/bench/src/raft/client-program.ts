@@ -1,6 +1,6 @@
 /** The load generator: closed-loop clients, and write attempts after a leader's death. */
 import { randomBytes } from 'node:crypto';
-import { serveParent } from '../process/remote.ts';
+import { serveParent } from '@cluster/programs/child';
 import { ascending, quantile } from '../statistics.ts';
 import { etcdStatus } from './etcd-status.ts';
 import { openStore, type Store, type StoreOptions } from './stores.ts';

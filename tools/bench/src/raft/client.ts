@@ -1,5 +1,5 @@
 /** The parent's handle on `client-program.ts`. */
-import type { Remote } from '../process/remote.ts';
+import type { Remote } from '@cluster/programs';
 import type { RaftLoad, RaftLoadResult } from './client-program.ts';
 import type { Cluster, Identities } from './clusters.ts';
 import type { StoreName } from './rows.ts';

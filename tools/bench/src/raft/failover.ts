@@ -1,8 +1,8 @@
 /** How long writes stop when a leader is lost: by SIGKILL, which closes its connections, and by a network that goes silent. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { makeNetwork, type Network, whyNoNamespaces } from '@cluster/nemesis';
+import type { Remote } from '@cluster/programs';
 import type { Say } from '../measure.ts';
-import type { Remote } from '../process/remote.ts';
 import type { Attempts } from './client-program.ts';
 import { type RestartableCluster, serverNames } from './clusters.ts';
 import type { FailoverTimes, Loss, StoreName } from './rows.ts';

@@ -2,10 +2,11 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Address } from '@cluster/core';
+import type { Remote } from '@cluster/programs';
 import type { RaftConfigInput } from '@cluster/raft';
 import { machine } from '../machine.ts';
 import type { Say } from '../measure.ts';
-import { callAll, killAll, profiled, type Remote, totalOf } from '../process/remote.ts';
+import { callAll, killAll, profiled, totalOf } from '../process/remotes.ts';
 import { Workplace } from '../process/workplace.ts';
 import { type BenchResult, figure, markdownTable, medianRow } from '../result.ts';
 import { issueServers, serverNames, type Site } from './clusters.ts';

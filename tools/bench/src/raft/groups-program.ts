@@ -1,12 +1,12 @@
 /** One node with many Raft groups, which share a write-ahead log and a transport. */
 import type { Address } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
+import { serveParent } from '@cluster/programs/child';
 import { groupChannels, type Raft } from '@cluster/raft';
 import { channelOver, openGroupStore } from '@cluster/raft/node';
 import type { Transport } from '@cluster/transport';
 import { startTransport } from '@cluster/transport/node';
 import { settledBytes } from '../process/memory.ts';
-import { serveParent } from '../process/remote.ts';
 import type { JoinOptions, ListenOptions } from './server-program.ts';
 
 export interface GroupsJoin extends Omit<JoinOptions, 'settings'> {

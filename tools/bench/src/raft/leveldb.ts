@@ -2,8 +2,8 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { type Address, formatAddress } from '@cluster/core';
-import { bundle } from '@cluster/programs';
-import { callAll, killAll, type Remote, totalOf } from '../process/remote.ts';
+import { bundle, type Remote } from '@cluster/programs';
+import { callAll, killAll, totalOf } from '../process/remotes.ts';
 import type { Place } from '../transport/contender.ts';
 import { agreed, type ProfiledCluster, serverNames, type Site } from './clusters.ts';
 
@@ -25,18 +25,24 @@ export async function startLevelDb(
     outside: { 'classic-level': createRequire(import.meta.url).resolve('classic-level') },
   });
   const directory = await place.directory('leveldb', serverNames);
-  const remotes = new Map<string, Remote>(
-    serverNames.map((name) => [name, place.start(name, server, { args: [example] })]),
-  );
+  const remotes = new Map<string, Remote>();
   const servers: Record<string, Address> = {};
   const seeds: string[] = [];
-  for (const [nodeId, remote] of remotes) {
+  for (const nodeId of serverNames) {
     const { clusterName, tls } = identities[nodeId] as Place;
-    const { gossip, transport } = await remote.call<Record<'gossip' | 'transport', Address>>('start', {
-      options: { nodeId, clusterName, tls, voters: serverNames, raft },
+    const config = {
+      example,
       dir: join(directory, nodeId),
-      seeds,
-    });
+      nodeId,
+      clusterName,
+      tls,
+      voters: serverNames,
+      raft,
+    };
+    const remote = place.start(nodeId, server, { config });
+    remotes.set(nodeId, remote);
+    const { gossip, transport } = await remote.call<Record<'gossip' | 'transport', Address>>('addresses');
+    if (seeds.length > 0) await remote.call('join', seeds);
     servers[nodeId] = transport;
     seeds.push(formatAddress(gossip));
   }

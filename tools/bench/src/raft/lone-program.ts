@@ -1,8 +1,8 @@
 /** A single-node Raft group: fills a log, and restarts from it. */
 import { randomBytes } from 'node:crypto';
+import { serveParent } from '@cluster/programs/child';
 import type { Raft } from '@cluster/raft';
 import { startRaft } from '@cluster/raft/node';
-import { serveParent } from '../process/remote.ts';
 import { KeyValues, putCommand } from './key-value.ts';
 
 export interface Filling {

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import type { Say } from '../measure.ts';
-import { profiled } from '../process/remote.ts';
+import { profiled } from '../process/remotes.ts';
 import type { Workplace } from '../process/workplace.ts';
 import { type BenchRow, type Measured, medianRow } from '../result.ts';
 import type { Filling, Restarted } from './lone-program.ts';

@@ -1,11 +1,11 @@
 /** One of our servers: a replica over the transport, with its log on the disk. */
+import { serveParent } from '@cluster/programs/child';
 import { startRaft } from '@cluster/raft/node';
 import type { Raft, RaftChannel, RaftStatus } from '@cluster/raft';
 import { startTransport } from '@cluster/transport/node';
 import type { Transport } from '@cluster/transport';
 import type { Address } from '@cluster/core';
 import { closedLoop } from '../measure.ts';
-import { serveParent } from '../process/remote.ts';
 import type { Place } from '../transport/contender.ts';
 import { KeyValues } from './key-value.ts';
 import { requestTypes } from './request-types.ts';

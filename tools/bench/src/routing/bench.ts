@@ -4,10 +4,10 @@
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { freePorts, hasCommand } from '@cluster/programs';
+import { freePorts, hasCommand, type Remote } from '@cluster/programs';
 import { startManagerProcesses } from '../manager/processes.ts';
 import { inRounds, type Say } from '../measure.ts';
-import { callAll, type Remote } from '../process/remote.ts';
+import { callAll } from '../process/remotes.ts';
 import { Workplace } from '../process/workplace.ts';
 import { type BenchResult, comparedRows, cost } from '../result.ts';
 import type { LoadOrder, LoadRun } from './client-program.ts';

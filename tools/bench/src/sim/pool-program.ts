@@ -1,5 +1,5 @@
 /** A process that runs one pool in the simulator, and reports its resource use. */
-import { serveParent } from '../process/remote.ts';
+import { serveParent } from '@cluster/programs/child';
 import { Happenings } from './happenings.ts';
 import { SwimPool } from './pool.ts';
 

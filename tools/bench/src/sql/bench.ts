@@ -5,12 +5,12 @@
 import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { hasCommand, type OtherCheckout } from '@cluster/programs';
+import { hasCommand, type OtherCheckout, type Remote } from '@cluster/programs';
 import { findPostgres } from '@cluster/programs/postgres';
 import { startManagerProcesses } from '../manager/processes.ts';
 import { inRounds, type Say, sayRates } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
-import { callAll, profiled, type Remote, totalOf } from '../process/remote.ts';
+import { callAll, profiled, totalOf } from '../process/remotes.ts';
 import { Workplace } from '../process/workplace.ts';
 import {
   annotations,

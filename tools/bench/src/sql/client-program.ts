@@ -1,7 +1,7 @@
 /** The clients of `bench sql` that have a process of their own: those of our HTTP server, and those of PostgreSQL. */
+import { serveParent } from '@cluster/programs/child';
 import { createClient } from '@libsql/client/http';
 import pg from 'pg';
-import { serveParent } from '../process/remote.ts';
 import { lightClient, type LightStatement } from './light-client.ts';
 import { runLoad, type SqlRunOrder, type Works } from './load.ts';
 import { anyUser, line, ordersJoin, ordersSchema } from './orders.ts';

@@ -2,7 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freePorts } from '@cluster/programs';
-import { killAll } from '../process/remote.ts';
+import { killAll } from '../process/remotes.ts';
 import type { Foreign, Workplace } from '../process/workplace.ts';
 
 const program = 'dqlite-benchmark';

@@ -5,9 +5,8 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hasCommand } from '@cluster/programs';
+import { hasCommand, type Remote } from '@cluster/programs';
 import type { Say } from '../measure.ts';
-import type { Remote } from '../process/remote.ts';
 import { Workplace } from '../process/workplace.ts';
 import type { Expectation } from '../result.ts';
 import { MixedMembers } from './mixed-members.ts';

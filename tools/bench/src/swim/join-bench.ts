@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { hasCommand } from '@cluster/programs';
 import { machine } from '../machine.ts';
 import type { Say } from '../measure.ts';
-import { killAll } from '../process/remote.ts';
+import { killAll } from '../process/remotes.ts';
 import { Workplace } from '../process/workplace.ts';
 import { type BenchResult, type BenchRow, plainRow, skippedPeer } from '../result.ts';
 import { chunks, memberConfig, membersOfProcess } from './our-pool.ts';

@@ -1,6 +1,7 @@
 /** Members of ours and agents of Serf in one pool, on the lan preset, each a process of its own on loopback. */
 import { execFile } from 'node:child_process';
-import { killAll, type Remote } from '../process/remote.ts';
+import type { Remote } from '@cluster/programs';
+import { killAll } from '../process/remotes.ts';
 import type { Foreign, Workplace } from '../process/workplace.ts';
 import type { MemberOrder, MemberView } from './node-protocol.ts';
 import { sightingOf } from './serf-pool.ts';

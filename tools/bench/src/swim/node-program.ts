@@ -1,8 +1,8 @@
 /** A process of members of ours: one that is to be killed, or a group of those that are not. */
 import { formatAddress } from '@cluster/core';
+import { serveParent } from '@cluster/programs/child';
 import type { MembershipEvent, Swim } from '@cluster/swim';
 import { startSwim } from '@cluster/swim/node';
-import { serveParent } from '../process/remote.ts';
 import type { MemberOrder, MemberView, QueryOrder } from './node-protocol.ts';
 import { type Sighting, type SightingKind, wallMs } from './sightings.ts';
 

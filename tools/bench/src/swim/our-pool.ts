@@ -1,5 +1,5 @@
 /** A pool of ours: members in groups of twenty to a process, and each victim in one of its own. */
-import type { Remote } from '../process/remote.ts';
+import type { Remote } from '@cluster/programs';
 import { type Usage, usageOf } from '../process/usage.ts';
 import type { MemberOrder } from './node-protocol.ts';
 import { gossipKey, gossipPort, type PoolSite, type Seat, tags, TestPool } from './pool.ts';

@@ -10,7 +10,7 @@ import { transportConfigSchema } from '@cluster/transport';
 import { machine } from '../machine.ts';
 import { inRounds, inShortTurns, inTurn, type Say } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
-import { killAll } from '../process/remote.ts';
+import { killAll } from '../process/remotes.ts';
 import { type Foreign, type StartOptions, Workplace } from '../process/workplace.ts';
 import {
   annotations,

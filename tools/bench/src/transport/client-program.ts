@@ -1,7 +1,7 @@
 /** The load generator. One contender per process. */
 import type { Address } from '@cluster/core';
+import { serveParent } from '@cluster/programs/child';
 import { fillHeap } from '../process/memory.ts';
-import { serveParent } from '../process/remote.ts';
 import { contender } from './contenders/index.ts';
 import type { Link, Place } from './contender.ts';
 import { Driver, type Load, type LoadResult } from './load.ts';

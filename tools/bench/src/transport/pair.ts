@@ -1,8 +1,9 @@
 /** A contender's two processes: one serves, the other loads it, each on a core of its own. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Address } from '@cluster/core';
+import type { Remote } from '@cluster/programs';
 import { Credentials } from '@cluster/programs/cluster';
-import { callAll, killAll, profiled, type Remote, totalOf } from '../process/remote.ts';
+import { callAll, killAll, profiled, totalOf } from '../process/remotes.ts';
 import type { StartOptions, Workplace } from '../process/workplace.ts';
 import { type Listening, type Place, serverId } from './contender.ts';
 import type { Load, LoadResult } from './load.ts';

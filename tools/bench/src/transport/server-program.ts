@@ -1,6 +1,6 @@
 /** The server process: receives and counts messages, and responds to requests. One contender per process. */
+import { serveParent } from '@cluster/programs/child';
 import { fillHeap, settledBytes } from '../process/memory.ts';
-import { serveParent } from '../process/remote.ts';
 import { contender } from './contenders/index.ts';
 import type { Listening, Place } from './contender.ts';
 import { type Codec, kinds, msgpackr } from './message.ts';

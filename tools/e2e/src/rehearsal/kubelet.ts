@@ -2,13 +2,13 @@
  * Emulates the kubelet: runs the pods that the Kubernetes controllers request. Each is a process in an emulated
  * container, with the environment variables, probes and timings of its pod, and a new address after each start.
  */
-import type { ChildProcess } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { inNamespace, ip, namespaceName, removeNamespace } from '@cluster/nemesis';
-import { type ClusterCommand, terminate, type Variables } from './cluster-command.ts';
+import type { Child } from '@cluster/programs';
+import type { ClusterCommand, Variables } from './cluster-command.ts';
 import { createContainer } from './container.ts';
 import type { ControlPlane } from './control-plane.ts';
-import { isOk, isRunning, type Presence } from './presence.ts';
+import { isOk, type Presence } from './presence.ts';
 
 interface Probe {
   readonly httpGet: { readonly path: string };
@@ -104,7 +104,7 @@ class Pod {
   readonly #name: string;
   readonly #spec: PodObject['spec'];
   readonly #parts: KubeletParts;
-  #node: ChildProcess | null = null;
+  #node: Child | null = null;
   #isDeleted = false;
   /** Not started again before it has ended. */
   #held: Promise<unknown> = Promise.resolve();
@@ -150,14 +150,13 @@ class Pod {
     while (!this.#isDeleted) {
       const node = command.start(name, [container, ...entrypoint]);
       this.#node = node;
-      const ended = new Promise<string>((resolve) =>
-        node.once('exit', (code, signal) => resolve(signal ?? `exit code ${String(code)}`)),
-      );
       void presence.started(name, this.#url, node);
       void this.#probe(node);
-      const how = await ended;
+      await node.exited;
       presence.gone(name);
-      say(`${name} at ${this.address} ended: ${how}`);
+      say(
+        `${name} at ${this.address} ended: ${typeof node.exit === 'number' ? `exit code ${node.exit}` : node.exit}`,
+      );
       if (this.#isDeleted) break;
       await this.#report(false);
       await this.#held;
@@ -172,7 +171,7 @@ class Pod {
     if (this.#isDeleted) return;
     this.#isDeleted = true;
     this.#parts.say(`${this.#name} is told to end`);
-    if (this.#node !== null) void terminate(this.#node, 1000 * this.#spec.terminationGracePeriodSeconds);
+    void this.#node?.stop('SIGTERM', 1000 * this.#spec.terminationGracePeriodSeconds);
   }
 
   /** As if its program crashed at each start. */
@@ -206,7 +205,7 @@ class Pod {
     return variables;
   }
 
-  async #probe(node: ChildProcess): Promise<void> {
+  async #probe(node: Child): Promise<void> {
     const { startupProbe, livenessProbe, readinessProbe } = this.#spec.containers[0];
     if (!startupProbe || !livenessProbe || !readinessProbe) {
       // A probe that remains would fail in a pod without a node.
@@ -214,21 +213,21 @@ class Pod {
       return;
     }
     const url = this.#url;
-    while (isRunning(node) && !(await isOk(url, startupProbe.httpGet.path)))
+    while (node.running && !(await isOk(url, startupProbe.httpGet.path)))
       await pause(1000 * startupProbe.periodSeconds);
     void (async () => {
-      for (let failures = 0; isRunning(node); await pause(1000 * livenessProbe.periodSeconds)) {
+      for (let failures = 0; node.running; await pause(1000 * livenessProbe.periodSeconds)) {
         failures = (await isOk(url, livenessProbe.httpGet.path)) ? 0 : failures + 1;
-        if (failures < livenessProbe.failureThreshold || !isRunning(node)) continue;
+        if (failures < livenessProbe.failureThreshold || !node.running) continue;
         this.#parts.presence.failures.push(`${this.#name} was restarted by its liveness probe`);
-        node.kill();
+        node.kill('SIGTERM');
       }
     })();
     let isReady = false;
-    for (let failures = 0; isRunning(node); await pause(1000 * readinessProbe.periodSeconds)) {
+    for (let failures = 0; node.running; await pause(1000 * readinessProbe.periodSeconds)) {
       const ok = await isOk(url, readinessProbe.httpGet.path);
       failures = ok ? 0 : failures + 1;
-      if (!isRunning(node) || ok === isReady || (isReady && failures < failuresDefault)) continue;
+      if (!node.running || ok === isReady || (isReady && failures < failuresDefault)) continue;
       isReady = ok;
       await this.#report(ok);
     }

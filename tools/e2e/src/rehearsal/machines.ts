@@ -1,10 +1,9 @@
 /** Three machines on loopback, each with a supervisor that starts its node again whenever it has ended. */
-import type { ChildProcess } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { freePorts } from '@cluster/programs';
-import { terminate, type Variables } from './cluster-command.ts';
+import { type Child, freePorts } from '@cluster/programs';
+import type { Variables } from './cluster-command.ts';
 import { Presence } from './presence.ts';
 import type { Rehearsal } from './rehearsal.ts';
 
@@ -19,7 +18,7 @@ export class Machines {
   readonly starts: string[] = [];
   readonly #rehearsal: Rehearsal;
   readonly #ports: readonly number[];
-  readonly #running = new Map<string, ChildProcess>();
+  readonly #running = new Map<string, Child>();
   readonly #supervisors: readonly Promise<void>[];
   #isOver = false;
 
@@ -58,7 +57,7 @@ export class Machines {
 
   async stop(): Promise<void> {
     this.#isOver = true;
-    await Promise.all([...this.#running.values()].map((node) => terminate(node, graceMs)));
+    await Promise.all([...this.#running.values()].map((node) => node.stop('SIGTERM', graceMs)));
     await Promise.all(this.#supervisors);
   }
 
@@ -87,12 +86,11 @@ export class Machines {
     const { command, folder } = this.#rehearsal;
     while (!this.#isOver) {
       const node = command.startNode(id, variables);
-      const ended = new Promise((resolve) => node.once('exit', resolve));
       this.#running.set(id, node);
       this.starts.push(id);
       writeFileSync(join(folder, `${id}.pid`), String(node.pid));
       void this.presence.started(id, `http://${this.admin[at]}`, node);
-      await ended;
+      await node.exited;
       this.presence.gone(id);
       await pause(pauseMs);
     }

@@ -2,8 +2,8 @@
  * Tracks which voters are down, and which are not ready yet. The leader may let the next one stop just before the previous one
  * reports ready.
  */
-import type { ChildProcess } from 'node:child_process';
 import { setTimeout } from 'node:timers/promises';
+import type { Child } from '@cluster/programs';
 
 const askEveryMs = 200;
 
@@ -34,13 +34,13 @@ export class Presence {
   }
 
   /** @param url the HTTP address of its new process. */
-  async started(id: string, url: string, process: ChildProcess): Promise<void> {
+  async started(id: string, url: string, process: Child): Promise<void> {
     for (const [probe, ids] of [
       ['/startupz', this.#away],
       ['/readyz', this.#unready],
     ] as const) {
-      while (isRunning(process) && !(await isOk(url, probe))) await setTimeout(askEveryMs);
-      if (isRunning(process)) ids.delete(id);
+      while (process.running && !(await isOk(url, probe))) await setTimeout(askEveryMs);
+      if (process.running) ids.delete(id);
     }
   }
 
@@ -48,9 +48,6 @@ export class Presence {
     while (this.#unready.size > 0) await setTimeout(askEveryMs);
   }
 }
-
-export const isRunning = ({ exitCode, signalCode }: ChildProcess): boolean =>
-  exitCode === null && signalCode === null;
 
 /** Calls a health probe. @param url the node's HTTP address. */
 export const isOk = (url: string, probe: string): Promise<boolean> =>

@@ -1,14 +1,12 @@
 /** Node processes with the LevelDB of `docs/examples/leveldb`, in a project that has the packed packages. */
 import assert from 'node:assert/strict';
-import { randomUUID } from 'node:crypto';
-import { EventEmitter, once } from 'node:events';
 import { cpSync, mkdtempSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterStatus } from '@cluster/manager';
 import type * as Manager from '@cluster/manager/node';
-import { type Child, freePorts, Processes, Supervisor } from '@cluster/programs';
+import { bundleForProject, freePorts, Remote, Supervisor } from '@cluster/programs';
 import { run } from '@cluster/release';
 import { onTestFailed, onTestFinished } from 'vitest';
 import { clusterCommand, commandPackages } from '../command-processes.ts';
@@ -22,14 +20,13 @@ export interface CrashPoint {
   readonly afterRecords: number;
 }
 
-type Reply = { readonly value?: unknown; readonly error?: string };
-type Message = (Reply & { readonly id: string }) | { readonly memory: Memory };
+type Node = Remote<{ readonly kind: 'memory'; readonly memory: Memory }>;
 
 export const voters: readonly string[] = ['n1', 'n2', 'n3'];
 const fourNodes = [...voters, 'n4'];
 
 export const command = (project: Project, ...args: readonly string[]): Promise<string> =>
-  new Processes(project.directory).run(...clusterCommand, ...args);
+  Supervisor.isolated(project.directory).run(...clusterCommand, ...args);
 
 /** Type-checks and compiles the example's files, so that no TypeScript loader counts towards the memory of a node. */
 export async function installExample(
@@ -40,6 +37,7 @@ export async function installExample(
   const example = join(root, 'docs/examples/leveldb');
   cpSync(example, project.directory, { recursive: true });
   cpSync(program, join(project.directory, 'node.mjs'));
+  await bundleForProject(project.directory);
   const flags = '--strict --skipLibCheck --module nodenext --target es2023 --lib esnext --types node';
   const files = ['cluster.ts', 'recover.ts'];
   const args = [...flags.split(' '), '--rewriteRelativeImportExtensions', ...files];
@@ -58,8 +56,7 @@ export class LevelCluster {
   readonly #ports: readonly number[];
   readonly #settings: object;
   readonly #supervisor = new Supervisor();
-  readonly #nodes = new Map<string, Child<object, Message>>();
-  readonly #replies = new EventEmitter().setMaxListeners(0);
+  readonly #nodes = new Map<string, Node>();
 
   private constructor(
     project: Project,
@@ -76,7 +73,7 @@ export class LevelCluster {
     this.#settings = settings;
     onTestFinished(() => this.#supervisor.killAll());
     onTestFailed(async () => {
-      for (const { exited } of this.#nodes.values()) console.error(await exited);
+      for (const { child } of this.#nodes.values()) console.error(await child.exited);
     });
   }
 
@@ -101,7 +98,7 @@ export class LevelCluster {
   }
 
   get running(): string[] {
-    return [...this.#nodes.values()].filter(({ running }) => running).map(({ name }) => name);
+    return [...this.#nodes.values()].filter(({ child }) => child.running).map(({ name }) => name);
   }
 
   /** A node's data directory is named after its ID. */
@@ -124,7 +121,7 @@ export class LevelCluster {
 
   /** Does not wait for the node, which may crash before it has started. */
   spawn(nodeId: string, overrides: object = {}): void {
-    const options = {
+    const config = {
       nodeId,
       dir: this.path(nodeId),
       secrets: 'certs',
@@ -137,45 +134,42 @@ export class LevelCluster {
       ...overrides,
     };
     // Without the flag, major GCs take most of the CPU time: see docs/decisions/0018-buffer-reuse.md.
-    const args = ['--heap-growing-percent=200', 'node.mjs', JSON.stringify(options)];
-    const node = this.#supervisor.startNode<object, Message>(nodeId, args, {
-      cwd: this.#project.directory,
-      env: { NODE_OPTIONS: '', NODE_PATH: '' },
-    });
-    node.onMessage((message) => {
-      if ('memory' in message) this.onMemory(message.memory);
-      else this.#replies.emit(`${nodeId} ${message.id}`, message);
-    });
+    const node: Node = new Remote(
+      this.#supervisor.startNode(nodeId, ['--heap-growing-percent=200', 'node.mjs'], {
+        config,
+        cwd: this.#project.directory,
+        env: { NODE_OPTIONS: '', NODE_PATH: '' },
+      }),
+      ({ memory }) => this.onMemory(memory),
+    );
     this.#nodes.set(nodeId, node);
   }
 
-  start(nodeId: string, overrides?: object): Promise<void> {
+  async start(nodeId: string, overrides?: object): Promise<void> {
     this.spawn(nodeId, overrides);
-    return this.#reply(nodeId, 'started');
+    await this.call(nodeId, 'addresses');
   }
 
   async kill(ids: readonly string[], signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
-    for (const id of ids) this.#node(id).kill(signal);
+    for (const id of ids) this.#child(id).kill(signal);
     for (const id of ids)
       assert.match(
-        await this.#node(id).exited,
+        await this.#child(id).exited,
         signal === 'SIGKILL' ? /exited with SIGKILL/ : /exited with code 0/,
       );
   }
 
   /** Waits until one of these nodes has killed itself in that phase. @returns its ID. */
   async crashed(ids: readonly string[], { phase }: CrashPoint): Promise<string> {
-    const nodeId = await Promise.race(ids.map((id) => this.#node(id).exited.then(() => id)));
-    assert.match(await this.#node(nodeId).exited, /exited with SIGKILL/);
+    const nodeId = await Promise.race(ids.map((id) => this.#child(id).exited.then(() => id)));
+    assert.match(await this.#child(nodeId).exited, /exited with SIGKILL/);
     assert.equal(readFileSync(this.path(`${phase}.crash`), 'utf8'), nodeId);
     return nodeId;
   }
 
   /** Calls a method of `node.mjs`. */
   call<T>(nodeId: string, method: string, argument?: unknown): Promise<T> {
-    const id = randomUUID();
-    this.#node(nodeId).send({ id, method, argument });
-    return this.#reply(nodeId, id);
+    return (this.#nodes.get(nodeId) as Node).call(method, argument);
   }
 
   /** Waits until all running nodes are ready voters. @returns the leader. */
@@ -201,17 +195,8 @@ export class LevelCluster {
     }, /MANAGER_CHANGES_GONE/);
   }
 
-  async #reply<T>(nodeId: string, id: string): Promise<T> {
-    const [{ value, error }] = await Promise.race([
-      once(this.#replies, `${nodeId} ${id}`) as Promise<[Reply]>,
-      this.#node(nodeId).exited.then((description): [Reply] => [{ error: description }]),
-    ]);
-    if (error !== undefined) throw new Error(`${nodeId}: ${error}`);
-    return value as T;
-  }
-
-  #node(nodeId: string): Child<object, Message> {
-    return this.#nodes.get(nodeId) as Child<object, Message>;
+  #child(nodeId: string): Node['child'] {
+    return (this.#nodes.get(nodeId) as Node).child;
   }
 
   #address(nodeId: string, port: 'gossip' | 'transport'): string {

@@ -1,6 +1,6 @@
 /** Takes one LevelDB cluster through crashes, a node replacement, a rolling restart, a restore and a recovery. */
 import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
-import { Processes } from '@cluster/programs';
+import { Supervisor } from '@cluster/programs';
 import { expect } from 'vitest';
 import type { Project } from '../testing.ts';
 import { command, type CrashPoint, LevelCluster, type Memory, voters } from './cluster.ts';
@@ -125,7 +125,7 @@ async function recover(project: Project, cluster: LevelCluster): Promise<void> {
   await Promise.all([cluster.kill(['n3']), destroy(cluster, ['n1', 'n2'])]);
   const [survivor, target] = [cluster.path('survivor'), cluster.path('n3')];
   renameSync(target, survivor);
-  const output = await new Processes(project.directory).run(
+  const output = await Supervisor.isolated(project.directory).run(
     process.execPath,
     'recover.js',
     'n3',

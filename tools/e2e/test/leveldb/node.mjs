@@ -2,13 +2,14 @@
 import { hash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ClusterNetworkManager, engineDatabase } from '@cluster/manager/node';
+import { engineDatabase } from '@cluster/manager/node';
 import { leveldb, open } from './leveldb.js';
+import { attachToParent, tellParent } from './programs/child.mjs';
+import { runNode } from './programs/run-node.mjs';
 
-const { dir, skipsFlush, crashPoint, ...options } = JSON.parse(process.argv[2]);
+const { dir, skipsFlush, crashPoint, ...options } = attachToParent();
 const timeoutMs = 600_000;
 let armed = crashPoint;
-process.on('disconnect', () => process.exit());
 
 function pass(phase, records) {
   if (armed?.phase !== phase || (armed.afterRecords -= records) > 0) return;
@@ -44,7 +45,7 @@ const withFaults = (engine) => ({
 setInterval(() => {
   const { heapUsed, external } = process.memoryUsage();
   const rssAnon = 1024 * Number(/RssAnon:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))[1]);
-  process.send({ memory: { heapUsed, external, rssAnon } });
+  tellParent({ kind: 'memory', memory: { heapUsed, external, rssAnon } });
 }, 100);
 
 const example = leveldb(dir);
@@ -53,20 +54,10 @@ const database = engineDatabase({
   open: async (path) => withFaults(await open(path)),
   classify: ({ statement, params }) => (example.classify(statement, params).readOnly ? 'read' : 'write'),
 });
-const node = await ClusterNetworkManager.create({ ...options, database });
-await node.start();
-process.once('SIGTERM', async () => {
-  await node.leave();
-  await node.stop();
-  process.exit();
-});
 
-const methods = {
+await runNode({ ...options, database }, (node) => ({
   arm: (point) => void (armed = point),
-  status: () => node.status(),
-  health: () => node.healthCheck(),
   barrier: () => node.barrier({ timeoutMs }),
-  remove: (nodeId) => node.removeNode(nodeId, { timeoutMs }),
   async readLog(fromIndex) {
     for await (const { index } of node.changes({ fromIndex })) return index;
     return null;
@@ -80,12 +71,4 @@ const methods = {
       return hashes;
     });
   },
-};
-process.on('message', async ({ id, method, argument }) => {
-  try {
-    process.send({ id, value: await methods[method](argument) });
-  } catch ({ code, message }) {
-    process.send({ id, error: `${code}: ${message}` });
-  }
-});
-process.send({ id: 'started' });
+}));

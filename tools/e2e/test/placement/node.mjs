@@ -1,14 +1,15 @@
 // A node with placed shards in SQLite or LevelDB. Its parent can make it kill itself while a shard moves to it.
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ClusterNetworkManager, engineDatabase } from '@cluster/manager/node';
+import { engineDatabase } from '@cluster/manager/node';
 import { libsqlClient, sqlite } from '@cluster/sql';
 import * as leveldb from './leveldb.js';
+import { attachToParent } from './programs/child.mjs';
+import { runNode } from './programs/run-node.mjs';
 
-const { dir: dataDir, engine, shards, ...options } = JSON.parse(process.argv[2]);
+const { dir: dataDir, engine, shards, ...options } = attachToParent();
 const timeoutMs = 600_000;
 let isArmed = false;
-process.on('disconnect', () => process.exit());
 
 /** Only the first node to get here dies: its database has the snapshot, and its Raft log does not know. */
 function installed() {
@@ -45,20 +46,10 @@ const logger = {
     console.error(new Date().toISOString(), level, message, JSON.stringify(fields));
   },
 };
-const node = await ClusterNetworkManager.create({ ...options, logger, dataDir, shards: { ...shards, open } });
-await node.start();
-process.once('SIGTERM', async () => {
-  await node.leave();
-  await node.stop();
-  process.exit();
-});
 
 const book = 'INSERT INTO ledger VALUES (?, ?)';
-const methods = {
+await runNode({ ...options, logger, dataDir, shards: { ...shards, open } }, (node) => ({
   arm: () => void (isArmed = true),
-  status: () => node.status(),
-  health: () => node.healthCheck(),
-  remove: (nodeId) => node.removeNode(nodeId, { timeoutMs }),
   async transfer({ id, from, to, amount }) {
     if (from !== to)
       return node.transactions.run(async (transaction) => {
@@ -75,12 +66,4 @@ const methods = {
       client.close();
     }
   },
-};
-process.on('message', async ({ id, method, argument }) => {
-  try {
-    process.send({ id, value: await methods[method](argument) });
-  } catch ({ code, message }) {
-    process.send({ id, error: `${code}: ${message}` });
-  }
-});
-process.send({ id: 'started' });
+}));

@@ -2,8 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Child, Supervisor } from '@cluster/programs';
-import { configVariable } from '@cluster/programs/child';
+import { Remote, Supervisor } from '@cluster/programs';
 
 export interface NodeConfig {
   readonly nodeId: string;
@@ -32,7 +31,7 @@ export class LimitedNode {
   readonly #onFailure: (description: string) => void;
   readonly #say: (line: string) => void;
   readonly #watch = setInterval(() => this.#checkMemory(), 25).unref();
-  #child: Child<never, NodePorts> | null = null;
+  #child: Remote['child'] | null = null;
 
   constructor(
     program: string,
@@ -62,21 +61,15 @@ export class LimitedNode {
 
   async start(): Promise<void> {
     const { nodeId } = this.config;
-    const child = (this.#child = this.#supervisor.startNode<never, NodePorts>(nodeId, [this.#program], {
+    this.#child = this.#supervisor.startNode(nodeId, [this.#program], {
+      config: this.config,
       prefix: ['prlimit', `--nofile=${descriptorsMax}`],
       // As the sizing guide advises: glibc would keep large blocks that are freed.
-      env: {
-        SQLITE_TMPDIR: this.temporaryDir,
-        MALLOC_MMAP_THRESHOLD_: '262144',
-        [configVariable]: JSON.stringify(this.config),
-      },
+      env: { SQLITE_TMPDIR: this.temporaryDir, MALLOC_MMAP_THRESHOLD_: '262144' },
       onLine: (line) => this.#say(`${nodeId} logs: ${line}`),
       onFailure: this.#onFailure,
-    }));
-    this.ports = await new Promise((resolve, reject) => {
-      child.onMessage(resolve);
-      void child.exited.then((description) => reject(new Error(description)));
     });
+    this.ports = await new Remote(this.#child).call('serve');
   }
 
   /** Stops it gracefully, and starts it again. */

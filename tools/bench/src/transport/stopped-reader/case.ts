@@ -3,8 +3,8 @@
  * everything arrive once the reader resumes? Posts, calls and a stream each offer a third, concurrently.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Remote } from '@cluster/programs';
 import { inRounds } from '../../measure.ts';
-import type { Remote } from '../../process/remote.ts';
 import type { Workplace } from '../../process/workplace.ts';
 import { comparedRows, cost, type Measured } from '../../result.ts';
 import type { Listening } from '../contender.ts';

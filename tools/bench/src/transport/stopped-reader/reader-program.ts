@@ -1,7 +1,7 @@
 /** The process that stops reading: while it is stopped, no handler completes and the stream is not read. */
+import { serveParent } from '@cluster/programs/child';
 import type { TransportStream } from '@cluster/transport';
 import { settledBytes } from '../../process/memory.ts';
-import { serveParent } from '../../process/remote.ts';
 import type { Listening, Place } from '../contender.ts';
 import { start, type Taken, types, type Way } from './ways.ts';
 

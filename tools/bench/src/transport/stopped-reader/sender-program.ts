@@ -1,8 +1,8 @@
 /** The process that sends as much as backpressure allows. */
 import { type Address, ClusterError } from '@cluster/core';
+import { serveParent } from '@cluster/programs/child';
 import type { Transport } from '@cluster/transport';
 import { settledBytes } from '../../process/memory.ts';
-import { serveParent } from '../../process/remote.ts';
 import { type Place, serverId } from '../contender.ts';
 import { blockBytes, start, types, type Way } from './ways.ts';
 
