@@ -5,7 +5,7 @@
 import type { BigIntStats, OpenMode } from 'node:fs';
 import type { Clock, Random } from '@cluster/core';
 import type { FolderLock, FolderLockOptions } from '@cluster/core/node';
-import type { ThreadData } from './threads/messages.ts';
+import type { WritersReply, WritersRequest, WritersData, ThreadData } from './threads/messages.ts';
 import type { ThreadPort } from './threads/thread.ts';
 import type { WorkerPorts } from './worker-ports.ts';
 
@@ -22,6 +22,8 @@ export interface SqlPorts extends WorkerPorts {
    * however long it takes.
    */
   readonly startProcess: ((data: ThreadData) => ThreadPort) | null;
+  /** Null without worker threads. */
+  readonly sharedWriters: SharedWriterPorts | null;
   /** Runs a function when the current callback has returned, before any I/O. */
   afterCallback(run: () => void): void;
   /** Runs a function after the I/O of this event loop turn. */
@@ -29,6 +31,14 @@ export interface SqlPorts extends WorkerPorts {
   /** How often this process has read from a disk, and not from its cache. */
   diskReads(): number;
   warn(message: string, code: string): void;
+}
+
+/** See `writer-pool.ts`. */
+export interface SharedWriterPorts {
+  readonly cores: number;
+  /** So many shards of a node have a writer thread of their own. */
+  readonly dedicatedMax: number;
+  startThread(data: WritersData): ThreadPort<WritersRequest, WritersReply>;
 }
 
 /** The asynchronous file calls, as in `node:fs/promises` and `@cluster/core/node`. */

@@ -8,11 +8,12 @@
  */
 import * as fs from 'node:fs';
 import type { Clock, Prng, Random, WallClock } from '@cluster/core';
-import type { Files, SqlPorts } from './ports.ts';
+import type { Files, SharedWriterPorts, SqlPorts } from './ports.ts';
 import type { DatabaseFile } from './sqlite/driver.ts';
-import type { Reply, Request, ThreadData } from './threads/messages.ts';
+import type { Request, WritersReply, WritersRequest, ThreadData } from './threads/messages.ts';
 import type { ThreadPort } from './threads/thread.ts';
 import { serve } from './threads/worker/serve.ts';
+import { serveWriters } from './threads/worker/serve-writers.ts';
 import { systemWorkerPorts } from './threads/worker/system-worker-ports.ts';
 
 /** The process that a database runs in. */
@@ -27,6 +28,8 @@ export interface SimulatedHost {
 /** The mean time of a message, of the few that are slow, and of a start. */
 const meanMs = { message: 0.05, slowMessage: 5, thread: 10, process: 50 };
 const slowShare = 0.03;
+/** A shared writer thread stalls before some requests, as if another shard's write were long. Its databases then move. */
+const stall = { share: 0.01, meanMs: 200 };
 
 /** The file calls of a simulated process, which are synchronous. A simulated power cut does not reach these files, so none is flushed. */
 export const simulatedFiles: Files = {
@@ -81,8 +84,8 @@ export class SimulatedPorts implements SqlPorts {
     };
   }
 
-  connect(path: string): DatabaseFile {
-    const connection = systemWorkerPorts.connect(path);
+  connect(...call: Parameters<SqlPorts['connect']>): DatabaseFile {
+    const connection = systemWorkerPorts.connect(...call);
     this.#connections = [...this.#connections.filter(({ isOpen }) => isOpen), connection];
     return connection;
   }
@@ -97,12 +100,25 @@ export class SimulatedPorts implements SqlPorts {
   }
 
   startThread(data: ThreadData): ThreadPort {
-    return new SimulatedThread(serve(data, this), this.#host, meanMs.thread);
+    return new SimulatedThread(serve(data, this), isClose, this.#host, meanMs.thread);
   }
 
   readonly startProcess = (data: ThreadData): ThreadPort => {
-    const thread = new SimulatedThread(serve(data, this), this.#host, meanMs.process);
-    return Object.assign(thread, { kill: () => thread.terminate() });
+    const thread = new SimulatedThread(serve(data, this), isClose, this.#host, meanMs.process);
+    return Object.assign(thread, { kill: () => thread.terminate({ id: 0, call: 'close', args: [] }) });
+  };
+
+  readonly sharedWriters: SharedWriterPorts = {
+    cores: 2,
+    dedicatedMax: 1,
+    startThread: (data) =>
+      new SimulatedThread<WritersRequest, WritersReply>(
+        serveWriters(data, this),
+        ({ kind }) => kind === 'exit',
+        this.#host,
+        meanMs.thread,
+        stall.share,
+      ),
   };
 
   afterCallback(run: () => void): void {
@@ -133,47 +149,65 @@ class Channel {
     this.#readyMs = host.clock.nowMs() + startMs;
   }
 
-  send(deliver: () => void): void {
+  send(deliver: () => void, stallMs = 0): void {
     const { clock, entropy } = this.#host;
     const delayMs = entropy.exponential(entropy.chance(slowShare) ? meanMs.slowMessage : meanMs.message);
-    this.#readyMs = Math.max(this.#readyMs, clock.nowMs() + delayMs);
+    this.#readyMs = Math.max(this.#readyMs, clock.nowMs() + delayMs) + stallMs;
     this.#queue.push(deliver);
     clock.setTimer(this.#readyMs - clock.nowMs(), () => this.#queue.shift()?.());
   }
 }
 
-class SimulatedThread implements ThreadPort {
-  readonly #handle: (request: Request) => Reply;
+const isClose = ({ call }: Request): boolean => call === 'close';
+
+class SimulatedThread<Sent, Received> implements ThreadPort<Sent, Received> {
+  readonly #handle: (request: Sent) => Received;
+  readonly #isLast: (request: Sent) => boolean;
+  readonly #entropy: Prng;
+  readonly #stallShare: number;
   readonly #requests: Channel;
   readonly #replies: Channel;
-  readonly #listeners = new Map<string, (reply?: Reply) => void>();
+  readonly #listeners = new Map<string, readonly ((reply?: Received) => void)[]>();
   #hasExited = false;
 
-  constructor(handle: (request: Request) => Reply, host: SimulatedHost, meanStartMs: number) {
+  constructor(
+    handle: (request: Sent) => Received,
+    isLast: (request: Sent) => boolean,
+    host: SimulatedHost,
+    meanStartMs: number,
+    stallShare = 0,
+  ) {
     this.#handle = handle;
+    this.#isLast = isLast;
+    this.#entropy = host.entropy;
+    this.#stallShare = stallShare;
     this.#requests = new Channel(host, host.entropy.exponential(meanStartMs));
     this.#replies = new Channel(host);
   }
 
-  postMessage(sent: Request): void {
+  postMessage(sent: Sent): void {
     const request = structuredClone(sent);
-    this.#requests.send(() => {
-      if (this.#hasExited) return;
-      const reply = structuredClone(this.#handle(request));
-      this.#replies.send(() => this.#listeners.get('message')?.(reply));
-      if (request.call === 'close') this.#exit();
-    });
+    const stalls = this.#stallShare > 0 && this.#entropy.chance(this.#stallShare);
+    this.#requests.send(
+      () => {
+        if (this.#hasExited) return;
+        const reply = structuredClone(this.#handle(request));
+        this.#replies.send(() => this.#emit('message', reply));
+        if (this.#isLast(request)) this.#exit();
+      },
+      stalls ? this.#entropy.exponential(stall.meanMs) : 0,
+    );
   }
 
   /** Ends it between two requests, and drops those that wait. */
-  terminate(): void {
+  terminate(last: Sent): void {
     if (this.#hasExited) return;
-    this.#handle({ id: 0, call: 'close', args: [] });
+    this.#handle(last);
     this.#exit();
   }
 
   on(event: string, listener: (given: never) => void): void {
-    this.#listeners.set(event, listener as () => void);
+    this.#listeners.set(event, [...(this.#listeners.get(event) ?? []), listener as () => void]);
   }
 
   ref(): void {}
@@ -182,6 +216,10 @@ class SimulatedThread implements ThreadPort {
 
   #exit(): void {
     this.#hasExited = true;
-    this.#replies.send(() => this.#listeners.get('exit')?.());
+    this.#replies.send(() => this.#emit('exit'));
+  }
+
+  #emit(event: string, reply?: Received): void {
+    for (const listener of this.#listeners.get(event) ?? []) listener(reply);
   }
 }

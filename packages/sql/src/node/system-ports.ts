@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { open, rm, writeFile } from 'node:fs/promises';
 import { lockFolder, makeSystemClock, renameDurably, systemClock, systemRandom } from '@cluster/core/node';
 import type { SqlPorts } from './ports.ts';
-import { startProcess, startThread } from './threads/system-threads.ts';
+import { sharedWriters, startProcess, startThread } from './threads/system-threads.ts';
 import { systemWorkerPorts } from './threads/worker/system-worker-ports.ts';
 
 /** The worker script; null if it is not beside this module, i.e. in a bundle and in sources. */
@@ -24,6 +24,7 @@ export const systemPorts = (program: URL | null = defaultProgram()): SqlPorts =>
   files: { open, rm, writeFile, renameDurably, lockFolder },
   startThread: (data) => startThread(program, data),
   startProcess: program && ((data) => startProcess(program, data)),
+  sharedWriters: program && sharedWriters(program),
   afterCallback: (run) => process.nextTick(run),
   afterTurn: (run) => void setImmediate(run),
   diskReads: () => process.resourceUsage().fsRead,

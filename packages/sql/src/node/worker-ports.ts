@@ -8,7 +8,7 @@ export interface WorkerPorts {
   /** The stack of the writer thread beyond `compileStackMb`. Other threads have no reserve. */
   readonly stackReserveBytes?: number;
   /** Opens a connection that may outlive the current call. */
-  connect(path: string): DatabaseFile;
+  connect(path: string, options?: { readonly readOnly: boolean }): DatabaseFile;
   /** Infinity for a file system that does not report its size. */
   freeBytes(directory: string): number;
 }

@@ -2,20 +2,29 @@
 import { parentPort, resourceLimits, Worker, workerData } from 'node:worker_threads';
 import { compileStackMb } from './sqlite/depth/limits.ts';
 import { useGate } from './threads/exit-gate.ts';
-import type { Reply, Request, ThreadData } from './threads/messages.ts';
+import type { Reply, Request, WritersRequest, WritersData, ThreadData } from './threads/messages.ts';
 import { parentSignals } from './threads/parent-signals.ts';
 import { serve } from './threads/worker/serve.ts';
+import { serveWriters } from './threads/worker/serve-writers.ts';
 import { systemWorkerPorts } from './threads/worker/system-worker-ports.ts';
+import type { WorkerPorts } from './worker-ports.ts';
 
 if (parentPort !== null) {
   const port = parentPort;
-  const data = workerData as ThreadData;
+  const data = workerData as ThreadData | WritersData;
   if (data.gate !== undefined) useGate(data.gate);
-  run(data, {
-    send: (reply) => port.postMessage(reply),
-    onRequest: (take) => port.on('message', take),
-    close: () => port.close(),
-  });
+  if (data.purpose === 'writers') {
+    const handle = serveWriters(data, portsFor(data));
+    port.on('message', (request: WritersRequest) => {
+      port.postMessage(handle(request));
+      if (request.kind === 'exit') port.close();
+    });
+  } else
+    run(data, {
+      send: (reply) => port.postMessage(reply),
+      onRequest: (take) => port.on('message', take),
+      close: () => port.close(),
+    });
 } else if (process.send !== undefined) {
   for (const signal of parentSignals) process.on(signal, () => undefined);
   endWithParent(Number(process.argv[3]));
@@ -32,10 +41,13 @@ interface Port {
   readonly close: () => void;
 }
 
+function portsFor({ purpose }: ThreadData | WritersData): WorkerPorts {
+  const { stackSizeMb = compileStackMb } = purpose === 'write' || purpose === 'writers' ? resourceLimits : {};
+  return { ...systemWorkerPorts, stackReserveBytes: (stackSizeMb - compileStackMb) * 1024 * 1024 };
+}
+
 function run(data: ThreadData, { send, onRequest, close }: Port): void {
-  const { stackSizeMb = compileStackMb } = data.purpose === 'write' ? resourceLimits : {};
-  const stackReserveBytes = (stackSizeMb - compileStackMb) * 1024 * 1024;
-  const handle = serve(data, { ...systemWorkerPorts, stackReserveBytes });
+  const handle = serve(data, portsFor(data));
   onRequest((request) => {
     send(handle(request));
     if (request.call === 'close') close();

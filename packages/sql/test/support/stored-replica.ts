@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { toPromise } from '@cluster/core';
 import type { SqlValue, StateImages } from '@cluster/transactions';
 import { afterEach, beforeEach } from 'vitest';
-import { SqliteDatabase, type SqliteOptions } from '../../src/node/database.ts';
+import { SqliteDatabase, sqliteOn, type SqliteOptions } from '../../src/node/database.ts';
+import type { SqlPorts } from '../../src/node/ports.ts';
 import { DatabaseFile } from '../../src/node/sqlite/driver.ts';
 
 export type Image = Parameters<StateImages['install']>[1];
@@ -18,8 +19,8 @@ export class StoredReplica {
   readonly reasons: string[] = [];
   index = 0;
 
-  constructor(options: SqliteOptions) {
-    this.database = new SqliteDatabase(options);
+  constructor(options: SqliteOptions, ports?: SqlPorts) {
+    this.database = ports === undefined ? new SqliteDatabase(options) : sqliteOn(ports, options);
     this.path = join(options.dir, 'data.db');
     this.database.stateMachine.onCorruption?.((reason) => this.reasons.push(reason));
   }

@@ -14,6 +14,7 @@ import { ReadDispatch } from '../reads/read-dispatch.ts';
 import { type ScrubCounters, Scrubber } from '../integrity/scrubber.ts';
 import { finishInstall, removeSnapshotFiles } from '../snapshots/snapshot-install.ts';
 import { failed, Thread, type ThreadPort } from '../threads/thread.ts';
+import { startWriter } from '../threads/writer-pool.ts';
 import type { NodeResources } from '../node-resources.ts';
 import type { SqlPorts } from '../ports.ts';
 
@@ -145,7 +146,9 @@ export class ReplicaFiles {
     this.corruption.check();
     const main = (this.#main = await MainDescriptor.open(path, ports.files));
     const data = { purpose: 'write', path, applying, descriptor: main.handle.fd } as const;
-    const writer = main.keepFor(new Thread<WriterCalls>(this.#guarded(ports.startThread(data))));
+    const writer = main.keepFor(
+      new Thread<WriterCalls>(this.#guarded(startWriter(data, ports, this.#options.node))),
+    );
     try {
       // SQLite gives its other files the same permissions. Only the owner may change them.
       if (statSync(path).uid === process.getuid?.()) chmodSync(path, 0o600);

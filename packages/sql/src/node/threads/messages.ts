@@ -5,6 +5,7 @@ import type { SqlFailure, SqlResult } from '../../results.ts';
 import type { Counters, DescribeStep, Precondition, Script, SqlStep, Step } from '../../script.ts';
 import type { Batch } from '../apply/batch-parts.ts';
 import type { Applied, ApplyOptions, SessionRow } from '../apply/worker/engine.ts';
+import type { WriterState } from '../apply/worker/writer.ts';
 import type { ComparisonStatus } from '../integrity/comparison-commands.ts';
 import type { PinnedPages } from '../integrity/worker/page-checksums.ts';
 import type { Rehearsed } from '../transactions/worker/rehearsal.ts';
@@ -12,6 +13,9 @@ import type { Sealed, Speculated, SpeculationCall } from '../transactions/worker
 
 /** A transaction is long once its statements have run for this time: see `long-work.ts`. */
 export const longTransactionMs = 200;
+
+/** A shared writer thread that finishes no request for this time counts as blocked. It is well above the flushes of a checkpoint. */
+export const blockedAfterMs = 100;
 
 /** The transaction that holds the database lock. */
 export type HolderMark = { readonly id: string; readonly timeoutMs: number } | null;
@@ -132,3 +136,50 @@ export interface ThreadData {
   readonly purpose: 'write' | 'query' | 'snapshot' | 'dryRun';
   readonly path: string;
 }
+
+/** Starts a thread that runs the writers of several databases: see `writer-pool.ts`. */
+export interface WritersData {
+  readonly purpose: 'writers';
+  /** The number of requests that it has finished: an `Int32Array` of one. */
+  readonly finished: SharedArrayBuffer;
+  readonly gate?: SharedArrayBuffer;
+}
+
+/** The right of one thread to run the calls of one database. */
+export interface Assignment {
+  readonly data: ThreadData;
+  /** The number of calls that the thread has begun, or -1 once it may begin no more: an `Int32Array` of one. */
+  readonly begun: SharedArrayBuffer;
+  /** Null: the database has not been opened yet. */
+  readonly state: WriterState | null;
+}
+
+/** A shared thread handles these in order, and replies to each. */
+export type WritersRequest =
+  | {
+      readonly kind: 'call';
+      readonly assignmentId: number;
+      /** Only with its first call. */
+      readonly assignment: Assignment | null;
+      readonly request: Request;
+      /** Whether no other database needs the thread, so that even a short transaction may stay open. */
+      readonly isAlone: boolean;
+    }
+  /** Closes the connection of a revoked assignment. */
+  | { readonly kind: 'abandon'; readonly assignmentId: number }
+  | { readonly kind: 'ping' | 'exit' };
+
+export interface CallReport {
+  readonly reply: Reply;
+  readonly tookMs: number;
+  /** Whether a transaction has stayed open. Until it ends, the thread declines the calls of other databases. */
+  readonly holdsThread: boolean;
+  /** Null: it is unchanged, or the database holds the thread. */
+  readonly state: WriterState | null;
+}
+
+/** Null unless a call has run. */
+export type WritersReply = CallReport | null;
+
+/** Counts in shared memory wrap around, and never become negative. */
+export const nextCount = (count: number): number => (count + 1) & 0x7fff_ffff;

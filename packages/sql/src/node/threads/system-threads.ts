@@ -1,13 +1,14 @@
 /** Starts the threads and processes of a database on Node. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { EventEmitter } from 'node:events';
-import { constants, getPriority, setPriority } from 'node:os';
+import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
+import type { SharedWriterPorts } from '../ports.ts';
 import { compileStackMb, threadStackMb } from '../sqlite/depth/limits.ts';
 import { startGated } from './gated-threads.ts';
 import { inheritedOptions } from './inherited-flags.ts';
-import type { Reply, Request, ThreadData } from './messages.ts';
+import type { Reply, Request, WritersData, ThreadData } from './messages.ts';
 import { parentSignals } from './parent-signals.ts';
 import type { ThreadPort } from './thread.ts';
 import { serve } from './worker/serve.ts';
@@ -15,17 +16,26 @@ import { systemWorkerPorts } from './worker/system-worker-ports.ts';
 
 /** @param program null: there is none, and the calls run in this thread. */
 export function startThread(program: URL | null, workerData: ThreadData): ThreadPort {
-  return program === null
-    ? new SameThread(workerData)
-    : startGated(
-        (gate) =>
-          new Worker(program, {
-            workerData: { ...workerData, gate },
-            resourceLimits: { stackSizeMb: threadStackMb },
-            ...inheritedOptions(program),
-          }),
-      );
+  return program === null ? new SameThread(workerData) : startWorker(program, workerData);
 }
+
+export const sharedWriters = (program: URL): SharedWriterPorts => ({
+  cores: availableParallelism(),
+  dedicatedMax: 4,
+  startThread: (data) => startWorker(program, data),
+});
+
+const startWorker = (program: URL, data: ThreadData | WritersData): Worker =>
+  startGated(
+    (gate) =>
+      new Worker(program, {
+        workerData: { ...data, gate },
+        resourceLimits: { stackSizeMb: threadStackMb },
+        // The descriptors of a snapshot move with their database, so the exit of a shared thread must not close them.
+        trackUnmanagedFds: data.purpose !== 'writers',
+        ...inheritedOptions(program),
+      }),
+  );
 
 /** A thread in a process of its own, which can be ended while it is inside a statement. */
 export function startProcess(program: URL, data: ThreadData): ThreadPort {

@@ -2,9 +2,9 @@
 import { ClusterError, type Done } from '@cluster/core';
 import type { Calls, HolderMark, Reply, Request } from './messages.ts';
 
-export interface ThreadPort {
-  postMessage(request: Request): void;
-  on(event: 'message', listener: (reply: Reply) => void): unknown;
+export interface ThreadPort<Sent = Request, Received = Reply> {
+  postMessage(request: Sent): void;
+  on(event: 'message', listener: (reply: Received) => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
   on(event: 'exit', listener: () => void): unknown;
   /** Whether the thread keeps the process alive. */

@@ -36,7 +36,7 @@ import {
 import { full, isCorrupt, isFull } from '../../sqlite/node-failures.ts';
 import type { PageChecksums } from '../../integrity/worker/page-checksums.ts';
 import { Rehearsal, type Rehearsed } from '../../transactions/worker/rehearsal.ts';
-import { Speculation } from '../../transactions/worker/speculation.ts';
+import { Speculation, type SpeculationState } from '../../transactions/worker/speculation.ts';
 import { vacuum, vacuumSql } from '../vacuum.ts';
 import { WalFile } from '../../integrity/worker/wal-file.ts';
 import type { WorkerPorts } from '../../worker-ports.ts';
@@ -77,6 +77,14 @@ export interface Applied {
   readonly schemaEpoch: number;
 }
 
+/** What an engine knows beyond its files, while it is suspended. */
+export interface EngineState {
+  readonly schemaEpoch: number;
+  readonly blockSums: ReadonlyMap<number, number>;
+  readonly appliedParts: ReadonlyMap<number, Applied>;
+  readonly speculation: SpeculationState;
+}
+
 // Results kept per client: as many as the deduplication window of a Raft session.
 const sessionWindow = 256;
 /** Older results are removed in groups of this size. */
@@ -113,7 +121,7 @@ export class SqlEngine {
   /** Identifies the last write, by its log index or its script id; see `speculation.ts`. 0 until the first command of version 3. */
   #version = 0;
   /** Committed parts of a batch that failed later, by their last index. The batch is retried, and these are not applied twice. */
-  readonly #appliedParts = new Map<number, Applied>();
+  readonly #appliedParts: Map<number, Applied>;
   /** The result of the `VACUUM` that has run for the current part. */
   #vacuumed: SqlResult | null = null;
   /** Of the current entry. If several writes share it, a refusal counts. */
@@ -123,33 +131,54 @@ export class SqlEngine {
   /** Results are removed up to this sequence, by client. */
   readonly #removedUpTo = new Map<number, number>();
 
-  /** @throws Error for data that a newer release has written */
+  /**
+   * @param state of the engine that had the database open before, on another thread. Then this writes nothing, and needs no lock.
+   * @throws Error for data that a newer release has written
+   */
   constructor(
     path: string,
     { skipEntries, currentEntry }: ApplyOptions = { skipEntries: [], currentEntry: new SharedArrayBuffer(8) },
     pageChecksums?: PageChecksums,
     ports: WorkerPorts = systemWorkerPorts,
+    state?: EngineState,
   ) {
+    this.#appliedParts = new Map(state?.appliedParts);
     this.#skipped = new Set(skipEntries);
     this.#currentEntry = new Float64Array(currentEntry);
-    mkdirSync(dirname(path), { recursive: true });
+    if (state === undefined) mkdirSync(dirname(path), { recursive: true });
     this.#connection = new Connection(path, 'write', ports);
+    this.#connection.schemaEpoch = state?.schemaEpoch ?? 0;
     this.#executor = new Executor(this.#connection);
     this.#rehearsal = new Rehearsal(this.#executor);
     this.#speculation = new Speculation(
       this.#executor,
       () => this.#version,
       () => this.#rules,
+      state?.speculation,
     );
     this.wal = new WalFile(this.#connection.database, path, ports.clock, pageChecksums);
     this.#faults = new FaultRecovery(this.#connection, this.wal, path);
     this.#comparison = new FullComparison(this.#connection);
-    openInternalTables(this.#connection);
+    if (state === undefined) openInternalTables(this.#connection);
     this.#loadState();
     checkRules(this.#rules);
-    this.#divergence = new DivergenceCheck(this.#connection, this.#applied);
-    if (this.#rules > unversioned) this.#connection.database.exec(refuseOlderReleases);
+    this.#divergence = new DivergenceCheck(this.#connection, this.#applied, state?.blockSums);
+    if (state === undefined && this.#rules > unversioned) this.#connection.database.exec(refuseOlderReleases);
     this.wal.committed(this.#applied);
+  }
+
+  get state(): EngineState {
+    return {
+      schemaEpoch: this.#connection.schemaEpoch,
+      blockSums: this.#divergence.sums,
+      appliedParts: this.#appliedParts,
+      speculation: this.#speculation.state,
+    };
+  }
+
+  /** Whether it has the write lock of the file, or the history of an interactive transaction. */
+  get hasTransaction(): boolean {
+    return this.#executor.isOpen || this.#speculation.hasTransactions;
   }
 
   get holder(): Holder | null {
@@ -460,8 +489,10 @@ export class SqlEngine {
     // As when it ran speculatively, even if the node that proposed it had not learned of this version.
     if (script.precondition !== undefined) this.#connection.rules = this.#rules;
     const outcome = this.#executor.script(script, write);
-    if (outcome.status === 'done' && script.precondition !== undefined)
+    if (outcome.status === 'done' && script.precondition !== undefined) {
       this.#setVersion(script.precondition.id);
+      this.#speculation.applied(script.precondition.id);
+    }
     return packOutcome(outcome);
   }
 

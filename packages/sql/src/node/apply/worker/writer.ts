@@ -1,13 +1,23 @@
 /** The writer thread. It is separate, so that a long statement never delays the heartbeats of the node. */
 import type { MainFile } from '../../integrity/worker/checksum-recovery.ts';
 import { resultCodeOf } from '../../sqlite/driver.ts';
-import { type ApplyOptions, SqlEngine } from './engine.ts';
+import { type ApplyOptions, type EngineState, SqlEngine } from './engine.ts';
 import { checkStructure, hasComputedIndexes, isFileError } from '../../files/file-inspection.ts';
 import { type HolderMark, longTransactionMs, type WriterCalls } from '../../threads/messages.ts';
-import { type PinnedPages, PageChecksums } from '../../integrity/worker/page-checksums.ts';
+import { type PinnedPages, PageChecksums, type Pins } from '../../integrity/worker/page-checksums.ts';
 import { sampleRows } from '../../integrity/worker/row-scan.ts';
 import { VerificationBudget } from '../../integrity/verification-budget.ts';
 import type { WorkerPorts } from '../../worker-ports.ts';
+
+/** With this and the files, another thread can continue as the writer: see `writer-pool.ts`. */
+export interface WriterState extends EngineState {
+  readonly pins: Pins;
+}
+
+interface Open {
+  readonly engine: SqlEngine;
+  readonly checksums: PageChecksums;
+}
 
 export class Writer implements WriterCalls {
   readonly #file: MainFile;
@@ -15,11 +25,22 @@ export class Writer implements WriterCalls {
   readonly #ports: WorkerPorts;
   readonly #budget: VerificationBudget;
   /** Null before `start`, and after `close`. */
-  #open: { readonly engine: SqlEngine; readonly checksums: PageChecksums } | null = null;
+  #open: Open | null = null;
+  /** Of the previous writer, until this one has opened the database. */
+  #inherited: WriterState | null;
   /** The work that the next batch rolls back. */
   #speculatedMs = 0;
+  /** Identifies the result of `changedState`. */
+  #reported: readonly unknown[] = [];
 
-  constructor(file: MainFile, applying: ApplyOptions | undefined, ports: WorkerPorts) {
+  /** @param inherited with it, the first call opens the database, and there is no `start`. */
+  constructor(
+    file: MainFile,
+    applying: ApplyOptions | undefined,
+    ports: WorkerPorts,
+    inherited: WriterState | null = null,
+  ) {
+    this.#inherited = inherited;
     this.#ports = ports;
     this.#budget = new VerificationBudget(ports.clock);
     this.#file = file;
@@ -31,13 +52,37 @@ export class Writer implements WriterCalls {
     return holder && { id: holder.id, timeoutMs: holder.timeoutMs };
   }
 
+  get hasTransaction(): boolean {
+    return this.#open?.engine.hasTransaction === true;
+  }
+
   start(): void {
-    const checksums = new PageChecksums(this.#file);
-    this.#open = {
-      checksums,
-      engine: new SqlEngine(this.#file.path, this.#applying, checksums, this.#ports),
-    };
-    this.#engine.wal.truncate(0);
+    this.#openFiles().engine.wal.truncate(0);
+  }
+
+  /** To be called when it is suspended. @returns null if the state is the same as the last time. */
+  changedState(): WriterState | null {
+    if (this.#open === null) return null;
+    const { engine, checksums } = this.#open;
+    const state = { ...engine.state, pins: checksums.pins };
+    const { schemaEpoch, appliedParts, pins, speculation } = state;
+    const version = [schemaEpoch, engine.mark, appliedParts.size, pins.size, speculation.transactions.size];
+    const isSame =
+      speculation.transactions.size === 0 && version.every((value, at) => value === this.#reported[at]);
+    this.#reported = version;
+    return isSame ? null : state;
+  }
+
+  /** The next result of `changedState` is not null. */
+  forgetReported(): void {
+    this.#reported = [];
+  }
+
+  /** Closes the connection and writes nothing, because another thread is the writer now. */
+  abandon(): void {
+    const open = this.#open;
+    this.#open = null;
+    open?.engine.close();
   }
 
   restore(): ReturnType<WriterCalls['restore']> {
@@ -132,8 +177,8 @@ export class Writer implements WriterCalls {
   }
 
   close(): void {
-    if (this.#open === null) return;
-    const { engine, checksums } = this.#open;
+    if (this.#open === null && this.#inherited === null) return;
+    const { engine, checksums } = this.#opened;
     this.#open = null;
     checksums.close();
     try {
@@ -145,12 +190,23 @@ export class Writer implements WriterCalls {
   }
 
   get #engine(): SqlEngine {
-    if (this.#open === null) throw new Error('it is closed');
-    return this.#open.engine;
+    return this.#opened.engine;
   }
 
   get #checksums(): PageChecksums {
-    if (this.#open === null) throw new Error('it is closed');
-    return this.#open.checksums;
+    return this.#opened.checksums;
+  }
+
+  get #opened(): Open {
+    if (this.#open !== null) return this.#open;
+    if (this.#inherited === null) throw new Error('it is closed');
+    return this.#openFiles(this.#inherited);
+  }
+
+  #openFiles(state?: WriterState): Open {
+    const checksums = new PageChecksums(this.#file, state?.pins);
+    const engine = new SqlEngine(this.#file.path, this.#applying, checksums, this.#ports, state);
+    this.#inherited = null;
+    return (this.#open = { engine, checksums });
   }
 }

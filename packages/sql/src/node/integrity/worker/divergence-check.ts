@@ -38,10 +38,11 @@ export class DivergenceCheck {
   readonly #connection: Connection;
   #progress: Progress;
   /** Checksums of complete blocks since the start of this process. */
-  readonly #sums = new Map<number, number>();
+  readonly #sums: Map<number, number>;
   #newest: CopyMark | null = null;
 
-  constructor(connection: Connection, appliedIndex: number) {
+  constructor(connection: Connection, appliedIndex: number, sums?: ReadonlyMap<number, number>) {
+    this.#sums = new Map(sums);
     this.#connection = connection;
     const isNew = Number(appliedIndex === 0);
     const start = { block: blockOf(appliedIndex), sum: 0, whole: isNew, walking: isNew, ...firstTable };
@@ -51,6 +52,10 @@ export class DivergenceCheck {
     // So that there is something to restore, even if the first batch is rolled back.
     this.#connection.run("INSERT INTO _cluster_copy VALUES (1, 0, 0, 0, 0, '', 0)");
     this.store();
+  }
+
+  get sums(): ReadonlyMap<number, number> {
+    return this.#sums;
   }
 
   get newest(): CopyMark | null {

@@ -39,9 +39,12 @@ export interface PinnedPages {
 /** A snapshot that is being read. */
 interface Pin {
   readonly descriptor: number;
-  /** 1 for each page that has been copied. */
+  /** 1 for each page that has been copied. It is shared memory, so that another thread can continue. */
   readonly isCopied: Uint8Array;
 }
+
+/** By the path of the snapshot's file. */
+export type Pins = ReadonlyMap<string, Pin>;
 
 const schemaVersionOffset = 40;
 
@@ -50,20 +53,36 @@ export class PageChecksums {
   readonly #walPath: string;
   readonly #stored: ChecksumFile;
   #known!: Checksums;
+  /** Whether they are those of another thread, which may include any number of the frames. */
+  #isAsStored: boolean;
   /** How much of the WAL the checksums include. */
   #position: WalPosition | null = null;
   /** The latest frames of the pages that a checkpoint has yet to copy. Their content in the main file is unknown. */
   readonly #inWal = new Map<number, number>();
   /** The last commit, until the checksums include it. */
   #commit: Commit | null = null;
-  readonly #pins = new Map<string, Pin>();
+  readonly #pins: Map<string, Pin>;
 
-  /** Verifies the whole database. @throws CorruptFile */
-  constructor(file: MainFile) {
+  /**
+   * Verifies the whole database, unless it continues the work of another thread. That one has stored the checksums before each
+   * checkpoint, so they lack only frames that are still in the WAL, which is read when they are needed.
+   * @param pins of that thread.
+   * @throws CorruptFile
+   */
+  constructor(file: MainFile, pins?: Pins) {
     this.#file = file;
     this.#walPath = `${file.path}-wal`;
     this.#stored = new ChecksumFile(file.path);
-    this.#reset(recover(file, readChecksums(file.path)));
+    this.#pins = new Map(pins);
+    const stored = readChecksums(file.path);
+    if (pins !== undefined) this.#checkIdentity();
+    this.#isAsStored = pins !== undefined && stored !== null;
+    if (stored !== null && this.#isAsStored) this.#known = stored;
+    else this.#reset(recover(file, stored));
+  }
+
+  get pins(): Pins {
+    return this.#pins;
   }
 
   get pageCount(): number {
@@ -124,7 +143,8 @@ export class PageChecksums {
     this.#checkIdentity();
     this.#recovering(() => this.#readCommits());
     const { ofPages, pageBytes } = this.#known;
-    const pin = { descriptor: openSync(path, 'w', 0o600), isCopied: new Uint8Array(ofPages.length) };
+    const isCopied = new Uint8Array(new SharedArrayBuffer(ofPages.length));
+    const pin = { descriptor: openSync(path, 'w', 0o600), isCopied };
     this.#pins.set(path, pin);
     const page = Buffer.allocUnsafe(pageBytes);
     if (this.#inWal.size > 0)
@@ -203,12 +223,13 @@ export class PageChecksums {
       if (this.#differs(page, checksum)) suspects.set(page, checksum);
       for (const pin of this.#pins.values()) preserve(pin, page, bytes);
     }
-    const mismatches = unexplained(suspects, [], frames);
+    const mismatches = unexplained(suspects, this.#isAsStored ? ofPages : [], frames);
     if (mismatches.length > 0) throw mismatchIn(mismatches);
   }
 
   #include({ first, pages, checksums, pageCount, end }: WalFrames): void {
     this.#position = end;
+    this.#isAsStored = false;
     if (first === 0) this.#inWal.clear();
     if (pageCount === null) return;
     const { ofPages } = this.#known;

@@ -22,8 +22,13 @@ export function serve(data: ThreadData, ports: WorkerPorts): (request: Request) 
   return byConnection(serveFile(data, ports), (path) => serveFile({ ...data, path }, ports));
 }
 
-function serveFile(data: ThreadData, ports: WorkerPorts): (request: Request) => Reply {
-  let thread: ReturnType<typeof open> | undefined;
+/** @param writer to use instead of a new one. */
+export function serveFile(
+  data: ThreadData,
+  ports: WorkerPorts,
+  writer?: Writer,
+): (request: Request) => Reply {
+  let thread: ReturnType<typeof open> | undefined = writer;
   // The first request opens the file, so that its reply tells if that is corrupt.
   const run = ({ call, args }: Request): unknown => {
     if (call !== 'close' && call !== 'shrink') thread ??= open(data, ports);

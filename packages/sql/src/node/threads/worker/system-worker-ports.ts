@@ -8,7 +8,7 @@ import { DatabaseFile } from '../../sqlite/driver.ts';
 export const systemWorkerPorts: WorkerPorts = {
   clock: { nowMs: () => performance.now() },
   wallClock: { nowMs: () => Date.now() },
-  connect: (path) => new DatabaseFile(path, { timeout: 60_000 }),
+  connect: (path, options) => new DatabaseFile(path, { ...options, timeout: 60_000 }),
   freeBytes: (directory) => {
     try {
       // As `diskSpaceOf()`, whose entry point is too large for a thread.

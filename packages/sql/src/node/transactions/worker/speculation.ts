@@ -74,6 +74,13 @@ interface Transaction extends Omit<Opening, 'version'> {
   version: number | null;
   /** Its script, once it is sealed. */
   script: Script | null;
+  isApplied: boolean;
+}
+
+/** What a suspended speculation needs to continue on another connection. */
+export interface SpeculationState {
+  readonly transactions: ReadonlyMap<number, Transaction>;
+  readonly pending: readonly Script[];
 }
 
 const conflict: Conflict = { status: 'conflict' };
@@ -83,16 +90,41 @@ export class Speculation {
   readonly #executor: Executor;
   readonly #appliedVersion: () => number;
   readonly #appliedRules: () => number;
-  readonly #transactions = new Map<number, Transaction>();
+  readonly #transactions: Map<number, Transaction>;
   /** Each has the previous one's id as its precondition. */
-  #pending: Script[] = [];
+  #pending: Script[];
   /** What the open SQLite transaction contains: the pending scripts, and the steps of `top`. Null: there is none. */
   #loaded: { readonly foreignKeys: ForeignKeys; top: Transaction | null } | null = null;
 
-  constructor(executor: Executor, appliedVersion: () => number, appliedRules: () => number) {
+  constructor(
+    executor: Executor,
+    appliedVersion: () => number,
+    appliedRules: () => number,
+    state?: SpeculationState,
+  ) {
+    this.#transactions = new Map(state?.transactions);
+    this.#pending = [...(state?.pending ?? [])];
     this.#executor = executor;
     this.#appliedVersion = appliedVersion;
     this.#appliedRules = appliedRules;
+  }
+
+  /** It leaves out the transactions that are over. */
+  get state(): SpeculationState {
+    const open = [...this.#transactions].filter(([, { isApplied }]) => !isApplied);
+    return { transactions: new Map(open), pending: this.#pending };
+  }
+
+  /** Whether a transaction may still need its history. */
+  get hasTransactions(): boolean {
+    for (const { isApplied } of this.#transactions.values()) if (!isApplied) return true;
+    return false;
+  }
+
+  /** To be called when the script with this id has been applied. The end of its transaction is only reported with the next statement. */
+  applied(id: number): void {
+    for (const transaction of this.#transactions.values())
+      if (transaction.script?.precondition?.id === id) transaction.isApplied = true;
   }
 
   /** @param isAdmitted whether the step may run even if its plan does not bound its run time. */
@@ -165,7 +197,8 @@ export class Speculation {
   /** Makes the transaction the top of the open SQLite transaction. Null: a conflict has ended it. */
   #resume({ transaction: id, opening, earlier, committed = [] }: SpeculationCall): Transaction | null {
     for (const other of committed) this.#transactions.delete(other);
-    if (opening !== undefined) this.#transactions.set(id, { ...opening, history: [], script: null });
+    if (opening !== undefined)
+      this.#transactions.set(id, { ...opening, history: [], script: null, isApplied: false });
     const transaction = this.#transactions.get(id);
     // A snapshot has replaced the database.
     if (transaction === undefined) return null;
