@@ -110,7 +110,7 @@ export class SimulatedPorts implements SqlPorts {
 
   readonly sharedWriters: SharedWriterPorts = {
     cores: 2,
-    dedicatedMax: 1,
+    dedicatedMax: 0,
     startThread: (data) =>
       new SimulatedThread<WritersRequest, WritersReply>(
         serveWriters(data, this),

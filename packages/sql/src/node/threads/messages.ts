@@ -4,10 +4,9 @@ import type { Write } from '../../commands.ts';
 import type { SqlFailure, SqlResult } from '../../results.ts';
 import type { Counters, DescribeStep, Precondition, Script, SqlStep, Step } from '../../script.ts';
 import type { Batch } from '../apply/batch-parts.ts';
-import type { Applied, ApplyOptions, SessionRow } from '../apply/worker/engine.ts';
-import type { WriterState } from '../apply/worker/writer.ts';
+import type { Applied, ApplyOptions, EngineState, SessionRow } from '../apply/worker/engine.ts';
 import type { ComparisonStatus } from '../integrity/comparison-commands.ts';
-import type { PinnedPages } from '../integrity/worker/page-checksums.ts';
+import type { PinnedPages, Pins } from '../integrity/worker/page-checksums.ts';
 import type { Rehearsed } from '../transactions/worker/rehearsal.ts';
 import type { Sealed, Speculated, SpeculationCall } from '../transactions/worker/speculation.ts';
 
@@ -143,6 +142,11 @@ export interface WritersData {
   /** The number of requests that it has finished: an `Int32Array` of one. */
   readonly finished: SharedArrayBuffer;
   readonly gate?: SharedArrayBuffer;
+}
+
+/** With this and the files, another thread can continue as the writer: see `writer-pool.ts`. */
+export interface WriterState extends EngineState {
+  readonly pins: Pins;
 }
 
 /** The right of one thread to run the calls of one database. */

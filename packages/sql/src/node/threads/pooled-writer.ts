@@ -11,10 +11,16 @@
  */
 import { EventEmitter } from 'node:events';
 import { describeError } from '@cluster/core';
-import type { WriterState } from '../apply/worker/writer.ts';
 import type { DatabaseFile } from '../sqlite/driver.ts';
 import type { WorkerPorts } from '../worker-ports.ts';
-import { type CallReport, nextCount, type Reply, type Request, type ThreadData } from './messages.ts';
+import {
+  type CallReport,
+  nextCount,
+  type Reply,
+  type Request,
+  type ThreadData,
+  type WriterState,
+} from './messages.ts';
 import type { WriterThread } from './writer-thread.ts';
 import type { ThreadPort } from './thread.ts';
 

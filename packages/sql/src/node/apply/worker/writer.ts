@@ -1,18 +1,18 @@
 /** The writer thread. It is separate, so that a long statement never delays the heartbeats of the node. */
 import type { MainFile } from '../../integrity/worker/checksum-recovery.ts';
 import { resultCodeOf } from '../../sqlite/driver.ts';
-import { type ApplyOptions, type EngineState, SqlEngine } from './engine.ts';
+import { type ApplyOptions, SqlEngine } from './engine.ts';
 import { checkStructure, hasComputedIndexes, isFileError } from '../../files/file-inspection.ts';
-import { type HolderMark, longTransactionMs, type WriterCalls } from '../../threads/messages.ts';
-import { type PinnedPages, PageChecksums, type Pins } from '../../integrity/worker/page-checksums.ts';
+import {
+  type HolderMark,
+  longTransactionMs,
+  type WriterCalls,
+  type WriterState,
+} from '../../threads/messages.ts';
+import { type PinnedPages, PageChecksums } from '../../integrity/worker/page-checksums.ts';
 import { sampleRows } from '../../integrity/worker/row-scan.ts';
 import { VerificationBudget } from '../../integrity/verification-budget.ts';
 import type { WorkerPorts } from '../../worker-ports.ts';
-
-/** With this and the files, another thread can continue as the writer: see `writer-pool.ts`. */
-export interface WriterState extends EngineState {
-  readonly pins: Pins;
-}
 
 interface Open {
   readonly engine: SqlEngine;
