@@ -34,6 +34,7 @@ export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {
       expected: `a Map of up to ${annotationsMax} ASCII names to non-negative integers`,
     },
     fromIndex: rules.whole(1),
+    cacheBytes: rules.whole(0),
     // Rules for the functions that open directories, and for the objects that the application supplies.
     dataDir: rules.name,
     dataDirs: names,
@@ -60,6 +61,7 @@ export const calls = new CallChecks('RAFT_ARGUMENT_INVALID', {
     channelOver: { typeId: rules.whole(1) },
     barrier: waitRules,
     applied: { bytesMax: rules.whole(1) },
+    readApplied: { bytesMax: rules.whole(1) },
     read: { ...waitRules, consistency: rules.oneOf(['linearizable', 'lease']), staleMsMax: rules.timeoutMs },
     transferLeadership: waitRules,
     snapshot: { signal: rules.signal },

@@ -12,6 +12,13 @@ export const copyOf = (bytes: Uint8Array): Uint8Array => Uint8Array.prototype.sl
 /** As `copyOf`, but never a Buffer. */
 export const plainCopyOf = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
 
+/** A copy of a typed array that is longer by a quarter, and by at least 16 items. */
+export function grown<T extends Uint32Array | Float64Array>(array: T, type: new (length: number) => T): T {
+  const larger = new type(array.length + Math.max(16, array.length >> 2));
+  larger.set(array);
+  return larger;
+}
+
 export class ByteWriter {
   #bytes: Uint8Array;
   #view: DataView;

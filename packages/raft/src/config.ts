@@ -328,6 +328,18 @@ export const walConfigSchema = z.strictObject({
       unit: 'bytes',
       advice: 'The maximum size of a group commit. A single larger write is still accepted.',
     }),
+  cacheBytes: z
+    .int()
+    .min(0)
+    .optional()
+    .describe(
+      'The memory for the applied entries of all groups in this log. Further entries are evicted, and read from the disk when needed. Default: no limit; for the shards of a manager, 32 MiB together.',
+    )
+    .meta({
+      unit: 'bytes',
+      advice:
+        'It does not affect compaction. With it, use `Raft.readApplied()` in place of `Raft.applied()`.',
+    }),
 });
 
 /** The settings of the write-ahead log, with every default filled in. */

@@ -21,6 +21,8 @@ export const raftErrors = {
     'The storage engine has data that was not written through the Raft log, or that an import would omit. It was left untouched.',
   RAFT_ENGINE_UNAVAILABLE:
     'The storage engine serves no reads: it is closed, has failed or is installing a snapshot.',
+  RAFT_ENTRY_EVICTED:
+    'The entry is in the Raft log, but not in memory. `readApplied()` reads it from the disk.',
   RAFT_FOLDER_NOT_EMPTY: 'The target directory of the restore is not empty.',
   RAFT_GROUP_DELETED:
     'The Raft group was deleted on this node: `voters` cannot bootstrap it again, or its deletion has not finished.',

@@ -256,6 +256,23 @@ export const changesGone = (groupId: number, fromIndex: number, firstIndex: numb
     retry: 'useless',
   });
 
+export const entryEvicted = (groupId: number, index: number): ClusterError =>
+  new ClusterError({
+    code: 'RAFT_ENTRY_EVICTED',
+    fault: 'caller',
+    message: `Entry ${index} of Raft group ${groupId} has been evicted from memory.`,
+    advice: 'With `wal.cacheBytes` or the port `logCache`, use readApplied() in place of applied().',
+    retry: 'useless',
+  });
+
+export const entriesNotStored = (groupId: number, from: number, to: number): ClusterError =>
+  new ClusterError({
+    code: 'RAFT_ARGUMENT_INVALID',
+    fault: 'caller',
+    message: `The log of Raft group ${groupId} does not hold the entries ${from} to ${to}.`,
+    advice: 'Read only durable entries that have not been compacted or truncated.',
+  });
+
 export const commandTooLarge = (bytes: number, max: number): ClusterError =>
   new ClusterError({
     code: 'RAFT_COMMAND_TOO_LARGE',

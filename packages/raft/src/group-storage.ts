@@ -12,6 +12,7 @@ import { deletionUnfinished } from './errors.ts';
 import { originDigits, originOf } from './core/origin.ts';
 import { logName } from './event-bodies.ts';
 import type { LogStorage, RecoveredLog, SnapshotStorage } from './ports.ts';
+import { lastEntryOf } from './recovered-log.ts';
 import { SnapshotFence } from './snapshots/fence.ts';
 import type { SnapshotFiles } from './snapshots/snapshot-files.ts';
 import { decodeStorages } from './storages-codec.ts';
@@ -89,10 +90,12 @@ export class GroupStorage {
   *positionOf(groupId: number): Task<StoredPosition> {
     const { log } = this.#options;
     try {
-      const stored = yield* wait<RecoveredLog>((done) => log.recover(groupId, done));
+      const stored = yield* wait<RecoveredLog>((done) =>
+        log.recover(groupId, done, { acceptsOutline: true }),
+      );
       const { base, entries, hardState, loss, storage } = stored;
       const named = entries.findLast(({ kind, command }) => kind === 'noop' && decodeStorages(command));
-      const lastIndex = base.index + entries.length;
+      const { index: lastIndex, term: lastTerm } = lastEntryOf(stored);
       const id = logName(storage?.log || ((named && decodeStorages(named.command)?.log) ?? 0));
       const origin = storage?.origin ?? 0;
       return {
@@ -103,7 +106,7 @@ export class GroupStorage {
         term: hardState.term,
         commitIndex: base.index,
         lastIndex,
-        lastTerm: (entries.at(-1) ?? base).term,
+        lastTerm,
         isEmpty: lastIndex === 0 && (loss ?? storage?.loss) === undefined,
       };
     } finally {

@@ -52,13 +52,20 @@ function call<T>(
   }
 }
 
-export const guardedLog = (storage: LogStorage): LogStorage => ({
-  recover: (groupId, done) => call((next) => storage.recover(groupId, next), done, logFailed),
+/** @param readsBack whether the storage's `read` is used. */
+export const guardedLog = (storage: LogStorage, readsBack = false): LogStorage => ({
+  recover: (groupId, done, ...options) =>
+    call((next) => storage.recover(groupId, next, ...options), done, logFailed),
   write: (groupId, write, done) => call((next) => storage.write(groupId, write, next), done, logFailed),
   ...(storage.repair && {
-    repair: (groupId, mayDiscard, done) =>
-      call((next) => storage.repair?.(groupId, mayDiscard, next), done, logFailed),
+    repair: (groupId, mayDiscard, done, ...options) =>
+      call((next) => storage.repair?.(groupId, mayDiscard, next, ...options), done, logFailed),
   }),
+  ...(readsBack &&
+    storage.read && {
+      read: (groupId, from, to, done) =>
+        call((next) => storage.read?.(groupId, from, to, next), done, logFailed),
+    }),
 });
 
 const failed = (cause: unknown): ClusterError => storageFailed('The snapshot storage failed', cause);

@@ -46,17 +46,20 @@ export {
   type OpenGroup,
   type StoredPosition,
 } from './group-storage.ts';
+export { LogCache, type LogCacheShare } from './log-cache.ts';
 export { MemoryLogStorage } from './memory-storage.ts';
 export type {
   ApplyBatch,
   ByteSource,
   CompactionMeta,
   ChannelLinks,
+  LogOutline,
   LogStorage,
   LogWrite,
   RaftChannel,
   RaftPorts,
   RecoveredLog,
+  RecoverOptions,
   SimpleStateMachine,
   SnapshotStorage,
   StateImages,

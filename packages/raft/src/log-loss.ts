@@ -9,7 +9,7 @@ import type { RaftConfig } from './config.ts';
 import { type LogLoss, worstLoss } from './core/storages.ts';
 import type { SnapshotMeta } from './core/types.ts';
 import { logBehindStateMachine } from './errors.ts';
-import type { LogStorage, RecoveredLog } from './ports.ts';
+import type { LogStorage, RecoveredLog, RecoverOptions } from './ports.ts';
 import { lastIndexOf, noState, type RecoveredState } from './state-recovery.ts';
 import { knownVoters } from './storage-validation.ts';
 
@@ -24,11 +24,17 @@ const canBeRefilled = (log: RecoveredLog, snapshot: SnapshotMeta | null, config:
 export const mayHavePeers = (log: RecoveredLog, snapshot: SnapshotMeta | null, config: RaftConfig): boolean =>
   canBeRefilled(log, snapshot, config) || knownVoters(log, snapshot, config).length === 0;
 
+/** A replica that reads entries back does not load the commands. */
+const optionsFor = (storage: LogStorage): [RecoverOptions?] =>
+  storage.read ? [{ acceptsOutline: true }] : [];
+
 /** Reads the log. Only corruption is returned as an error, so that it can be repaired once the snapshot is known. */
 export function* readLog(storage: LogStorage, groupId: number): Task<Outcome<RecoveredLog>> {
   return yield* wait<Outcome<RecoveredLog>>((done) =>
-    storage.recover(groupId, (read) =>
-      done(read.ok || read.error.code === 'RAFT_LOG_DAMAGED' ? { ok: true, value: read } : read),
+    storage.recover(
+      groupId,
+      (read) => done(read.ok || read.error.code === 'RAFT_LOG_DAMAGED' ? { ok: true, value: read } : read),
+      ...optionsFor(storage),
     ),
   );
 }
@@ -42,7 +48,9 @@ export function* repairLog(
 ): Task<RecoveredLog> {
   const mayDiscard = (intact: RecoveredLog): boolean => canBeRefilled(intact, snapshot, config);
   const log = yield* wait<RecoveredLog>((done) =>
-    read.ok || storage.repair === undefined ? done(read) : storage.repair(config.groupId, mayDiscard, done),
+    read.ok || storage.repair === undefined
+      ? done(read)
+      : storage.repair(config.groupId, mayDiscard, done, ...optionsFor(storage)),
   );
   // The snapshot may have outlived the record of its term.
   const term = snapshot?.term ?? 0;

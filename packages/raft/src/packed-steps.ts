@@ -22,6 +22,7 @@ const longList = 8;
 const copiedBytesMax = 1024;
 /** The approximate size of a retained object. */
 const objectBytes = 64;
+const numberBytes = 8;
 /** One large step must not keep its memory for ever. */
 const writerBytesMax = 1024 * 1024;
 
@@ -47,6 +48,7 @@ const entries: List<Entry> = {
 const lists: Readonly<Record<string, List | undefined>> = {
   persist: entries,
   append: entries,
+  ENTRIES_READ: entries,
   apply: {
     name: 'entries',
     write: (to, entry: AppliedEntry, at) => to.number(entry.index).number(entry.term).body(entry, at),
@@ -113,7 +115,8 @@ function itemsIn(part: Part): readonly never[] {
   return name === undefined ? none : (Reflect.get(content, name) as readonly never[]);
 }
 
-const isLong = (part: Part): boolean => itemsIn(part).length >= longList;
+const isLong = (part: Part): boolean =>
+  itemsIn(part).length >= longList || (part.type === 'START' && part.evicted !== undefined);
 
 function withItems(part: Part, { name }: List, items: readonly unknown[]): Part {
   const content: Record<string, unknown> = { ...contentOf(part) };
@@ -125,6 +128,7 @@ function withItems(part: Part, { name }: List, items: readonly unknown[]): Part 
 function bytesIn(part: Part): number {
   const content = contentOf(part);
   if ('bytes' in content && content.bytes instanceof Uint8Array) return content.bytes.length;
+  if (content.type === 'START' && content.evicted) return numberBytes * content.evicted.commandBytes.length;
   if (content.type === 'proposed')
     return content.verdict.status === 'applied' ? content.verdict.result.length : 0;
   const items: readonly { readonly command?: Uint8Array }[] = itemsIn(part);

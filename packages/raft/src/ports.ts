@@ -13,8 +13,9 @@ import type {
   Tracer,
   WallClock,
 } from '@cluster/core';
-import type { Entry, HardState, LogBase, SnapshotId, SnapshotMeta } from './core/types.ts';
+import type { Entry, HardState, LogBase, SessionKey, SnapshotId, SnapshotMeta } from './core/types.ts';
 import type { LogLoss, StorageRecord } from './core/storages.ts';
+import type { LogCache } from './log-cache.ts';
 import type { SnapshotRateLimiter } from './snapshots/rate-limiter.ts';
 
 /**
@@ -78,14 +79,31 @@ export interface SimpleStateMachine {
   restore(bytes: Uint8Array): unknown;
 }
 
+/** The entries of a log after its base, without their commands. */
+export interface LogOutline {
+  readonly lastIndex: number;
+  termAt(index: number): number;
+  /** The length of the entry's `command`. */
+  commandBytesAt(index: number): number;
+  sessionAt(index: number): SessionKey | null;
+}
+
+/** How a log is recovered. */
+export interface RecoverOptions {
+  /** The storage may return an `outline`, because the caller gets the commands from `read`. */
+  readonly acceptsOutline?: boolean;
+}
+
 /** What a log held when it was opened. */
 export interface RecoveredLog {
   /** `{ term: 0, vote: null }` for a new group. */
   readonly hardState: HardState;
   /** The last compacted entry; `{ index: 0, term: 0 }` if the log was never compacted. */
   readonly base: LogBase;
-  /** All entries after the base, without a gap. */
+  /** All entries after the base, without a gap. With `outline`, only those whose kind is not `command`. */
   readonly entries: readonly Entry[];
+  /** Only if the caller accepts it. */
+  readonly outline?: LogOutline;
   /**
    * The latest storage identity record; null for a new storage, or one from a release without it. A storage that does
    * not persist the record omits this field. A rollback to an older copy is then not detected.
@@ -115,17 +133,29 @@ export interface LogWrite {
 /** Stores the logs of one or several groups. */
 export interface LogStorage {
   /** Returns what a group's log holds. Called once for each group, before its first write. */
-  recover(groupId: number, done: Done<RecoveredLog>): void;
+  recover(groupId: number, done: Done<RecoveredLog>, options?: RecoverOptions): void;
   /**
    * Called after `recover` has failed with `RAFT_LOG_DAMAGED`. If `mayDiscard` accepts the intact part of the log, discards
    * the rest and completes like `recover`, with a `loss`. Otherwise it changes nothing, and fails again.
+   * A storage with `read` may pass an outline to `mayDiscard`.
    */
-  repair?(groupId: number, mayDiscard: (intact: RecoveredLog) => boolean, done: Done<RecoveredLog>): void;
+  repair?(
+    groupId: number,
+    mayDiscard: (intact: RecoveredLog) => boolean,
+    done: Done<RecoveredLog>,
+    options?: RecoverOptions,
+  ): void;
   /**
    * Completes when this write and all earlier ones are durable. Writes complete in order. After an error, every later
    * write must fail.
    */
   write(groupId: number, write: LogWrite, done: Done<void>): void;
+  /**
+   * Returns the durable entries from `from` to `to`, both included. It must fail rather than return other bytes than were written.
+   * Reads may overlap with each other and with writes. If a write removes any of the entries meanwhile, the result is ignored.
+   * Any other error stops the replica. Without this method, or without the port `logCache`, the whole log stays in memory.
+   */
+  read?(groupId: number, from: number, to: number, done: Done<readonly Entry[]>): void;
 }
 
 /** A snapshot on the disk. */
@@ -183,6 +213,11 @@ export interface RaftPorts {
   readonly snapshots?: SnapshotStorage | undefined;
   /** Replicas with the same limiter share `snapshotBytesPerSecondTotalMax`. Without it, only the transfers of this replica do. */
   readonly snapshotLimiter?: Pick<SnapshotRateLimiter, 'schedule'> | undefined;
+  /**
+   * Limits the applied commands in the memory of all replicas that share it, if their `storage` has `read`. Use `readApplied()` in
+   * place of `applied()` then.
+   */
+  readonly logCache?: Pick<LogCache, 'join'> | undefined;
   /** Seed of the random election timeouts. It has to differ between nodes. */
   readonly seed: number;
   /**

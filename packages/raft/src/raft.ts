@@ -55,7 +55,9 @@ export class Raft {
     this.#replica = replica;
     this.#onStop = onStop;
     const { groupId } = replica.config;
-    this.#applied = new AppliedLog(replica.core, groupId);
+    this.#applied = new AppliedLog(replica.core, groupId, (from, to) =>
+      toPromise((done) => replica.readEntries(from, to, done)),
+    );
     this.#hub = new EventHub({
       logger: replica.logger,
       onOverflow: (dropped) => ({ type: 'Overflow', groupId, dropped }),
@@ -231,11 +233,24 @@ export class Raft {
    * retains the last `logTailEntries` entries before a snapshot.
    *
    * @param options `bytesMax` limits the page size; default 1 MiB. A larger command is returned alone.
-   * @throws ClusterError `RAFT_CHANGES_GONE`, `RAFT_ARGUMENT_INVALID`
+   * @throws ClusterError `RAFT_CHANGES_GONE`, `RAFT_ARGUMENT_INVALID`; with a `logCache`, also `RAFT_ENTRY_EVICTED`
    */
   applied(fromIndex: number, options: { readonly bytesMax?: number } = {}): AppliedCommands {
     calls.check('applied', { fromIndex }, options);
     return this.#applied.read(fromIndex, options.bytesMax ?? 1024 * 1024);
+  }
+
+  /**
+   * Like {@link Raft.applied}, but reads evicted entries from the disk. A page may be smaller than `bytesMax`.
+   *
+   * @throws ClusterError `RAFT_CHANGES_GONE`, `RAFT_ARGUMENT_INVALID`, `RAFT_LOG_DAMAGED`, `RAFT_STORAGE_FAILED`, `RAFT_STOPPED`
+   */
+  async readApplied(
+    fromIndex: number,
+    options: { readonly bytesMax?: number } = {},
+  ): Promise<AppliedCommands> {
+    calls.check('readApplied', { fromIndex }, options);
+    return this.#applied.readBack(fromIndex, options.bytesMax ?? 1024 * 1024);
   }
 
   status(): RaftStatus {

@@ -12,6 +12,7 @@ import {
   Prng,
   runTask,
   type Task,
+  toPromise,
   wait,
 } from '@cluster/core';
 import { CallbackList, callUser, ClockWatch, guardedLogger, withStandardNames } from '@cluster/core/support';
@@ -40,6 +41,7 @@ import type { RaftConfigInput } from './generated/options.ts';
 import type { MemberChange } from './core/configuration-changes.ts';
 import { hasSoleMember } from './core/configuration.ts';
 import { RaftCore } from './core/raft-core.ts';
+import { readProblem } from './core/read-back.ts';
 import type { Rules } from './core/rules.ts';
 import { encodeRelease } from './core/release-entries.ts';
 import { ownerBytesMax, withPlaceholders } from './core/sessions.ts';
@@ -51,11 +53,12 @@ import {
 } from './core/inputs-and-effects.ts';
 import type { Annotations, StorageRecord } from './core/storages.ts';
 import { heldLog, type HeldState } from './backup/backup.ts';
-import type { Draft, FailureCause, SessionKey, SessionRecord, SnapshotMeta } from './core/types.ts';
+import type { Draft, Entry, FailureCause, SessionKey, SessionRecord, SnapshotMeta } from './core/types.ts';
 import * as errors from './errors.ts';
 import { eventBodyOf, logName, sizeOf } from './event-bodies.ts';
 import { guardedLog, guardedSend, guardedSnapshots } from './guarded-ports.ts';
 import { LinkMonitor } from './link-monitor.ts';
+import type { LogCacheShare } from './log-cache.ts';
 import { mayHavePeers, readLog, reconcile, repairLog } from './log-loss.ts';
 import { Meter, raftMetrics, type RaftMetrics } from './metrics.ts';
 import { openStorage } from './storage-validation.ts';
@@ -69,6 +72,7 @@ import type {
   WithSimpleStateMachine,
 } from './ports.ts';
 import { restorePlaceholders } from './placeholders.ts';
+import { entriesIn, lastEntryOf, startingEntries } from './recovered-log.ts';
 import { recoverSessions } from './session-recovery.ts';
 import { dryRunCompaction } from './snapshots/dry-run.ts';
 import { type AppliedState, noSnapshots, SnapshotExecutor } from './snapshots/executor.ts';
@@ -112,6 +116,7 @@ export class RaftReplica {
   readonly #clockWatch: ClockWatch | null;
   readonly #linkMonitor: LinkMonitor | undefined;
   #stopMonitoring: (() => void) | undefined;
+  #cacheShare: LogCacheShare | undefined;
   #phase: Phase = 'idle';
   #failure: ClusterError | null = null;
   #cause: ClusterError | null = null;
@@ -134,7 +139,7 @@ export class RaftReplica {
     calls.check('Raft.start', { channel, clock, stateMachine, storage });
     this.#ports = ports;
     const stalls = (ports.stalls?.clock ?? clock) === clock ? ports.stalls : undefined;
-    this.#storage = guardedLog(storage);
+    this.#storage = guardedLog(storage, ports.logCache !== undefined);
     this.#send = guardedSend(channel, { log: (level, message, more) => this.#log(level, message, more) });
     this.#afterTurn = ports.afterTurn ?? ((run) => run());
     this.logger = guardedLogger(ports.logger);
@@ -219,6 +224,8 @@ export class RaftReplica {
         return done(outcome);
       }
       this.#phase = 'running';
+      if (this.#storage.read)
+        this.#cacheShare = this.#ports.logCache?.join(() => this.#dispatch({ type: 'EVICT' }));
       this.#dispatch({ ...outcome.value, corruption: outcome.value.corruption ?? this.#startReport });
       if (this.#failure !== null) return done({ ok: false, error: this.#failure });
       this.#cause = null;
@@ -426,9 +433,26 @@ export class RaftReplica {
     const { nodeId, groupId } = this.config;
     const { configuration, currentTerm: term, log } = this.core;
     const head = { groupId, nodeId, voters: configuration.voters, term, index: lastIndex };
-    const held = heldLog(head, log);
+    const held = heldLog(head, log, (from, to) => toPromise((done) => this.readEntries(from, to, done)));
     // A later snapshot would compact the log.
     return this.#snapshots === null ? held : { head, snapshot: null, entries: held.entries };
+  }
+
+  /** Reads applied entries of the log from the storage. Fails with `RAFT_CHANGES_GONE` if they are compacted meanwhile. */
+  readEntries(from: number, to: number, done: Done<readonly Entry[]>): void {
+    const { groupId } = this.config;
+    const { log } = this.core;
+    const finish: Done<readonly Entry[]> = (read) => {
+      const fail = (error: ClusterError): void => done({ ok: false, error });
+      if (from < log.firstIndex) return fail(errors.changesGone(groupId, from, log.firstIndex));
+      if (!read.ok) return fail(this.#phase === 'running' ? read.error : this.#notRunning);
+      const problem = readProblem(log, from, to, read.value);
+      return problem === null ? done(read) : fail(errors.logFailed(problem));
+    };
+    // The group's storage may belong to another replica after this one has stopped.
+    if (this.#phase !== 'running' || this.#storage.read === undefined)
+      done({ ok: false, error: this.#notRunning });
+    else this.#storage.read(groupId, from, to, finish);
   }
 
   /** Changes the membership (thesis 4). Completes when the change is committed. Call it on the leader. */
@@ -598,19 +622,33 @@ export class RaftReplica {
     // If no repair is possible, the start fails with this error.
     this.#cause = cause ?? null;
     const { appliedIndex } = state;
-    const { hardState, base, entries } = log;
+    const { hardState, base } = log;
+    const unapplied = entriesIn(
+      log,
+      appliedIndex,
+      Math.max(covered?.index ?? 0, files.stored?.meta.index ?? 0),
+    );
     const configuration = covered?.configuration ?? null;
     const storages = covered?.storages ?? null;
     // A repair may have installed a snapshot that is older than the latest compaction.
     const installed = {
       appliedIndex,
-      sessions: restorePlaceholders(state, files.stored?.meta ?? null, entries),
+      sessions: restorePlaceholders(state, files.stored?.meta ?? null, unapplied),
     };
-    const restored = { appliedIndex, sessions: restorePlaceholders(installed, covered, entries) };
+    const restored = { appliedIndex, sessions: restorePlaceholders(installed, covered, unapplied) };
     const sessions = this.#completeSessions(restored, log, covered);
     this.#stateMachine.loaded(sessions);
     const own = yield* this.#recordStart(log, files.covered);
-    const restart = { hardState, base, entries, appliedIndex, sessions, snapshot, flushedIndex, corruption };
+    const restart = {
+      hardState,
+      base,
+      ...startingEntries(log),
+      appliedIndex,
+      sessions,
+      snapshot,
+      flushedIndex,
+      corruption,
+    };
     const coveredEntry = covered && { index: covered.index, term: covered.term };
     const wallMs = this.#ports.wallClock?.nowMs();
     const epochWallMs = this.#ports.epochClock?.nowMs();
@@ -628,12 +666,12 @@ export class RaftReplica {
 
   #completeSessions(
     { appliedIndex, sessions }: AppliedState,
-    { base, entries }: RecoveredLog,
+    log: RecoveredLog,
     covered: SnapshotMeta | null,
   ): readonly SessionRecord[] {
     const { index = 0, sessions: inSnapshot = [] } = covered ?? {};
     if (appliedIndex < index) return sessions;
-    const applied = entries.slice(index - base.index, appliedIndex - base.index);
+    const applied = entriesIn(log, index, appliedIndex);
     const recovered = recoverSessions(sessions, inSnapshot, applied, this.config);
     if (recovered === null) return sessions;
     this.#log('warn', 'rebuilt client sessions from the Raft log: the state machine did not restore them', {
@@ -649,7 +687,7 @@ export class RaftReplica {
     const { nodeId, groupId, voters } = this.config;
     const prng = Prng.fromSeed(seed, `${nodeId} ${groupId} ${clock.nowMs()} ${wallClock?.nowMs() ?? ''}`);
     const { own, ignoredVoters } = openStorage(log, snapshot, this.config, prng);
-    this.#isNewSuccessor = own.isSuccessor === true && log.base.index + log.entries.length === 0;
+    this.#isNewSuccessor = own.isSuccessor === true && lastEntryOf(log).index === 0;
     if (ignoredVoters !== null)
       this.#log('warn', 'ignoring `voters`: the stored Raft configuration takes precedence', {
         members: ignoredVoters,
@@ -661,7 +699,7 @@ export class RaftReplica {
       const outlook = this.#isLogIncomplete
         ? 'the vote of this node is restricted until it has caught up'
         : 'there is no other voter to restore them';
-      const lastIndex = log.base.index + log.entries.length;
+      const lastIndex = lastEntryOf(log).index;
       this.#log('error', `Raft log may have lost acknowledged entries: ${outlook}`, {
         loss: own.loss,
         lastIndex,
@@ -718,6 +756,8 @@ export class RaftReplica {
         // A follower's write begins first, at the end of this turn, so that its disk works meanwhile.
         if (this.#writes === 0 || this.core.role === 'leader') return this.#apply(effect);
         return this.#afterTurn(() => this.#apply(effect));
+      case 'readEntries':
+        return this.#readBack(effect);
       case 'respond':
         return this.#calls.respond(effect.ref, effect.answer);
       case 'transferred':
@@ -835,7 +875,15 @@ export class RaftReplica {
     // If this input arrived while another was being handled, the driver has only queued it.
     if (--this.#dispatching > 0) return;
     this.#meter.update(this.core, this.#calls.size);
+    this.#cacheShare?.update(this.core.evictableBytes);
     if (this.core.appliedIndex > appliedIndex) this.#progressListeners.runAll();
+  }
+
+  #readBack({ reader, from, to }: Extract<RaftEffect, { type: 'readEntries' }>): void {
+    this.#storage.read?.(this.config.groupId, from, to, (read) => {
+      const result = read.ok ? { entries: read.value } : { entries: [], error: read.error.message };
+      this.#dispatch({ type: 'ENTRIES_READ', reader, ...result });
+    });
   }
 
   #persist({ sequence, hardState, base, truncateAfter, entries, storage: own }: PersistEffect): void {
@@ -922,6 +970,7 @@ export class RaftReplica {
     this.#failure = error;
     this.#driver.stop();
     this.#stopMonitoring?.();
+    this.#cacheShare?.release();
     this.#throttle?.release();
     this.#snapshots?.stop();
     this.#stateMachine.stop();

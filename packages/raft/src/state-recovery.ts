@@ -7,6 +7,7 @@ import { votersOnly } from './core/configuration.ts';
 import type { LogBase, SnapshotId, SnapshotMeta } from './core/types.ts';
 import * as errors from './errors.ts';
 import type { RecoveredLog, StateMachine } from './ports.ts';
+import { lastEntryOf, termIn } from './recovered-log.ts';
 import type { AppliedState, RecoveredSnapshots, SnapshotExecutor } from './snapshots/executor.ts';
 
 export interface RecoveredState {
@@ -104,13 +105,14 @@ function* restore({
 }
 
 /** The base of a log once it has started. Without an entry that matches `covered`, it begins after that, without entries. */
-function baseAfter({ base, entries }: RecoveredLog, covered: LogBase | null): LogBase {
+function baseAfter(log: RecoveredLog, covered: LogBase | null): LogBase {
+  const { base } = log;
   if (covered === null || covered.index <= base.index) return base;
-  return entries[covered.index - base.index - 1]?.term === covered.term ? base : covered;
+  return termIn(log, covered.index) === covered.term ? base : covered;
 }
 
 /** The last index of a log once it has started. */
 export function lastIndexOf(log: RecoveredLog, covered: LogBase | null): number {
   const base = baseAfter(log, covered);
-  return base === log.base ? base.index + log.entries.length : base.index;
+  return base === log.base ? lastEntryOf(log).index : base.index;
 }

@@ -21,6 +21,7 @@ import {
 import type { SnapshotMeta } from './core/types.ts';
 import { groupDeleted, storageForeign, votersDiffer } from './errors.ts';
 import type { RecoveredLog } from './ports.ts';
+import { lastEntryOf } from './recovered-log.ts';
 import { decodeStorages } from './storages-codec.ts';
 
 export interface OpenedStorage {
@@ -43,7 +44,7 @@ export function openStorage(
   const { nodeId, groupId, voters } = config;
   const stored = log.storage ?? null;
   if (stored !== null && stored.nodeId !== nodeId) throw storageForeign(groupId, stored.nodeId, nodeId);
-  const isEmpty = log.entries.length === 0 && log.base.index === 0 && snapshot === null;
+  const isEmpty = lastEntryOf(log).index === 0 && snapshot === null;
   if (isEmpty && stored?.isSuccessor && voters.length > 0) throw groupDeleted(groupId);
   const mayCorrectVoters = isEmpty && !wouldBootstrapOwnLog(voters, stored?.voters ?? voters);
   const first = mayCorrectVoters ? voters : (stored?.voters ?? voters);

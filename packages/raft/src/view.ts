@@ -46,8 +46,8 @@ function latestEntries({ log }: RaftCore): readonly string[] {
     index <= log.lastIndex;
     index++
   ) {
-    const entry = log.entryAt(index);
-    if (entry !== undefined) shown.push(`${index}@${entry.term} ${entry.kind}`);
+    // Only commands are evicted.
+    shown.push(`${index}@${log.termAt(index)} ${log.entryAt(index)?.kind ?? 'command'}`);
   }
   return shown;
 }

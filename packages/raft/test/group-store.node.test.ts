@@ -34,6 +34,39 @@ async function host(nodeId = 'a', channel = noPeers, dataDir = directory()) {
   return { store, start, dataDir, files: () => readdirSync(join(dataDir, 'snapshots')) };
 }
 
+describe('a group store with `wal.cacheBytes`', () => {
+  it('reads evicted commands back for readApplied() and for a backup without snapshots, also after a restart', async () => {
+    const dataDir = directory();
+    const start = async () => {
+      const store = await openGroupStore({ dataDir, nodeId: 'a', wal: { cacheBytes: 100 } });
+      onTestFinished(() => store.stop());
+      const stateMachine = new Ledger();
+      const raft = await store.start({ nodeId: 'a', voters: ['a'] }, { channel: noPeers, stateMachine });
+      return { store, raft, lines: stateMachine.lines };
+    };
+    const commands = ['one', 'two', 'three'].map((word) => word.padEnd(200));
+    const first = await start();
+    const clientId = await first.raft.openSession(wait);
+    for (const sequence of [1, 2, 1, 3])
+      await first.raft.propose(text(commands[sequence - 1] ?? ''), {
+        ...wait,
+        session: { clientId, sequence },
+      });
+    await first.store.stop();
+    await expect(first.raft.readApplied(1)).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
+
+    const { raft, lines } = await start();
+    await raft.barrier(wait);
+    expect(lines).toEqual(commands);
+    expect(() => raft.applied(1)).toThrow(expect.objectContaining({ code: 'RAFT_ENTRY_EVICTED' }));
+    expect((await raft.readApplied(1)).commands.map(({ command }) => words(command))).toEqual(commands);
+    await expect(raft.readApplied(0)).rejects.toMatchObject({ code: 'RAFT_ARGUMENT_INVALID' });
+    const pieces: Buffer[] = [];
+    for await (const piece of await raft.backup()) pieces.push(Buffer.from(piece));
+    expect(commands.filter((command) => Buffer.concat(pieces).includes(command))).toEqual(commands);
+  });
+});
+
 describe('a group store', () => {
   it('lists its groups, also after it is reopened', async () => {
     const { store, start, dataDir } = await host();

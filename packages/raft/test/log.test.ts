@@ -1,7 +1,8 @@
 /** The in-memory log, which keeps applied entries as bytes, compared with a plain array. */
 import { Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
-import { entryBytes, RaftLog } from '../src/core/log.ts';
+import { entryBytes } from '../src/core/entry-bytes.ts';
+import { RaftLog } from '../src/core/log.ts';
 import type { Entry } from '../src/core/types.ts';
 
 const command = (index: number, bytes: number, term = 1): Entry => ({
@@ -53,11 +54,17 @@ function watchedLog() {
 }
 
 describe('the in-memory log', () => {
-  it.each([1, 2, 3])('behaves like an array under random operations (seed %i)', (seed) => {
+  it.each([
+    [1, false],
+    [2, false],
+    [3, false],
+    [4, true],
+    [5, true],
+  ])('behaves like an array under random operations (seed %i, eviction: %s)', (seed, evicts) => {
     const prng = Prng.fromSeed(seed, 'log');
     let log = new RaftLog();
     let list: Entry[] = [];
-    let [base, applied, term] = [0, 0, 1];
+    let [base, applied, term, stepsWithEvicted] = [0, 0, 1, 0];
     const last = (): number => base + list.length;
     const between = (from: number, to: number): number => from + prng.below(to - from + 1);
     const draw = (index: number): Entry => {
@@ -71,6 +78,7 @@ describe('the in-memory log', () => {
       log.append(entries);
       list.push(...entries);
       log.applied((applied = between(applied, last())));
+      if (evicts && prng.chance(0.3)) log.evict(between(base, applied));
       if (prng.chance(0.2)) {
         list = list.slice(0, between(applied, last()) - base);
         log.truncateAfter(last());
@@ -87,10 +95,15 @@ describe('the in-memory log', () => {
         const checkpoint = log.checkpoint();
         (log = new RaftLog()).restore(checkpoint);
       }
+      if (log.evictedIndex > base) stepsWithEvicted++;
       const from = between(base + 1, last() + 1);
       const wanted = list.slice(from - base - 1);
       expect([log.firstIndex, log.lastIndex]).toEqual([base + 1, last()]);
-      expect(log.slice(from, from + 4, Infinity).map(shown)).toEqual(wanted.slice(0, 5).map(shown));
+      const kept = Math.max(from, log.evictedIndex + 1);
+      expect(log.slice(kept, kept + 4, Infinity).map(shown)).toEqual(
+        wanted.slice(kept - from, kept - from + 5).map(shown),
+      );
+      expect(list.filter((entry) => !log.matches(entry))).toEqual([]);
       expect(log.bytesAfter(from - 1)).toBe(wanted.reduce((sum, entry) => sum + entryBytes(entry), 0));
       expect(list.map(({ index }) => log.termAt(index))).toEqual(list.map((entry) => entry.term));
       expect([log.entryAt(base), log.entryAt(last() + 1), log.termAt(last() + 1)]).toEqual([
@@ -99,7 +112,10 @@ describe('the in-memory log', () => {
         undefined,
       ]);
     }
-    expect(log.checkpoint().entries.map(shown)).toEqual(list.map(shown));
+    const { evicted, entries } = log.checkpoint();
+    const inMemory = list.filter(({ index, kind }) => index > log.evictedIndex || kind !== 'command');
+    expect([...(evicted?.others ?? []), ...entries].map(shown)).toEqual(inMemory.map(shown));
+    expect(stepsWithEvicted > 30).toBe(evicts);
   });
 
   it('releases the objects of applied commands, except for large and recent ones', () => {
@@ -109,11 +125,12 @@ describe('the in-memory log', () => {
     expect(letGo.map(({ index }) => index)).toEqual([1, 2, 4]);
   });
 
-  it('leaves packed commands out of a checkpoint that does not need them', () => {
+  it('leaves packed and evicted commands out of a checkpoint that does not need them', () => {
     const log = new RaftLog();
     const entries = Array.from({ length: 10 }, (_, at) => command(at + 1, 5, at + 1));
     log.append(entries);
     log.applied(10);
+    log.evict(1);
     expect(log.checkpoint(false).entries).toEqual([command(0, 0, 1), command(0, 0, 2), ...entries.slice(2)]);
   });
 

@@ -9,11 +9,14 @@ import { SimulatedMachine } from './support/simulated-machine.ts';
 import {
   damageConformance,
   type DiskHarness,
+  readConformance,
   storageConformance,
   type StorageHarness,
 } from './support/storage-conformance.ts';
 import { TornDisk } from './support/torn-disk.ts';
-import { openWal } from './support/wal.ts';
+import { openIndexedWal, openWal } from './support/wal.ts';
+
+type Open = typeof openIndexedWal;
 
 const cleanUps: (() => void)[] = [];
 afterEach(() => {
@@ -24,40 +27,40 @@ afterEach(() => {
  * @param kill kills the process that has the log open, and returns the disk as the next process sees it. Without it the log is
  * closed.
  */
-function logOn(disk: Disk, kill?: () => Disk): DiskHarness {
+function logOn(open: Open, disk: Disk, kill?: () => Disk): DiskHarness {
   let now = disk;
-  let storage = openWal(disk);
+  let storage = open(disk);
   const reopen = async (): Promise<LogStorage> => {
     if (kill === undefined) await toPromise<void>((done) => storage.close(done));
     else now = kill();
-    return (storage = openWal(now));
+    return (storage = open(now));
   };
   return { storage, reopen, disk: () => now };
 }
 
-const onDisks: Readonly<Record<string, () => DiskHarness>> = {
-  'the write-ahead log in memory': () => logOn(memoryDisk()),
-  'the write-ahead log on a disk whose process is killed': () => {
+const onDisks: Readonly<Record<string, (open?: Open) => DiskHarness>> = {
+  'the write-ahead log in memory': (open = openWal) => logOn(open, memoryDisk()),
+  'the write-ahead log on a disk whose process is killed': (open = openWal) => {
     const disk = new TornDisk();
     const kill = (): Disk => {
       disk.kill();
       return disk.port();
     };
-    return logOn(disk.port(), kill);
+    return logOn(open, disk.port(), kill);
   },
-  'the write-ahead log on a simulated machine that loses its power': () => {
+  'the write-ahead log on a simulated machine that loses its power': (open = openWal) => {
     const machine = new SimulatedMachine();
     cleanUps.push(() => machine.switchOff());
     const kill = (): Disk => {
       machine.losePower();
       return machine.disk;
     };
-    return logOn(machine.disk, kill);
+    return logOn(open, machine.disk, kill);
   },
-  'the write-ahead log on a real disk': () => {
+  'the write-ahead log on a real disk': (open = openWal) => {
     const folder = mkdtempSync(join(tmpdir(), 'cluster-raft-'));
     cleanUps.push(() => rmSync(folder, { recursive: true }));
-    return logOn(fileDisk(folder));
+    return logOn(open, fileDisk(folder));
   },
 };
 
@@ -79,5 +82,14 @@ for (const [name, make] of Object.entries(onDisks)) {
     for (const { name: claim, run } of damageConformance)
       // oxlint-disable-next-line vitest/expect-expect -- the case expects
       it(`meets the contract: ${claim}`, () => run(make()));
+  });
+}
+
+for (const [name, make] of Object.entries(onDisks)) {
+  describe(`LogStorage with read: ${name}`, () => {
+    const shared = name.endsWith('in memory') ? [...storageConformance, ...damageConformance] : [];
+    for (const { name: claim, run } of [...readConformance, ...shared])
+      // oxlint-disable-next-line vitest/expect-expect -- the case expects
+      it(`meets the contract: ${claim}`, () => run(make(openIndexedWal)));
   });
 }

@@ -3,8 +3,9 @@ import { toPromise } from '@cluster/core';
 import type { LogView } from '../core/log.ts';
 import type { Entry, SnapshotMeta } from '../core/types.ts';
 import type { ByteSource, StoredSnapshot } from '../ports.ts';
+import { entryEvicted } from '../errors.ts';
 import { encodeHead, encodeTrailer } from '../snapshots/format.ts';
-import { batchesOf } from './batches.ts';
+import { batchBytesMax, batchesOf } from './batches.ts';
 import {
   type BackupHead,
   type BackupLabel,
@@ -23,18 +24,36 @@ export interface HeldState {
   readonly entries: readonly Entry[];
   /** The same entries one by one, so that a long log need not be unpacked all at once. */
   readonly eachEntry?: () => Iterable<Entry>;
+  /** The same entries in batches. Unlike the two others, it includes evicted commands, which need a running replica. */
+  readonly batches?: () => AsyncIterable<readonly Entry[]>;
 }
 
 /** A log that is never compacted. Its applied entries do not change, so they are read lazily. */
-export function heldLog(head: HeldState['head'], log: LogView): HeldState {
-  function* eachEntry(): Generator<Entry> {
-    for (let index = 1; index <= head.index; index++) yield log.entryAt(index) as Entry;
+export function heldLog(
+  head: HeldState['head'],
+  log: LogView,
+  readEvicted: (from: number, to: number) => Promise<readonly Entry[]>,
+): HeldState {
+  function* eachEntry(from = 1, to = head.index): Generator<Entry> {
+    for (let index = from; index <= to; index++) {
+      const entry = log.entryAt(index);
+      if (entry === undefined) throw entryEvicted(head.groupId, index);
+      yield entry;
+    }
+  }
+  async function* batches(): AsyncGenerator<readonly Entry[]> {
+    for (let from = 1; from <= head.index;) {
+      const to = log.endOfSlice(from, head.index, batchBytesMax);
+      yield from <= log.evictedIndex ? await readEvicted(from, to) : [...eachEntry(from, to)];
+      from = to + 1;
+    }
   }
   let entries: readonly Entry[] | null = null;
   return {
     head,
     snapshot: null,
     eachEntry,
+    batches,
     get entries() {
       return (entries ??= [...eachEntry()]);
     },
@@ -76,7 +95,7 @@ async function* bytesOf(
       closing,
       snapshot: snapshot?.stored.id ?? null,
     });
-    if (snapshot === null) yield* entryChunks(writer, held.eachEntry?.() ?? held.entries);
+    if (snapshot === null) yield* entryChunks(writer, held);
     else
       yield* snapshotChunks(
         writer,
@@ -91,8 +110,9 @@ async function* bytesOf(
   }
 }
 
-function* entryChunks(writer: BackupWriter, entries: Iterable<Entry>): Generator<Uint8Array> {
-  for (const batch of batchesOf(entries)) yield writer.piece(encodeEntries(batch));
+async function* entryChunks(writer: BackupWriter, held: HeldState): AsyncGenerator<Uint8Array> {
+  for await (const batch of held.batches?.() ?? batchesOf(held.eachEntry?.() ?? held.entries))
+    yield writer.piece(encodeEntries(batch));
 }
 
 /** The bytes of the snapshot file. The image ends without an error only if its checksum matches. */

@@ -1,8 +1,8 @@
 /** Splits entries into batches for a backup or a new log. Each batch is small enough for memory and for one frame. */
-import { entryBytes } from '../core/log.ts';
+import { entryBytes } from '../core/entry-bytes.ts';
 import type { Entry } from '../core/types.ts';
 
-const batchBytesMax = 4 * 1024 * 1024;
+export const batchBytesMax: number = 4 * 1024 * 1024;
 
 /** @param bytesMax a larger entry gets a batch of its own */
 export function* batchesOf(entries: Iterable<Entry>, bytesMax = batchBytesMax): Generator<readonly Entry[]> {

@@ -5,6 +5,7 @@
  * crash the state machine must never be ahead of the log.
  */
 import { assert } from '@cluster/core';
+import { applyLoop } from './read-back.ts';
 import { decodeRelease } from './release-entries.ts';
 import { isLostResult, readOwner, Sessions, type SessionsCheckpoint } from './sessions.ts';
 import type { Shared } from './state.ts';
@@ -22,6 +23,8 @@ interface Batch {
   readonly lastIndex: number;
   readonly firstIndex: number;
   readonly plan: readonly Planned[];
+  /** Present if the entries were read back, because the log does not have them in memory. */
+  readonly entries?: readonly Entry[];
 }
 
 export interface ApplyingCheckpoint {
@@ -87,11 +90,13 @@ export class Applying {
    * @returns true if the batch has nothing for the state machine. It is complete then, and the caller has to call `complete`.
    */
   begin(out: RaftOut): boolean {
-    const { commitIndex, durability, log, config, holdsApplying, corruption } = this.#shared;
+    const { commitIndex, durability, readBack, config, holdsApplying, corruption } = this.#shared;
     const limit = Math.min(commitIndex, durability.index);
     if (this.#batch !== null || holdsApplying || corruption !== null || limit <= this.appliedIndex)
       return false;
-    const effect = this.#plan(log.slice(this.appliedIndex + 1, limit, config.applyBytesMax));
+    const entries = readBack.slice(applyLoop, this.appliedIndex + 1, limit, config.applyBytesMax, out);
+    if (entries === null) return false;
+    const effect = this.#plan(entries);
     if (effect.entries.length === 0 && effect.sessions.length === 0 && effect.released === undefined)
       return true;
     out.emit(effect);
@@ -136,8 +141,9 @@ export class Applying {
     this.#applyTo(batch.lastIndex);
     let index = batch.firstIndex;
     for (const planned of batch.plan) {
-      const entry = this.#shared.log.entryAt(index++);
-      assert(entry !== undefined, 'an applied entry is in the log', { index: index - 1 });
+      const entry = batch.entries?.[index - batch.firstIndex] ?? this.#shared.log.entryAt(index);
+      assert(entry !== undefined, 'an applied entry is in the log', { index });
+      index++;
       if (entry.session !== null && typeof planned === 'number')
         this.#sessions.remember(entry.session, planned, results[planned] ?? nothing);
       if (isAwaited(entry)) settle(entry, verdictOn(entry, planned, results));
@@ -181,7 +187,8 @@ export class Applying {
     });
     const firstIndex = this.appliedIndex + 1;
     const lastIndex = this.appliedIndex + entries.length;
-    this.#batch = { firstIndex, lastIndex, plan };
+    const isReadBack = firstIndex <= this.#shared.log.evictedIndex;
+    this.#batch = isReadBack ? { firstIndex, lastIndex, plan, entries } : { firstIndex, lastIndex, plan };
     const effect = { type: 'apply', entries: applied, sessions, lastIndex } as const;
     // After the commands, as the state machine does it. Only a retry that nobody awaits can tell the difference.
     const released = releases.flatMap((upTo) => this.#sessions.release(upTo) ?? []);

@@ -2,6 +2,7 @@
 import type { Completions, TimerEffect } from '@cluster/core';
 import type { Configuration } from './configuration.ts';
 import type { MemberChange } from './configuration-changes.ts';
+import type { EvictedCheckpoint } from './evicted-entries.ts';
 import type { Label } from './label.ts';
 import type { RaftMessage } from './messages.ts';
 import type { Annotations, StorageRecord, Storages } from './storages.ts';
@@ -44,6 +45,8 @@ export type RaftInput =
       readonly type: 'START';
       readonly hardState: HardState;
       readonly base: LogBase;
+      /** The entries between `base` and `entries`, whose commands were not loaded. */
+      readonly evicted?: EvictedCheckpoint | undefined;
       readonly entries: readonly Entry[];
       readonly appliedIndex: number;
       readonly sessions: readonly SessionRecord[];
@@ -108,6 +111,15 @@ export type RaftInput =
   | { readonly type: 'ABANDON'; readonly ref: number }
   /** All `persist` effects up to this sequence are on the disk. */
   | { readonly type: 'PERSISTED'; readonly sequence: number }
+  /** Drop the commands that are durable and applied from memory. */
+  | { readonly type: 'EVICT' }
+  /** The result of `readEntries`. With an `error`, there are no entries. */
+  | {
+      readonly type: 'ENTRIES_READ';
+      readonly reader: string;
+      readonly entries: readonly Entry[];
+      readonly error?: string;
+    }
   /** The results of the `apply` effect in flight, one for each entry. */
   | { readonly type: 'APPLIED'; readonly results: readonly Uint8Array[] }
   /** Take a snapshot now. Its `ref` differs from those of proposals. A temporary one may be removed after the answer. */
@@ -167,6 +179,8 @@ export type RaftEffect =
       readonly released?: readonly ReleasedResults[];
       readonly lastIndex: number;
     }
+  /** Reads evicted entries from the storage. Answered by ENTRIES_READ. */
+  | { readonly type: 'readEntries'; readonly reader: string; readonly from: number; readonly to: number }
   | { readonly type: 'respond'; readonly ref: number; readonly answer: Answer }
   | { readonly type: 'transferred'; readonly ref: number; readonly outcome: TransferOutcome }
   | { readonly type: 'snapshotEnded'; readonly ref: number; readonly outcome: SnapshotOutcome }
@@ -232,6 +246,7 @@ export type RaftEffect =
 export const raftCompletions: Completions<RaftInput, RaftEffect> = {
   PERSISTED: ['persist', 'sequence'],
   APPLIED: ['apply'],
+  ENTRIES_READ: ['readEntries', 'reader'],
   // A failure of the state machine has no sequence, like its effects.
   FAILED: [['persist', 'apply', 'installSnapshot'], 'sequence'],
   IMAGE_TAKEN: ['takeSnapshot'],

@@ -1,9 +1,12 @@
 /**
  * The log in memory: all entries after its base. The base moves up as snapshots cover more entries. Memory and disk
- * hold the same entries. When snapshots are taken, and how many entries stay in the log after one, limits both.
- * Applied entries are kept as bytes.
+ * hold the same entries, but the commands of the oldest ones may be evicted: they are then only on the disk.
+ * The other applied entries are kept as bytes.
  */
 import { assert } from '@cluster/core';
+import { plainCopyOf } from '../bytes.ts';
+import { entryBytes, entryBytesOf } from './entry-bytes.ts';
+import { type EvictedCheckpoint, EvictedEntries } from './evicted-entries.ts';
 import { isPackable, PackedEntries } from './packed-entries.ts';
 import type { Entry, LogBase } from './types.ts';
 
@@ -16,17 +19,20 @@ export interface LogView {
   readonly bytes: number;
   /** 0 for index 0; undefined for an index outside the log. */
   termAt(index: number): number | undefined;
+  /** Undefined for an index outside the log, and for an evicted command. */
   entryAt(index: number): Entry | undefined;
+  /** The commands up to this index are only in the storage. The base if none is evicted. */
+  readonly evictedIndex: number;
+  /** The last index of a slice from `from` to at most `to`, of at most `bytesMax`, but of at least one entry. */
+  endOfSlice(from: number, to: number, bytesMax: number): number;
+  /** Whether the log has an entry with this index, term and size. */
+  matches(entry: Entry): boolean;
 }
-
-/** Estimated bytes of an entry besides its command, on the wire and in memory. */
-const entryOverheadBytes = 32;
-
-export const entryBytes = (entry: { readonly command: Uint8Array }): number =>
-  entry.command.length + entryOverheadBytes;
 
 export interface LogCheckpoint {
   readonly base: LogBase;
+  readonly evicted?: EvictedCheckpoint | undefined;
+  /** The entries after the evicted ones. */
   readonly entries: readonly Entry[];
 }
 
@@ -38,7 +44,8 @@ const idleMs = 10_000;
 
 export class RaftLog implements LogView {
   #base = fromTheStart;
-  // The two arrays may be longer. They keep their size, because regrowing after each snapshot would create much garbage.
+  #evicted = new EvictedEntries(0);
+  // The number of entries after the evicted ones. The two arrays may be longer. They keep their size, because regrowing after each snapshot would create much garbage.
   #count = 0;
   // A number is the position of an entry in `#packed`.
   #entries: (Entry | number)[] = [];
@@ -60,7 +67,11 @@ export class RaftLog implements LogView {
   }
 
   get lastIndex(): number {
-    return this.#base.index + this.#count;
+    return this.evictedIndex + this.#count;
+  }
+
+  get evictedIndex(): number {
+    return this.#evicted.lastIndex;
   }
 
   get lastTerm(): number {
@@ -73,11 +84,13 @@ export class RaftLog implements LogView {
 
   termAt(index: number): number | undefined {
     if (index === this.#base.index) return this.#base.term;
+    if (this.#isEvicted(index)) return this.#evicted.termAt(index);
     const entry = this.#keptAt(index);
     return typeof entry === 'number' ? this.#packed.termAt(entry) : entry?.term;
   }
 
   entryAt(index: number): Entry | undefined {
+    if (this.#isEvicted(index)) return this.#evicted.entryAt(index);
     const entry = this.#keptAt(index);
     return typeof entry === 'number' ? this.#packed.entryAt(entry, index) : entry;
   }
@@ -88,6 +101,10 @@ export class RaftLog implements LogView {
    */
   has(index: number, term: number): boolean {
     return this.termAt(index) === term;
+  }
+
+  matches(entry: Entry): boolean {
+    return this.has(entry.index, entry.term) && this.#bytesAt(entry.index) === entryBytes(entry);
   }
 
   /** Whether a log with this last entry is at least as up to date as this one (thesis 3.6.1). */
@@ -110,10 +127,37 @@ export class RaftLog implements LogView {
   /** The entries up to this index are applied. They never change any more, and are seldom read. */
   applied(index: number): void {
     for (; this.#packedIndex < index - recentEntries; this.#packedIndex++) {
-      const at = this.#packedIndex - this.#base.index;
+      const at = this.#packedIndex - this.evictedIndex;
       const entry = this.#entries[at] as Entry;
       if (isPackable(entry)) this.#entries[at] = this.#packed.add(entry);
     }
+  }
+
+  /** The bytes that `evict` would free. */
+  evictableBytes(index: number): number {
+    return index <= this.evictedIndex ? 0 : this.#bytesUpTo(index) - this.#bytesUpTo(this.evictedIndex);
+  }
+
+  /** Drops the commands up to this index from memory. They must be durable and applied. */
+  evict(index: number): void {
+    const count = index - this.evictedIndex;
+    if (count <= 0) return;
+    let before = this.#bytesUpTo(this.evictedIndex);
+    for (let at = 0; at < count; at++) {
+      const [entry, bytes] = [this.#entries[at] as Entry | number, this.#bytes[at] as number];
+      const isPacked = typeof entry === 'number';
+      this.#evicted.add(isPacked ? this.#packed.termAt(entry) : entry.term, bytes - before - entryBytesOf(0));
+      // The command may be a view, which would keep a whole message in memory.
+      if (!isPacked && entry.kind !== 'command')
+        this.#evicted.keep({ ...entry, command: plainCopyOf(entry.command) });
+      before = bytes;
+    }
+    this.#entries = this.#entries.slice(count, this.#count);
+    this.#bytes = this.#bytes.slice(count, this.#count);
+    this.#count -= count;
+    this.#packed.dropUpTo(index);
+    this.#packed.dropSpare();
+    this.#packedIndex = Math.max(this.#packedIndex, index);
   }
 
   /** Call it periodically. */
@@ -130,7 +174,8 @@ export class RaftLog implements LogView {
       baseIndex: this.#base.index,
     });
     this.#packedIndex = Math.min(this.#packedIndex, index);
-    this.#shortenTo(index - this.#base.index);
+    if (index < this.evictedIndex) this.#evicted.truncateAfter(index);
+    this.#shortenTo(index - this.evictedIndex);
   }
 
   /**
@@ -139,7 +184,7 @@ export class RaftLog implements LogView {
    */
   rebase(base: LogBase): void {
     if (!this.has(base.index, base.term)) return this.restore({ base, entries: [] });
-    const dropped = base.index - this.#base.index;
+    const dropped = Math.max(0, base.index - this.evictedIndex);
     const droppedBytes = this.#bytesUpTo(base.index);
     for (let at = dropped; at < this.#count; at++) {
       this.#entries[at - dropped] = this.#entries[at] as Entry | number;
@@ -147,6 +192,7 @@ export class RaftLog implements LogView {
     }
     this.#shortenTo(this.#count - dropped);
     this.#base = base;
+    this.#evicted.dropUpTo(base.index);
     this.#packed.dropUpTo(base.index);
     this.#packedIndex = Math.max(this.#packedIndex, base.index);
   }
@@ -156,14 +202,18 @@ export class RaftLog implements LogView {
     return this.bytes - this.#bytesUpTo(after);
   }
 
-  /** Entries from `from` to at most `to`, at most `bytesMax` together, but at least one entry. */
+  /** Entries from `from` to at most `to`, at most `bytesMax` together, but at least one entry. None may be evicted. */
   slice(from: number, to: number, bytesMax: number): readonly Entry[] {
-    const before = this.#bytesUpTo(from - 1);
-    const start = this.#at(from);
-    const limit = this.#at(Math.min(to, this.lastIndex)) + 1;
-    let end = start + 1;
-    while (end < limit && (this.#bytes[end] ?? 0) - before <= bytesMax) end++;
-    return this.#between(start, Math.min(end, limit));
+    assert(!this.#isEvicted(from), 'evicted entries are read from the storage', { from });
+    return this.#between(this.#at(from), this.#at(this.endOfSlice(from, to, bytesMax)) + 1);
+  }
+
+  endOfSlice(from: number, to: number, bytesMax: number): number {
+    const limit = this.#bytesUpTo(from - 1) + bytesMax;
+    const last = Math.min(to, this.lastIndex);
+    let end = Math.min(from, last);
+    while (end < last && this.#bytesUpTo(end + 1) <= limit) end++;
+    return end;
   }
 
   /**
@@ -179,21 +229,27 @@ export class RaftLog implements LogView {
     return null;
   }
 
-  /** @param hasCommands false: packed entries show only their term and kind, which takes next to no time. */
+  /** @param hasCommands false: packed and evicted commands show only their term and kind, which takes next to no time. */
   checkpoint(hasCommands = true): LogCheckpoint {
     const base = this.#base;
-    if (hasCommands) return { base, entries: this.#between(0, this.#count) };
+    if (hasCommands) {
+      const evicted = this.evictedIndex > base.index && { evicted: this.#evicted.checkpoint() };
+      return { base, ...evicted, entries: this.#between(0, this.#count) };
+    }
     let blank: Entry = { index: 0, term: 0, kind: 'command', session: null, command: new Uint8Array(0) };
-    const entries = this.#entries.slice(0, this.#count).map((entry) => {
-      if (typeof entry !== 'number') return entry;
-      const term = this.#packed.termAt(entry);
+    const entries = Array.from({ length: this.lastIndex - base.index }, (_, at) => {
+      const index = this.firstIndex + at;
+      const entry = this.#keptAt(index) ?? this.#evicted.entryAt(index);
+      if (typeof entry === 'object') return entry;
+      const term = this.termAt(index) as number;
       return term === blank.term ? blank : (blank = { ...blank, term });
     });
     return { base, entries };
   }
 
-  restore({ base, entries }: LogCheckpoint): void {
+  restore({ base, evicted, entries }: LogCheckpoint): void {
     this.#base = base;
+    this.#evicted = evicted ? EvictedEntries.restore(base.index, evicted) : new EvictedEntries(base.index);
     this.#count = 0;
     this.#entries = [];
     this.#bytes = [];
@@ -213,21 +269,30 @@ export class RaftLog implements LogView {
   }
 
   #holds(index: number): boolean {
-    return index > this.#base.index && index <= this.lastIndex;
+    return index > this.evictedIndex && index <= this.lastIndex;
+  }
+
+  #isEvicted(index: number): boolean {
+    return index <= this.evictedIndex && index > this.#base.index;
   }
 
   #between(start: number, end: number): readonly Entry[] {
     const entries = this.#entries.slice(start, end);
-    const first = this.firstIndex + start;
+    const first = this.evictedIndex + 1 + start;
     if (first > this.#packedIndex) return entries as Entry[];
     return entries.map((_, at) => this.entryAt(first + at) as Entry);
   }
 
   #at(index: number): number {
-    return index - this.#base.index - 1;
+    return index - this.evictedIndex - 1;
+  }
+
+  #bytesAt(index: number): number {
+    return this.#bytesUpTo(index) - this.#bytesUpTo(index - 1);
   }
 
   #bytesUpTo(index: number): number {
+    if (this.#isEvicted(index)) return this.#evicted.bytesUpTo(index);
     return this.#holds(index) ? (this.#bytes[this.#at(index)] as number) : 0;
   }
 }

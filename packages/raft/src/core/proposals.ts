@@ -11,7 +11,7 @@
 import { Prng, type Sink } from '@cluster/core';
 import { NumberedTable } from '@cluster/core/support';
 import { appliedBytes, batches } from './forwarding.ts';
-import { entryBytes } from './log.ts';
+import { entryBytes } from './entry-bytes.ts';
 import { ForwardedProposals, type ForwardedProposalsCheckpoint } from './forwarded-proposals.ts';
 import { EntryWaiters, type Waiter } from './entry-waiters.ts';
 import type { Shared } from './state.ts';

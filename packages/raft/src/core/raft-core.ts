@@ -106,6 +106,13 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   get log(): LogView {
     return this.#parts.shared.log;
   }
+  /** The size of the entries that `EVICT` would drop from memory. */
+  get evictableBytes(): number {
+    return this.#parts.shared.log.evictableBytes(this.#evictableIndex);
+  }
+  get #evictableIndex(): number {
+    return Math.min(this.appliedIndex, this.durableIndex);
+  }
   /** The latest members in this node's log. */
   get configuration(): Configuration {
     return this.#parts.shared.membership.configuration;
@@ -272,6 +279,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     this.#parts.shared.identity.evaluate(out);
     this.#adjustRole(nowMs, out);
     this.#applyMore(nowMs, out);
+    this.#parts.shared.readBack.endStep();
     this.#announceChanges(nowMs, out);
     this.#parts.proposals.resume(nowMs, out);
     this.#parts.transfers.advance(out);
@@ -301,6 +309,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
         return this.#parts.proposals.propose(input.proposals, nowMs, out);
       case 'APPLIED':
         return this.#applied(input.results, nowMs, out);
+      case 'EVICT':
+        return this.#parts.shared.log.evict(this.#evictableIndex);
+      case 'ENTRIES_READ':
+        return this.#entriesRead(input, nowMs, out);
       case 'TIMER':
         return this.#fire(input.timer, nowMs, out);
       case 'READ':
@@ -368,6 +380,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     {
       hardState,
       base,
+      evicted,
       entries,
       appliedIndex,
       sessions,
@@ -390,7 +403,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     if (own !== null) shared.membership.begin(own.voters);
     shared.term = hardState.term;
     shared.vote = hardState.vote;
-    log.restore({ base, entries });
+    log.restore({ base, evicted, entries });
     durability.index = log.lastIndex;
     durability.term = hardState.term;
     const coveredIndex = covered?.index ?? 0;
@@ -405,7 +418,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     // The metadata itself says what it covers. Entries that do not follow from it are no longer in the log.
     const isInLog = (entry: Entry): boolean =>
       entry.index > coveredIndex && log.entryAt(entry.index) === entry;
-    const informative = entries
+    const informative = [...(evicted?.others ?? []), ...entries]
       .filter(({ kind }) => kind === 'configuration' || kind === 'noop')
       .filter(isInLog);
     shared.membership.appended(informative);
@@ -571,6 +584,13 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     if (shared.isLeader) this.#parts.replication.advanceCommit(out);
   }
 
+  /** A replica that cannot read its log stops, so that another one can lead. */
+  #entriesRead(input: Input<'ENTRIES_READ'>, nowMs: number, out: Out): void {
+    const problem = this.#parts.shared.readBack.complete(input);
+    if (problem === null) this.#parts.replication.entriesRead(input.reader, out);
+    else this.#fail('storage', problem, nowMs, out);
+  }
+
   #applied(results: readonly Uint8Array[], nowMs: number, out: Out): void {
     if (this.#parts.applying.isBusy && !this.#discardsBatch()) this.#completeBatch(results, nowMs, out);
   }
@@ -643,8 +663,9 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   }
 }
 
-/** Whether an input is anything other than a timer, a link measurement, a heartbeat response, or a broken connection to a non-member. */
+/** Whether an input is anything other than a timer, an eviction, a link measurement, a heartbeat response, or a broken connection to a non-member. */
 function isWork(input: RaftInput | TimerInput, peers: readonly string[]): boolean {
+  if (input.type === 'EVICT') return false;
   if (input.type === 'PEER_LOST') return peers.includes(input.peer);
   if (input.type !== 'MESSAGE') return input.type !== 'TIMER' && !input.type.startsWith('LINK_');
   const { type } = input.message;

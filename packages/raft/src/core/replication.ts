@@ -5,7 +5,7 @@
 import { MachineTable, type Sink, Stepper, type TableCheckpoint } from '@cluster/core';
 import { CatchUpLimit, type CatchUpLimitCheckpoint } from './catch-up-limit.ts';
 import { type Configuration, jointVotersOf } from './configuration.ts';
-import { entryBytes } from './log.ts';
+import { entryBytes } from './entry-bytes.ts';
 import { progressMachine } from './progress.machine.ts';
 import { jointCommittedIndex, jointVoteResult } from './quorum.ts';
 import type { Shared } from './state.ts';
@@ -415,23 +415,36 @@ export class Replication {
     return nowMs - Math.max(contactMs, this.silentUntilMs) < config.electionTimeoutMaxMs * links.scale(id);
   }
 
+  /** A read of evicted entries for this follower has ended. */
+  entriesRead(id: string, out: Out): void {
+    const peer = this.#peers.get(id);
+    if (peer !== undefined) this.#replicateTo(peer, out);
+  }
+
   #replicateToAll(out: Out): void {
     for (const peer of this.#peers.values()) this.#replicateTo(peer, out);
   }
 
   /** Sends entries that the peer lacks, as far as its mode and window allow. */
   #replicateTo(peer: Peer, out: Out): void {
-    const { log, config } = this.#shared;
+    const { log, readBack, config } = this.#shared;
     // At the next heartbeat the follower starts to get a snapshot.
     if (peer.snapshotting || this.#lacksEntries(peer)) return;
     if (!peer.pipelining) {
       if (peer.probing) return;
       peer.probing = true;
-      this.#sendAppend(peer, log.slice(peer.next, log.lastIndex, config.appendBytesMax), out);
+      // A probe needs no entries, so none are read back for it.
+      const isEvicted = peer.next <= log.evictedIndex;
+      this.#sendAppend(
+        peer,
+        isEvicted ? [] : log.slice(peer.next, log.lastIndex, config.appendBytesMax),
+        out,
+      );
       return;
     }
     while (peer.next <= log.lastIndex && this.#hasRoom(peer)) {
-      const entries = log.slice(peer.next, log.lastIndex, config.appendBytesMax);
+      const entries = readBack.slice(peer.id, peer.next, log.lastIndex, config.appendBytesMax, out);
+      if (entries === null) break;
       const bytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
       this.#sendAppend(peer, entries, out);
       peer.next += entries.length;

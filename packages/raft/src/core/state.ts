@@ -9,6 +9,7 @@ import { jumpMin, targetOf, termBeforeForgoneJump } from './jump-entries.ts';
 import { Links, type LinksCheckpoint, timeoutMsMax } from './links.ts';
 import { type LogCheckpoint, RaftLog } from './log.ts';
 import { Membership, type MembershipCheckpoint } from './membership.ts';
+import { ReadBack, type ReadBackCheckpoint } from './read-back.ts';
 import type { RoleTimeouts } from './role.machine.ts';
 import { type Rules, type Steppers, steppersOf } from './rules.ts';
 import type { RaftMessage, VoteRequest } from './messages.ts';
@@ -90,6 +91,7 @@ export interface SharedCheckpoint {
   readonly links?: LinksCheckpoint;
   readonly leaderlessTerms?: number;
   readonly log: LogCheckpoint;
+  readonly readBack?: ReadBackCheckpoint;
   readonly durability: DurabilityCheckpoint;
   readonly membership: MembershipCheckpoint;
   /** The storage identity, under the key that stored traces use. */
@@ -101,6 +103,7 @@ export class Shared {
   readonly rules: Rules;
   readonly steppers: Steppers;
   readonly log = new RaftLog();
+  readonly readBack = new ReadBack(this.log);
   readonly durability = new Durability();
   readonly membership: Membership;
   readonly identity: StorageIdentity;
@@ -219,6 +222,7 @@ export class Shared {
     const { commitIndex } = this;
     assert(index >= commitIndex, 'a committed entry is never truncated', { index, commitIndex });
     this.log.truncateAfter(index);
+    this.readBack.invalidate();
     this.membership.truncatedAfter(index);
     this.identity.truncatedAfter(index);
   }
@@ -292,6 +296,7 @@ export class Shared {
     // The mismatch at `base` may be in a WAL segment that is removed before those with the later entries, so they are truncated explicitly.
     const truncateAfter = !keepsLater && this.log.lastIndex > base.index ? base.index : null;
     this.log.rebase(base);
+    this.readBack.invalidate();
     if (covered !== null) {
       this.membership.rebase(base.index, covered.configuration, keepsLater);
       this.identity.rebase(base.index, covered.storages ?? null, keepsLater);
@@ -343,6 +348,7 @@ export class Shared {
   checkpoint(hasCommands: boolean): SharedCheckpoint {
     const { term, vote, role, leaderId, leaderContactMs, commitIndex, holdsApplying, corruption } = this;
     const links = this.links.checkpoint();
+    const readBack = this.readBack.checkpoint();
     return {
       term,
       vote,
@@ -358,6 +364,7 @@ export class Shared {
       ...(links && { links }),
       ...(this.leaderlessTerms > 0 && { leaderlessTerms: this.leaderlessTerms }),
       log: this.log.checkpoint(hasCommands),
+      ...(readBack && { readBack }),
       durability: this.durability.checkpoint(),
       membership: this.membership.checkpoint(),
       recognition: this.identity.checkpoint(),
@@ -379,6 +386,7 @@ export class Shared {
     this.links.restore(from.links);
     this.leaderlessTerms = from.leaderlessTerms ?? 0;
     this.log.restore(from.log);
+    this.readBack.restore(from.readBack);
     this.durability.restore(from.durability);
     this.membership.restore(from.membership);
     this.identity.restore(from.recognition);

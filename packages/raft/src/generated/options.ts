@@ -90,4 +90,6 @@ export type WalConfigInput = {
   growthBytes?: WalConfigInputValues['growthBytes'];
   /** The maximum size of a group commit. A single larger write is still accepted. Default `4194304` bytes, 4096 to 536870912. */
   groupBytesMax?: WalConfigInputValues['groupBytesMax'];
+  /** The memory for the applied entries of all groups in this log. */
+  cacheBytes?: WalConfigInputValues['cacheBytes'];
 };

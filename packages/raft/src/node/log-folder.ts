@@ -5,6 +5,7 @@ import { StallMeter } from '@cluster/core/support';
 import type { DiskWatch } from '../disk-retry.ts';
 import { dataNotTaken } from '../errors.ts';
 import type { WalConfigInput } from '../generated/options.ts';
+import { LogCache } from '../log-cache.ts';
 import type { RaftPorts } from '../ports.ts';
 import { SnapshotRateLimiter } from '../snapshots/rate-limiter.ts';
 import { SnapshotFiles } from '../snapshots/snapshot-files.ts';
@@ -30,7 +31,10 @@ export interface LogFolder {
       'afterPoll' | 'afterTurn' | 'clock' | 'markShared' | 'snapshots' | 'storage' | 'wallClock'
     >
   > &
-    Pick<RaftPorts, 'snapshotLimiter'> & { readonly stalls?: RaftPorts['stalls'] };
+    Pick<RaftPorts, 'snapshotLimiter'> & {
+      readonly stalls?: RaftPorts['stalls'];
+      readonly logCache?: RaftPorts['logCache'];
+    };
   /** Closes the files, and releases the data directory. The replicas must have stopped. */
   readonly close: () => Promise<void>;
 }
@@ -75,6 +79,7 @@ export async function openDataDirectory({
     markShared,
     snapshotLimiter: new SnapshotRateLimiter(systemClock),
     stalls: stallTimers(),
+    ...(wal?.cacheBytes !== undefined && { logCache: new LogCache(wal.cacheBytes) }),
   };
   const close = async (): Promise<void> => {
     try {

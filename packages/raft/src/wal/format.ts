@@ -203,6 +203,15 @@ export interface RecordVisitor {
   entry(groupId: number, entry: Entry): void;
 }
 
+const ignore = (): void => undefined;
+export const ignoreRecords: RecordVisitor = {
+  hardState: ignore,
+  storage: ignore,
+  base: ignore,
+  truncate: ignore,
+  entry: ignore,
+};
+
 /**
  * Reads the records of a frame. Commands are views of these bytes: most of a log is commands, and copying each would be
  * most of the cost of a start.

@@ -7,9 +7,9 @@
  * base is checked at the end.
  */
 import type { Entry, HardState, LogBase } from '../core/types.ts';
-import { entriesBehind } from '../memory-storage.ts';
 import type { RecoveredLog } from '../ports.ts';
 import { type LogLoss, type StorageRecord, withLoss } from '../core/storages.ts';
+import { type EntryList, OutlinedEntries, WholeEntries } from './entry-lists.ts';
 import type { RecordVisitor } from './format.ts';
 import { PieceReader } from './storage-record.ts';
 import { isTombstone, noBase } from './tombstone.ts';
@@ -17,14 +17,14 @@ import { isTombstone, noBase } from './tombstone.ts';
 interface Group {
   hardState: HardState;
   base: LogBase;
-  entries: Entry[];
+  readonly entries: EntryList;
   storage: StorageRecord | null;
 }
 
-const newGroup = (): Group => ({
+const newGroup = (entries: EntryList): Group => ({
   hardState: { term: 0, vote: null },
   base: { index: 0, term: 0 },
-  entries: [],
+  entries,
   storage: null,
 });
 
@@ -36,6 +36,12 @@ export class Groups implements RecordVisitor {
   #hasCheckpoint = false;
   /** The first record that is invalid although its checksum matches; null if there is none. */
   problem: string | null = null;
+  readonly #isOutline: boolean;
+
+  /** @param isOutline whether the commands are omitted. */
+  constructor(isOutline = false) {
+    this.#isOutline = isOutline;
+  }
 
   hardState(groupId: number, hardState: HardState): void {
     const group = this.#group(groupId);
@@ -59,31 +65,29 @@ export class Groups implements RecordVisitor {
     const group = this.#group(groupId);
     if (base.index < group.base.index)
       this.#noteProblem(`the compaction index of group ${groupId} decreases`);
-    const first = group.entries[0]?.index ?? base.index + 1;
+    const first = group.entries.firstIndex ?? base.index + 1;
     // If the base is before the first entry, there is nothing to drop: the base was written again, or the segment with
     // the entries before it has been removed.
-    if (base.index >= first) {
-      group.entries = entriesBehind(base, { index: first - 1, term: 0 }, group.entries);
-    }
+    if (base.index >= first) group.entries.dropUpTo(base);
     group.base = base;
   }
 
   truncate(groupId: number, after: number): void {
     const { entries } = this.#group(groupId);
-    const [first] = entries;
+    const first = entries.firstIndex;
     // The beginning of the log may have been in a segment that was removed.
     if (first === undefined) return;
-    const kept = Math.max(0, after - first.index + 1);
+    const kept = Math.max(0, after - first + 1);
     if (kept > entries.length) this.#noteProblem(`group ${groupId} is truncated beyond its last entry`);
-    else entries.length = kept;
+    else entries.shortenTo(kept);
   }
 
   entry(groupId: number, entry: Entry): void {
     this.#votedGroup = null;
     const { entries } = this.#group(groupId);
-    const last = entries.at(-1);
-    if (last !== undefined && entry.index !== last.index + 1) {
-      this.#noteProblem(`entry ${entry.index} of group ${groupId} follows entry ${last.index}`);
+    const next = (entries.firstIndex ?? entry.index) + entries.length;
+    if (entry.index !== next) {
+      this.#noteProblem(`entry ${entry.index} of group ${groupId} follows entry ${next - 1}`);
     } else entries.push(entry);
   }
 
@@ -95,9 +99,9 @@ export class Groups implements RecordVisitor {
    */
   missing(firstSegment: number): string | null {
     for (const [groupId, { base, entries }] of this.#groups) {
-      const [first] = entries;
-      if (first !== undefined && first.index !== base.index + 1) {
-        return `the first stored entry of group ${groupId} is ${first.index}, but its log is only compacted up to ${base.index}`;
+      const first = entries.firstIndex;
+      if (first !== undefined && first !== base.index + 1) {
+        return `the first stored entry of group ${groupId} is ${first}, but its log is only compacted up to ${base.index}`;
       }
     }
     return firstSegment > 1 && !this.#hasCheckpoint ? 'the previous segment is missing' : null;
@@ -128,7 +132,8 @@ export class Groups implements RecordVisitor {
   }
 
   peek(groupId: number): RecoveredLog {
-    return this.#groups.get(groupId) ?? newGroup();
+    const { hardState, base, entries, storage } = this.#groups.get(groupId) ?? newGroup(new WholeEntries());
+    return { hardState, base, ...entries.contents, storage };
   }
 
   /** Returns a group's log, and removes it from memory here. */
@@ -144,7 +149,11 @@ export class Groups implements RecordVisitor {
 
   #group(groupId: number): Group {
     let group = this.#groups.get(groupId);
-    if (group === undefined) this.#groups.set(groupId, (group = newGroup()));
+    if (group === undefined)
+      this.#groups.set(
+        groupId,
+        (group = newGroup(this.#isOutline ? new OutlinedEntries() : new WholeEntries())),
+      );
     return group;
   }
 }

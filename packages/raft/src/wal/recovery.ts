@@ -8,12 +8,14 @@
 import { type Disk, type DiskFile, type Task, wait } from '@cluster/core';
 import type { LogLoss } from '../core/storages.ts';
 import { logDamaged } from '../errors.ts';
-import { type Chain, readRecords, type RecordVisitor, segmentNumber } from './format.ts';
+import { type Chain, frameHeaderBytes, readRecords, type RecordVisitor, segmentNumber } from './format.ts';
+import { type EntryIndex, indexChangesOf } from './entry-index.ts';
 import type { Flush } from './flushing.ts';
 import { Groups } from './groups.ts';
 import { beyondLog, emptyMark, type HighWaterMark, lossBelow } from './high-water-mark.ts';
 import { noteEntry, noteTruncation, type OpenSegment, type Segment, usageOf } from './segment.ts';
 import { type ScannedSegment, scanSegment } from './segment-scan.ts';
+import { runWhole } from './slices.ts';
 import { spareNames } from './spare.ts';
 
 export interface RecoveredWal {
@@ -28,16 +30,20 @@ export interface RecoveredWal {
 
 const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));
 
-/** @throws ClusterError `RAFT_LOG_DAMAGED`, or an error of the disk. All files are closed then. */
+/**
+ * @param index an empty index to fill. With it, the groups are outlines.
+ * @throws ClusterError `RAFT_LOG_DAMAGED`, or an error of the disk. All files are closed then.
+ */
 export function* recoverWal(
   disk: Disk,
   directory: string,
   mark: HighWaterMark,
   flush: Flush,
+  index: EntryIndex | null,
 ): Task<RecoveredWal> {
   const open = new Set<DiskFile>();
   try {
-    return yield* readAll(disk, directory, mark, flush, open);
+    return yield* readAll(disk, directory, mark, flush, index, open);
   } catch (error) {
     for (const file of open) file.close(() => undefined);
     throw error;
@@ -49,10 +55,11 @@ function* readAll(
   directory: string,
   mark: HighWaterMark,
   flush: Flush,
+  index: EntryIndex | null,
   open: Set<DiskFile>,
 ): Task<RecoveredWal> {
   const segments = yield* listSegments(disk, directory);
-  const groups = new Groups();
+  const groups = new Groups(index !== null);
   let chain: Chain | null = null;
   let current: OpenSegment | null = null;
   let last: ScannedSegment | null = null;
@@ -72,6 +79,7 @@ function* readAll(
       if (!readRecords(records, visitor))
         throw logDamaged(path, offset, 'a frame holds records of an unknown kind');
       if (groups.problem !== null) throw logDamaged(path, offset, groups.problem);
+      index?.apply(runWhole(indexChangesOf(records, number, offset + frameHeaderBytes)));
     };
     const scanned: ScannedSegment | null = yield* scanSegment({
       file,

@@ -66,8 +66,9 @@ export function* intactPart(
   disk: Disk,
   directory: string,
   mark: Mark | null,
+  isOutline: boolean,
 ): Task<{ readonly groups: Groups; readonly loss: LogLoss } | null> {
-  const { groups, sequence, missing } = yield* scanWal(disk, directory);
+  const { groups, sequence, missing } = yield* scanWal(disk, directory, isOutline);
   if (groups.problem !== null) return null;
   const intact = missing === null ? { groups, sequence } : { groups: new Groups(), sequence: 0 };
   return { groups: intact.groups, loss: lossBelow(mark ?? unknownLoss, intact.sequence) ?? 'entries' };
@@ -117,13 +118,13 @@ interface ScannedWal {
   readonly missing: string | null;
 }
 
-function* scanWal(disk: Disk, directory: string): Task<ScannedWal> {
+function* scanWal(disk: Disk, directory: string, isOutline = true): Task<ScannedWal> {
   const names = yield* wait<readonly string[]>((done) => disk.list(directory, done));
   const paths = names
     .filter((name) => segmentNumber(name) !== undefined)
     .map((name) => `${directory}/${name}`);
   const first = numberOf(paths[0] ?? '');
-  const groups = new Groups();
+  const groups = new Groups(isOutline);
   const segments: WalSegmentReport[] = [];
   let before: ScannedSegment | null = null;
   let sequence = 0;

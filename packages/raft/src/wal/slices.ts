@@ -13,6 +13,14 @@ export const recordCostBytes = 256;
 /** A computation that yields the cost of each of its steps, in bytes. */
 export type Work<T> = Generator<number, T, void>;
 
+/** Runs a computation in one step. */
+export function runWhole<T>(work: Work<T>): T {
+  for (;;) {
+    const step = work.next();
+    if (step.done) return step.value;
+  }
+}
+
 export class Slices {
   readonly #file: DiskFile;
   readonly #sliceBytes: number;

@@ -8,6 +8,8 @@
  *
  * When a write has moved a group's base, segments whose entries are all covered by snapshots are removed, oldest first.
  * Some of them are kept to become the next segments. A group that pins old segments is copied forward (`copy-forward.ts`).
+ *
+ * With `cacheBytes`, the log keeps an index of all entries (`entry-index.ts`) and offers `read`. Opening it then loads no commands.
  */
 import {
   ClusterError,
@@ -27,15 +29,20 @@ import { ByteWriter } from '../bytes.ts';
 import { type WalConfig, walConfigSchema } from '../config.ts';
 import type { WalConfigInput } from '../generated/options.ts';
 import { type LogLoss, worstLoss } from '../core/storages.ts';
+import type { Entry } from '../core/types.ts';
 import { DiskRetry, type DiskWatch } from '../disk-retry.ts';
 import { groupInUse, storageClosed, storageFailed } from '../errors.ts';
-import type { LogStorage, LogWrite, RecoveredLog } from '../ports.ts';
+import type { LogStorage, LogWrite, RecoveredLog, RecoverOptions } from '../ports.ts';
 import { ObsoleteSegments, type GroupWrite } from './obsolete-segments.ts';
 import { type Copy, CopyPlanner } from './copy-forward.ts';
+import { EntryIndex, type IndexChange, indexChangesOf } from './entry-index.ts';
+import { EntryReader } from './entry-reader.ts';
 import { GroupReader } from './group-reader.ts';
 import {
   type Chain,
+  frameHeaderBytes,
   frameOverheadBytes,
+  frameTrailerBytes,
   segmentHeaderBytes,
   segmentName,
   trailingZeroBytes,
@@ -84,6 +91,8 @@ const keptBufferBytes = 8 * 1024 * 1024;
 
 /** The durable Raft log: a segmented write-ahead log with group commit and a checksum per frame. */
 export class WriteAheadLog implements LogStorage {
+  /** Reads durable entries, and verifies their checksums. Present only with `cacheBytes`. */
+  declare readonly read?: NonNullable<LogStorage['read']>;
   readonly #disk: Disk;
   readonly #config: WalConfig;
   readonly #sliceBytes: number;
@@ -95,6 +104,9 @@ export class WriteAheadLog implements LogStorage {
   readonly #flushes: Counter | undefined;
   #writer = new ByteWriter(64 * 1024);
   #groups: Groups | null = null;
+  // Null without `cacheBytes`.
+  #index: EntryIndex | null = null;
+  readonly #entryReader: EntryReader;
   #mark: HighWaterMark | null = null;
   // What the log was found to have lost when it was opened.
   #loss: LogLoss | null = null;
@@ -146,6 +158,13 @@ export class WriteAheadLog implements LogStorage {
     this.#sliceBytes = sliceBytesFor(segmentBytes);
     this.#planner = new CopyPlanner(segmentBytes);
     this.#spares = new SpareSegments(disk, directory, segmentBytes, this.#flush);
+    this.#entryReader = new EntryReader({
+      disk,
+      directory,
+      retry: this.#retry,
+      current: () => ({ index: this.#index as EntryIndex, oldestSegment: this.#segments[0]?.number ?? 0 }),
+    });
+    if (this.#config.cacheBytes !== undefined) this.read = this.#readEntries.bind(this);
   }
 
   /** Paths of the segments, oldest first. */
@@ -153,12 +172,19 @@ export class WriteAheadLog implements LogStorage {
     return this.#segments.map(({ path }) => path);
   }
 
-  recover(groupId: number, done: Done<RecoveredLog>): void {
+  recover(groupId: number, done: Done<RecoveredLog>, options?: RecoverOptions): void {
     this.#whenOpen((opened) => {
       if (!opened.ok) done(opened);
-      else if (this.#corruption === null) this.#take(groupId, done);
+      else if (this.#corruption === null) this.#take(groupId, done, options);
       else done({ ok: false, error: this.#corruption.error });
     });
+  }
+
+  #readEntries(groupId: number, from: number, to: number, done: Done<readonly Entry[]>): void {
+    if (this.#groups === null || this.#isClosing) return done({ ok: false, error: storageClosed() });
+    this.#entryReader.read(groupId, from, to, (read) =>
+      done(read.ok ? read : { ok: false, error: asStorageError('Cannot read the Raft log', read.error) }),
+    );
   }
 
   /** Lists the groups that have a log here, without those that have been recovered. */
@@ -170,17 +196,22 @@ export class WriteAheadLog implements LogStorage {
     });
   }
 
-  repair(groupId: number, mayDiscard: (intact: RecoveredLog) => boolean, done: Done<RecoveredLog>): void {
+  repair(
+    groupId: number,
+    mayDiscard: (intact: RecoveredLog) => boolean,
+    done: Done<RecoveredLog>,
+    options?: RecoverOptions,
+  ): void {
     this.#whenOpen((opened) => {
       const damage = this.#corruption;
-      if (!opened.ok || damage === null) return this.recover(groupId, done);
+      if (!opened.ok || damage === null) return this.recover(groupId, done, options);
       if (!mayDiscard({ ...withoutTombstone(damage.intact.peek(groupId)), loss: damage.loss }))
         return done({ ok: false, error: damage.error });
-      if (this.#groups !== null) return this.#take(groupId, done);
+      if (this.#groups !== null) return this.#take(groupId, done, options);
       // Another group may have begun the repair meanwhile.
-      if (this.#opening !== null) return this.repair(groupId, mayDiscard, done);
+      if (this.#opening !== null) return this.repair(groupId, mayDiscard, done, options);
       this.#whileOpening(this.#repair(), (repaired) =>
-        repaired.ok ? this.#take(groupId, done) : done(repaired),
+        repaired.ok ? this.#take(groupId, done, options) : done(repaired),
       );
     });
   }
@@ -227,7 +258,7 @@ export class WriteAheadLog implements LogStorage {
     this.#isShrinking = true;
   }
 
-  #take(groupId: number, done: Done<RecoveredLog>): void {
+  #take(groupId: number, done: Done<RecoveredLog>, options: RecoverOptions | undefined): void {
     const taken = this.#taken.get(groupId);
     if (taken === 'open') return done({ ok: false, error: groupInUse(groupId) });
     this.#taken.set(groupId, 'open');
@@ -236,7 +267,10 @@ export class WriteAheadLog implements LogStorage {
       const loss = this.#awareOfLoss.has(groupId) ? null : this.#loss;
       done({ ok: true, value: loss === null ? log : { ...log, loss } });
     };
-    if (taken === undefined) return finish((this.#groups as Groups).take(groupId));
+    if (taken === undefined) {
+      const stored = (this.#groups as Groups).take(groupId);
+      if (stored.outline === undefined || options?.acceptsOutline === true) return finish(stored);
+    }
     this.#whileReading(this.#readAgain(groupId), (read) => (read.ok ? finish(read.value) : done(read)));
   }
 
@@ -330,7 +364,7 @@ export class WriteAheadLog implements LogStorage {
       yield* this.#load(mark);
     } catch (error) {
       if (!ClusterError.is(error) || error.code !== 'RAFT_LOG_DAMAGED') throw error;
-      const intact = yield* intactPart(this.#disk, directory, mark.value);
+      const intact = yield* intactPart(this.#disk, directory, mark.value, this.read !== undefined);
       if (intact === null) throw error;
       this.#corruption = { error, intact: intact.groups, loss: intact.loss };
     }
@@ -343,7 +377,8 @@ export class WriteAheadLog implements LogStorage {
   }
 
   *#load(mark: HighWaterMark): Task<void> {
-    const recovered = yield* recoverWal(this.#disk, this.#config.directory, mark, this.#flush);
+    this.#index = this.read === undefined ? null : new EntryIndex();
+    const recovered = yield* recoverWal(this.#disk, this.#config.directory, mark, this.#flush, this.#index);
     this.#chain = recovered.chain;
     this.#segments = [...recovered.segments];
     this.#current = recovered.current;
@@ -499,6 +534,7 @@ export class WriteAheadLog implements LogStorage {
       writeSegmentHeader(header, { number: segment.number, chain: this.#chain });
       bytes.set(header.view());
     }
+    const indexChanges = this.#index && (yield* this.#indexChanges(segment, writer));
     yield* this.#grow(segment, segment.end + bytes.length + trailingZeroBytes);
     const markFile = this.#mark as HighWaterMark;
     const { mark, mustFlush } = this.#markAfter(group, chain.sequence, isFirst);
@@ -513,8 +549,16 @@ export class WriteAheadLog implements LogStorage {
     segment.end += bytes.length;
     this.#chain = chain;
     for (const written of group) this.#obsolete.note(written, this.#segments);
+    if (indexChanges !== null) this.#index?.apply(indexChanges);
     this.#bytesWritten?.add(bytes.length);
     return bytes.length;
+  }
+
+  /** What the frame in `writer` does to the index once it is at the end of this segment. */
+  #indexChanges({ file, number, end }: OpenSegment, writer: ByteWriter): Task<readonly IndexChange[]> {
+    const records = writer.view().subarray(segmentHeaderBytes + frameHeaderBytes, -frameTrailerBytes);
+    const offset = Math.max(end, segmentHeaderBytes) + frameHeaderBytes;
+    return new Slices(file, this.#sliceBytes).run(indexChangesOf(records, number, offset));
   }
 
   *#writeFrame({ file, end, path }: OpenSegment, bytes: Uint8Array, next: NextWrite | undefined): Task<void> {
@@ -592,7 +636,7 @@ export class WriteAheadLog implements LogStorage {
       this.#isClosed = true;
       for (const done of this.#closers.splice(0)) done(outcome);
     };
-    this.#spares.close(() => runTask(this.#closeFiles(current), closed));
+    this.#entryReader.close(() => this.#spares.close(() => runTask(this.#closeFiles(current), closed)));
   }
 
   *#closeFiles(current: OpenSegment | null): Task<void> {

@@ -108,6 +108,7 @@ export class Actor {
       case 'leaderChanged':
       case 'leftOut':
       case 'membersChanged':
+      case 'readEntries':
       case 'rejected':
       case 'removeSnapshots':
       case 'respond':

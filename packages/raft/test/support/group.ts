@@ -7,6 +7,7 @@ import {
   type Tracer,
 } from '@cluster/core';
 import {
+  type LogCache,
   type LogStorage,
   type MemberChange,
   MemoryLogStorage,
@@ -48,6 +49,7 @@ export interface GroupOptions {
   /** Default: true. */
   readonly hasWallClock?: boolean;
   readonly storage?: (node: string) => LogStorage;
+  readonly logCache?: () => LogCache;
   readonly disk?: (node: string) => Disk;
   readonly ledger?: () => Ledger;
   /** Sees every message from the first on; false drops it. */
@@ -159,6 +161,7 @@ export class TestGroup {
         ...(this.#options.hasWallClock === false ? {} : { wallClock: this.#wallClock }),
         channel: this.network.channel(name),
         storage,
+        logCache: this.#options.logCache?.(),
         stateMachine: ledger,
         snapshots: new SnapshotFiles({ disk }),
         snapshotLimiter: this.#options.snapshotLimiter,

@@ -1,6 +1,6 @@
 import { type Disk, type DiskFile, runTask, toPromise } from '@cluster/core';
 import { expect } from 'vitest';
-import { cutWal, type LogStorage, type LogWrite, type RecoveredLog } from '../../src/index.ts';
+import { cutWal, type Entry, type LogStorage, type LogWrite, type RecoveredLog } from '../../src/index.ts';
 import { entry, write } from './wal.ts';
 
 /** A storage and the way to open it again on the same medium, as after a restart. */
@@ -255,6 +255,68 @@ async function filled({ storage, reopen, disk }: DiskHarness, entries: number): 
 }
 
 const indexesOf = ({ entries }: RecoveredLog): number[] => entries.map(({ index }) => index);
+
+const read = (storage: LogStorage, from: number, to: number, groupId = 0): Promise<readonly Entry[]> =>
+  toPromise((done) => storage.read?.(groupId, from, to, done));
+
+/** What a `LogStorage` with `read` must do. */
+export const readConformance: readonly StorageCase<StorageHarness>[] = [
+  {
+    name: 'a read returns exactly its range of its group, also after a restart',
+    run: async ({ storage, reopen }) => {
+      const entries = Array.from({ length: 40 }, (_, at) => entry(at + 1, 1, `${at}`.padEnd(300)));
+      await Promise.all([recovered(storage), recovered(storage, 1)]);
+      for (let at = 0; at < entries.length; at += 4)
+        await Promise.all([
+          put(storage, { entries: entries.slice(at, at + 4) }),
+          put(storage, { entries: [entry(at / 4 + 1, 2)] }, 1),
+        ]);
+      expect(await read(storage, 3, 38)).toEqual(entries.slice(2, 38));
+      const again = await reopen();
+      expect((await recovered(again)).entries).toEqual(entries);
+      expect(await Promise.all([read(again, 1, 40), read(again, 6, 6), read(again, 2, 2, 1)])).toEqual([
+        entries,
+        [entries[5]],
+        [entry(2, 2)],
+      ]);
+    },
+  },
+  {
+    name: 'a read returns the entries that have replaced truncated ones, and none that are compacted',
+    run: async ({ storage }) => {
+      await recovered(storage);
+      await put(storage, { entries: [entry(1), entry(2), entry(3), entry(4)] });
+      await put(storage, { base: { index: 1, term: 1 }, truncateAfter: 2, entries: [entry(3, 2, 'new')] });
+      expect(await read(storage, 2, 3)).toEqual([entry(2), entry(3, 2, 'new')]);
+      await expect(read(storage, 1, 2)).rejects.toThrow('entries 1 to 2');
+      await expect(read(storage, 3, 4)).rejects.toThrow('entries 3 to 4');
+    },
+  },
+  {
+    name: 'an outline has the term, the size and the session of each entry, and the entries that are not commands',
+    run: async ({ storage, reopen }) => {
+      await recovered(storage);
+      const barrier = { ...entry(4, 2), kind: 'barrier' } as const;
+      await put(storage, { entries: [entry(1), entry(2, 1, 'two'), entry(3, 2, ''), barrier] });
+      await put(storage, { base: { index: 1, term: 1 } });
+      const again = await reopen();
+      const { entries, outline } = await toPromise<RecoveredLog>((done) =>
+        again.recover(0, done, { acceptsOutline: true }),
+      );
+      expect([entries, outline?.lastIndex]).toEqual([[barrier], 4]);
+      expect(
+        [2, 3].map((index) => [
+          outline?.termAt(index),
+          outline?.commandBytesAt(index),
+          outline?.sessionAt(index),
+        ]),
+      ).toEqual([
+        [1, 3, null],
+        [2, 0, entry(3).session],
+      ]);
+    },
+  },
+];
 
 /** How every disk-based `LogStorage` must handle corrupt files. */
 export const damageConformance: readonly StorageCase<DiskHarness>[] = [

@@ -14,6 +14,10 @@ export const small = { segmentBytes: 4096, growthBytes: 4096 } as const;
 export const openWal = (disk: Disk, onFlush?: (purpose: FlushPurpose, path: string) => void): WriteAheadLog =>
   new WriteAheadLog({ disk, ...small, onFlush });
 
+/** A log that offers `read`. */
+export const openIndexedWal = (disk: Disk): WriteAheadLog =>
+  new WriteAheadLog({ disk, ...small, cacheBytes: 0 });
+
 export const entry = (index: number, term = 1, command = `command ${index}`): Entry => ({
   index,
   term,
