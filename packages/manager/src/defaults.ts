@@ -9,6 +9,8 @@ export const componentDefaults = {
     commandBytesMax: 8 * 1024 * 1024,
     quiesce: true,
   },
+  /** The write-ahead log that the shards share. That of the main database keeps its entries in memory. */
+  shardWal: { cacheBytes: 32 * 1024 * 1024 },
   /** Acknowledgements are piggybacked on Raft heartbeats, also during quiescence, so they cause no extra wake-ups. */
   messaging: { ackDelayMs: 1500 },
   swim: {

@@ -103,6 +103,7 @@ export class ReplaceableLog {
       silenceMs: () => this.#current?.silenceMs?.() ?? 0,
       resumedMs: () => this.#current?.resumedMs?.() ?? -Infinity,
       applied: (fromIndex) => current().applied(fromIndex),
+      readApplied: async (fromIndex) => current().readApplied?.(fromIndex) ?? current().applied(fromIndex),
       backup: async (options) => current().backup(options),
       transferLeadership: async (to, options) => current().transferLeadership(to, options),
       onEvent: (listener) => {

@@ -71,13 +71,13 @@ export class ChangeSource {
       if (anchor !== undefined) {
         // A replica has applied everything before this position, so a read barrier covers it.
         if (next > appliedIndex + 1) await log.barrier({ timeoutMs: patienceMs, signal });
-        if (next > log.status().appliedIndex + 1 || contradicts(log, anchor))
+        if (next > log.status().appliedIndex + 1 || (await contradicts(log, anchor)))
           throw indexGone(
             `Index ${next} is from another history: the cluster was rebuilt, or put back from copies.`,
           );
         anchor = undefined;
       }
-      const { commands, nextIndex } = log.applied(next);
+      const { commands, nextIndex } = await appliedIn(log, next);
       next = commands[entriesMax]?.index ?? nextIndex;
       const isOver = patience.leftMs <= 0 || signal?.aborted === true;
       if (commands.length > 0 || isOver)
@@ -100,12 +100,15 @@ export class ChangeSource {
   }
 }
 
+const appliedIn = async (log: CompleteLog, index: number): Promise<ReturnType<CompleteLog['applied']>> =>
+  log.readApplied?.(index) ?? log.applied(index);
+
 /** Whether the log has something else than the reader's last change at its index. A compacted entry cannot be compared. */
-function contradicts(log: CompleteLog, anchor: Uint8Array): boolean {
+async function contradicts(log: CompleteLog, anchor: Uint8Array): Promise<boolean> {
   if (anchor.length === 0) return false;
   try {
     const { index } = decodeChange(anchor);
-    const [found] = log.applied(index).commands;
+    const [found] = (await appliedIn(log, index)).commands;
     return found === undefined || encodeAnchor(found).some((byte, at) => byte !== anchor[at]);
   } catch (error) {
     if (codeOf(error) === 'RAFT_CHANGES_GONE') return false;

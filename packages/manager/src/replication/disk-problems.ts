@@ -9,6 +9,7 @@ const snapshotForgottenMs = 20_000;
 /** The Raft log is also in memory, and is not compacted while its database is paused. So it pauses, too, after this much. */
 const backlogBytesMax = 64 * 1024 * 1024;
 const entryOverheadBytes = 200;
+import { methodsOf } from './storage-methods.ts';
 
 type LogStorage = RaftPorts['storage'];
 
@@ -85,8 +86,7 @@ export class DiskProblems {
       }
     });
     return {
-      recover: (group, done) => storage.recover(group, done),
-      ...(storage.repair && { repair: storage.repair.bind(storage) }),
+      ...methodsOf(storage),
       write: (group, write, done) => {
         if (this.#problems.size + backlogs.size === 0) return storage.write(group, write, done);
         if (this.#problems.has(databaseKey(group)) && !backlogs.has(group))

@@ -3,12 +3,12 @@ import type { Done } from '@cluster/core';
 import { isPromise } from '@cluster/core/support';
 import type { ApplyBatch, RaftPorts } from '@cluster/raft';
 import type { Stopwatch } from '../base/latency-watch.ts';
+import { methodsOf } from './storage-methods.ts';
 
 type LogStorage = RaftPorts['storage'];
 
 export const timedStorage = (storage: LogStorage, stopwatch: Stopwatch): LogStorage => ({
-  recover: (group, done) => storage.recover(group, done),
-  ...(storage.repair && { repair: storage.repair.bind(storage) }),
+  ...methodsOf(storage),
   write: (group, write, done) => {
     stopwatch.begin();
     storage.write(group, write, (outcome) => {

@@ -227,6 +227,8 @@ export interface CompleteLog extends LogPort {
   silenceMs?(): number;
   /** The monotonic time at which the last suspension of the machine was noticed. */
   resumedMs?(): number;
+  /** Like `applied`, also for commands that have been evicted from memory. */
+  readApplied?(fromIndex: number): Promise<ReturnType<LogPort['applied']>>;
   /** The term of the entry at `lastIndex`. */
   lastTerm?(): number;
   /** Unlike `barrier`, it commits an entry. Resolves to its index once that is applied here. */

@@ -74,15 +74,17 @@ export function logComponent(
     hasFailed: () => hasFailed,
     hasUnappliedCommands: (options) => {
       const { appliedIndex, log } = raft.replica.core;
-      for (let index = appliedIndex + 1; index <= log.lastIndex; index++) {
-        const entry = log.entryAt(index);
-        if (entry?.kind === 'command' && !(options?.exceptOwn && entry.term === leaderTerm)) return true;
+      for (let index = Math.max(appliedIndex + 1, log.firstIndex); index <= log.lastIndex; index++) {
+        // Only commands are evicted.
+        const kind = log.entryAt(index)?.kind ?? 'command';
+        if (kind === 'command' && !(options?.exceptOwn && log.termAt(index) === leaderTerm)) return true;
       }
       return false;
     },
     stayAwake: () => raft.replica.stayAwake(),
     restMs: () => raft.replica.core.restMs,
     applied: (fromIndex) => raft.applied(fromIndex),
+    readApplied: (fromIndex) => raft.readApplied(fromIndex),
     backup: (options) => raft.backup(options),
     changeMembers: async (changes, options) => {
       changeCalls.begun++;

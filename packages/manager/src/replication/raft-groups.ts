@@ -4,6 +4,7 @@ import { withStandardNames } from '@cluster/core/support';
 import {
   type DiskWatch,
   groupChannels,
+  LogCache,
   Raft,
   type RaftChannel,
   type RaftConfigInput,
@@ -30,6 +31,7 @@ import type { LeadershipTransfers } from './leadership-transfers.ts';
 import { deleteLogsIn, holdsLogIn } from './log-directories.ts';
 import { LeaderContact } from './leader-contact.ts';
 import { historyOf, logComponent } from './raft-adapter.ts';
+import { methodsOf } from './storage-methods.ts';
 import type { ShardTarget } from './targets/shard-target.ts';
 import type { ShardTargets } from './targets/shard-targets.ts';
 
@@ -37,7 +39,7 @@ import type { ShardTargets } from './targets/shard-targets.ts';
 export interface LogFolder {
   readonly ports: Pick<
     RaftPorts,
-    'afterPoll' | 'afterTurn' | 'clock' | 'markShared' | 'snapshots' | 'storage' | 'wallClock'
+    'afterPoll' | 'afterTurn' | 'clock' | 'logCache' | 'markShared' | 'snapshots' | 'storage' | 'wallClock'
   > & { readonly storage: RaftPorts['storage'] & Partial<Pick<WriteAheadLog, 'storedGroups'>> };
   readonly close: () => Promise<void>;
 }
@@ -147,13 +149,16 @@ const smallWal: WalConfigInput = { segmentBytes: 1024 * 1024, growthBytes: 1024 
 function fromTerm(storage: RaftPorts['storage'], term: number): RaftPorts['storage'] {
   if (term === 0) return storage;
   return {
-    recover: (groupId, done) =>
-      storage.recover(groupId, (outcome) =>
-        done(
-          outcome.ok ? { ok: true, value: { ...outcome.value, hardState: { term, vote: null } } } : outcome,
-        ),
+    ...methodsOf(storage),
+    recover: (groupId, done, options) =>
+      storage.recover(
+        groupId,
+        (outcome) =>
+          done(
+            outcome.ok ? { ok: true, value: { ...outcome.value, hardState: { term, vote: null } } } : outcome,
+          ),
+        options,
       ),
-    write: (groupId, write, done) => storage.write(groupId, write, done),
   };
 }
 
@@ -168,25 +173,22 @@ async function readAhead(
   readonly storage: RaftPorts['storage'];
 }> {
   let read: Outcome<RecoveredLog> | null = await new Promise<Outcome<RecoveredLog>>((done) =>
-    storage.recover(groupId, done),
+    storage.recover(groupId, done, { acceptsOutline: storage.read !== undefined }),
   );
   const log = read.ok ? read.value : null;
+  const lastIndex = log === null ? 0 : (log.outline?.lastIndex ?? log.base.index + log.entries.length);
   return {
-    isEmpty:
-      log !== null &&
-      log.base.index + log.entries.length === 0 &&
-      (log.loss ?? log.storage?.loss) === undefined,
-    lastIndex: log === null ? 0 : log.base.index + log.entries.length,
+    isEmpty: log !== null && lastIndex === 0 && (log.loss ?? log.storage?.loss) === undefined,
+    lastIndex,
     isRestored: log?.storage?.origin !== undefined && log.storage.log === 0,
     storage: {
+      ...methodsOf(storage),
       recover: (_groupId, done) => {
         // The entries must not stay in memory.
         const outcome = read as Outcome<RecoveredLog>;
         read = null;
         done(outcome);
       },
-      write: (id, write, done) => storage.write(id, write, done),
-      ...(storage.repair && { repair: storage.repair.bind(storage) }),
     },
   };
 }
@@ -288,7 +290,8 @@ export class Logs {
 
   /** The shards share one store on disk, so that writes in the same tick need only one flush. */
   openShardFolder(): Promise<WatchedFolder> {
-    return this.#openDirectory(raftGroups.shards.folder, this.#wal);
+    const { cacheBytes = componentDefaults.shardWal.cacheBytes } = this.#wal ?? {};
+    return this.#openDirectory(raftGroups.shards.folder, { ...this.#wal, cacheBytes });
   }
 
   /** Starts the replica of a shard in that store, which stays open when the replica stops. */
@@ -371,8 +374,9 @@ export class Logs {
     const { diskProblems, folder, latency } = this.#options;
     const { ports, close } = await folder.openLogs(name, wal, diskProblems?.ofDirectory(name));
     const storage = latency ? timedStorage(ports.storage, latency.stopwatch('disk', name)) : ports.storage;
+    const logCache = wal?.cacheBytes === undefined ? undefined : new LogCache(wal.cacheBytes);
     return {
-      ports: { ...ports, storage: diskProblems?.throttled(storage) ?? storage },
+      ports: { ...ports, logCache, storage: diskProblems?.throttled(storage) ?? storage },
       unwatched: ports.storage,
       close,
     };

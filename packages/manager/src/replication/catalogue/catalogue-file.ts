@@ -120,9 +120,9 @@ async function importSeed(directory: NodeFolder): Promise<void> {
   await deleteLogsIn(disk, [folder]);
 }
 
-/** A corrupt log is reported when its replicas open it. */
+/** It loads no commands. A corrupt log is reported when its replicas open it. */
 async function storedShards(directory: NodeFolder): Promise<readonly number[]> {
-  const { ports, close } = await directory.openLogs(raftGroups.shards.folder, undefined);
+  const { ports, close } = await directory.openLogs(raftGroups.shards.folder, { cacheBytes: 0 });
   const { storage } = ports;
   const groups = await toPromise<readonly number[]>((done) =>
     storage.storedGroups ? storage.storedGroups(done) : done({ ok: true, value: [] }),
