@@ -33,6 +33,7 @@ export {
   leftOutForEver,
   leftOutUntold,
   oldTermsCounted,
+  readBackUnverified,
   readWithoutQuorum,
   registersCached,
   restUnbroken,

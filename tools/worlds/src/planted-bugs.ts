@@ -33,6 +33,7 @@ import { quorumWorldWith } from './quorum/quorum-world.ts';
 import { type SplitMutant, splitMutants, splitWorldWith } from './quorum/split-world.ts';
 import {
   oldTermsCounted,
+  readBackUnverified,
   readWithoutQuorum,
   registersCached,
   restUnbroken,
@@ -69,6 +70,7 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
       voteNotPersisted,
       oldTermsCounted,
       peersNotWoken,
+      readBackUnverified,
       readWithoutQuorum,
       registersCached,
       restUnbroken,

@@ -21,6 +21,7 @@ const {
   olderCopyTrusted,
   oldTermsCounted,
   raftWorldWith,
+  readBackUnverified,
   readWithoutQuorum,
   registersCached,
   restUnbroken,
@@ -81,6 +82,10 @@ describe('planted bugs are found', () => {
 
   test('a write that is acknowledged before its flush', () => {
     expect(find(acknowledgedBeforeFlush, 5)).not.toBeNull();
+  });
+
+  test('entries that are read back without their checksum', () => {
+    expect(find(readBackUnverified, 10)).not.toBeNull();
   });
 
   test('a corrupt log that is treated as empty', () => {

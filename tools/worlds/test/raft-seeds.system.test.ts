@@ -15,7 +15,8 @@ test.each([
 ])(
   'seed %i: %s',
   async (seed) => {
-    expect(hunt((await bundledWorlds()).raftWorld, { first: seed, last: seed })).toBeNull();
+    const world = (await bundledWorlds()).raftWorldWith(undefined, undefined, { evicts: false });
+    expect(hunt(world, { first: seed, last: seed })).toBeNull();
   },
   60_000,
 );

@@ -18,6 +18,7 @@ const datacenterNames = ['north', 'south', 'west'];
 const agedRaft = {
   snapshotEntries: 20,
   logTailEntries: 4,
+  wal: { cacheBytes: 512 },
   snapshotChunkBytes: 8192,
   snapshotBytesPerSecondMax: 16_384,
 };

@@ -1,7 +1,7 @@
 /** One of several groups, with its replicas, clients and checkers. */
 import { type Clock, type ClusterError, Prng } from '@cluster/core';
 import type { NodePorts, Process, World } from '@cluster/sim';
-import type { LogStorage, RaftChannel, RaftConfigInput, SnapshotStorage } from '@cluster/raft';
+import type { LogCache, LogStorage, RaftChannel, RaftConfigInput, SnapshotStorage } from '@cluster/raft';
 import { RaftReplica } from '@cluster/raft/internal';
 import { AppendMachine, type AppendState, emptyState } from '../raft/append-machine.ts';
 import { RaftChecker } from '../raft/checker.ts';
@@ -18,6 +18,7 @@ export interface Shared {
   readonly clock: Clock;
   readonly channel: RaftChannel;
   readonly storage: LogStorage;
+  readonly logCache: LogCache | undefined;
   readonly snapshots: SnapshotStorage;
   /** See the port of a replica with this name. */
   readonly afterTurn: ((run: () => void) => void) | undefined;
@@ -99,7 +100,7 @@ export class Group {
     this.#checker.gone(node);
   }
 
-  boot(ports: NodePorts, { clock, channel, storage, snapshots, afterTurn }: Shared): RaftReplica {
+  boot(ports: NodePorts, { clock, channel, storage, logCache, snapshots, afterTurn }: Shared): RaftReplica {
     const { name, seed, tracer } = ports;
     const { groupId, nodes, policy, isMachineDurable, onFailed } = this.#options;
     const state = (isMachineDurable ? this.#states.get(name) : undefined) ?? emptyState();
@@ -113,6 +114,7 @@ export class Group {
         wallClock: ports.clock,
         channel,
         storage: witness.watch(storage),
+        logCache,
         snapshots,
         stateMachine: new AppendMachine(name, clock, prng, state, this.#history),
         seed: seed + groupId,

@@ -7,10 +7,11 @@
  * shared: the process, the disk and the network.
  */
 import { type ClusterError, Prng } from '@cluster/core';
-import { groupChannels, type RaftConfigInput, SnapshotFiles, WriteAheadLog } from '@cluster/raft';
+import { groupChannels, LogCache, type RaftConfigInput, SnapshotFiles, WriteAheadLog } from '@cluster/raft';
 import { nemesis, type NodePorts, type Process, World } from '@cluster/sim';
 import { pass, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';
+import { countedEviction, drawCacheBytes } from '../raft/eviction.ts';
 import { suspendingClock } from '../raft/leases.ts';
 import { Group } from './group.ts';
 import type { GroupsMutant } from './mutants.ts';
@@ -62,6 +63,7 @@ const counted = [
   'cuts',
   'pauses',
   'drifts',
+  ...countedEviction,
 ];
 
 /** Small limits, so that groups create and remove snapshots and segments at different times. */
@@ -187,7 +189,10 @@ class GroupsRun {
     for (const group of this.#groups) group.gone(name);
     const flushes = new FlushMeter(counters);
     const afterTurn = this.#waitsForTurn ? (run: () => void): void => void clock.setTimer(0, run) : undefined;
+    const cacheBytes = mutant === undefined ? drawCacheBytes(this.#world.seed) : undefined;
+    const logCache = cacheBytes === undefined ? undefined : new LogCache(cacheBytes);
     const log = new WriteAheadLog({
+      cacheBytes,
       disk,
       onFlush: (purpose) => {
         if (purpose === 'commit') flushes.flushing();
@@ -208,6 +213,7 @@ class GroupsRun {
         clock,
         channel: meter.above(groupId, channelOf(groupId)),
         storage,
+        logCache,
         snapshots,
         afterTurn,
       }),

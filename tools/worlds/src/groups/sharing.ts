@@ -63,7 +63,8 @@ export class FlushMeter {
 
   watch(storage: LogStorage): LogStorage {
     return {
-      recover: (groupId, done) => storage.recover(groupId, done),
+      recover: (groupId, done, options) => storage.recover(groupId, done, options),
+      ...(storage.read && { read: storage.read.bind(storage) }),
       write: (groupId, write, done) =>
         storage.write(groupId, write, (outcome) => {
           const before = this.#served.size;

@@ -55,6 +55,7 @@ export const timingsOf = ({ isAged, heartbeatMs }: Mix): ManagerConfigInput => (
     electionTimeoutMinMs: 3 * heartbeatMs,
     electionTimeoutMaxMs: 4 * heartbeatMs,
     ...(isAged && { snapshotEntries: 16, logTailEntries: 4 }),
+    wal: { cacheBytes: 512 },
   },
   swim: { gossipPeriodMs: 500 },
   health: { intervalMs: 30_000 },

@@ -264,6 +264,11 @@ export class RaftChecker {
     seen.logged.truncatedAfter(agrees);
     for (let index = agrees + 1; index <= view.lastIndex; index++) {
       const entry = view.entryAt(index);
+      // After a restart. Its bytes are checked when it is sent or applied.
+      if (entry === undefined && index <= (view.evictedIndex ?? 0)) {
+        terms.push(view.termAt(index) ?? 0);
+        continue;
+      }
       if (entry === undefined) return this.#fail('logs have no gaps', `${node} has no entry ${index}`);
       this.#file(node, index, entry, terms[index - 1] ?? 0);
       terms.push(entry.term);

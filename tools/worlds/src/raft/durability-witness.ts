@@ -6,6 +6,7 @@ import type { Done, TraceSubject } from '@cluster/core';
 import type { World } from '@cluster/sim';
 import { atIndex, inTerm } from '../subjects.ts';
 import type { HardState, LogBase, LogStorage, LogWrite, RecoveredLog } from '@cluster/raft';
+import { watchedRead } from './eviction.ts';
 import type { DurableView } from './views.ts';
 
 /** The content of a lost disk. */
@@ -97,9 +98,18 @@ export class DurabilityWitness implements DurableView {
         done(outcome);
       };
     return {
-      recover: (groupId, done) => storage.recover(groupId, checking(done)),
+      recover: (groupId, done, options) => storage.recover(groupId, checking(done), options),
       ...(storage.repair && {
-        repair: (groupId, mayDiscard, done) => storage.repair?.(groupId, mayDiscard, checking(done)),
+        repair: (groupId, mayDiscard, done, options) =>
+          storage.repair?.(groupId, mayDiscard, checking(done), options),
+      }),
+      ...(storage.read && {
+        read: watchedRead(storage.read.bind(storage), {
+          world: this.#world,
+          node: this.#node,
+          durable: this,
+          isDamaged: () => this.#isDamaged,
+        }),
       }),
       write: (groupId, write, done) => this.#write(storage, groupId, write, done),
     };
@@ -165,7 +175,11 @@ export class DurabilityWitness implements DurableView {
   }
 
   #recovered(log: RecoveredLog): void {
-    const { hardState, base, entries, storage, loss } = log;
+    const { hardState, base, entries, outline, storage, loss } = log;
+    if (outline !== undefined) this.#world.counters.add('outlinesRecovered');
+    const terms = outline
+      ? Array.from({ length: outline.lastIndex - base.index }, (_, at) => outline.termAt(base.index + 1 + at))
+      : entries.map(({ term }) => term);
     this.version++;
     if (this.#isDamaged) this.#acceptLoss(log);
     else if (loss !== undefined)
@@ -189,7 +203,7 @@ export class DurabilityWitness implements DurableView {
     // An unfinished truncation may have taken effect, with or without the entries that were to follow.
     const safe = this.#truncating.reduce((least, { after }) => Math.min(least, after), Infinity);
     for (let index = base.index + 1; index < this.#terms.length && index <= safe; index++) {
-      const found = entries[index - base.index - 1]?.term;
+      const found = terms[index - base.index - 1];
       if (found !== this.#terms[index]) {
         this.#fail(
           `entry ${index} of term ${String(this.#terms[index])} was durable, and came back with term ${String(found)}`,
@@ -200,7 +214,7 @@ export class DurabilityWitness implements DurableView {
     }
     // Everything that was read after the restart is on the disk, whether it had been reported as durable or not.
     this.#terms.length = base.index + 1;
-    for (const { index, term } of entries) this.#terms[index] = term;
+    for (const term of terms) this.#terms.push(term);
     this.#hardState = hardState;
     this.#forgetPending();
   }

@@ -24,6 +24,8 @@ export interface Mutant {
   readonly snapshots?: (snapshots: SnapshotStorage) => SnapshotStorage;
   readonly channel?: (channel: RaftChannel, clock: Clock) => RaftChannel;
   readonly rules?: Rules;
+  /** The bug needs evicted commands. Other bugs are planted in a world without eviction. */
+  readonly evicts?: true;
   /** Changes what a replica is asked for when its members are to be changed. */
   readonly changes?: (changes: readonly MemberChange[]) => readonly MemberChange[];
   /** Changes how a replica reads its registers. */
@@ -123,6 +125,22 @@ export const acknowledgedBeforeFlush: Mutant = {
       clock.setTimer(0, () => tell({ ok: true, value: undefined }));
       storage.write(groupId, write, tell);
     },
+  }),
+};
+
+/** Entries are read back without their checksum, from a segment whose last bytes have been zeroed for reuse. */
+export const readBackUnverified: Mutant = {
+  name: 'entries that are read back from a recycled segment',
+  evicts: true,
+  storage: (storage) => ({
+    recover: (groupId, done, options) => storage.recover(groupId, done, options),
+    write: (groupId, write, done) => storage.write(groupId, write, done),
+    read: (groupId, from, to, done) =>
+      storage.read?.(groupId, from, to, (outcome) => {
+        const last = outcome.ok ? outcome.value.at(-1) : undefined;
+        if (last?.kind === 'command') last.command.fill(0, 1);
+        done(outcome);
+      }),
   }),
 };
 

@@ -4,7 +4,7 @@
  */
 import { type ClusterError, Prng } from '@cluster/core';
 import { nemesis, type NemesisOptions, type NodePorts, type Process, World } from '@cluster/sim';
-import { type LogStorage, type RaftConfigInput, SnapshotFiles, WriteAheadLog } from '@cluster/raft';
+import { LogCache, type LogStorage, type RaftConfigInput, SnapshotFiles, WriteAheadLog } from '@cluster/raft';
 import { membersOf, RaftReplica } from '@cluster/raft/internal';
 import { ofNode } from '../subjects.ts';
 import { metered } from './message-meter.ts';
@@ -19,6 +19,7 @@ import { describeReplica, viewOf } from './views.ts';
 import { Client, type Registers, Requests } from './clients.ts';
 import { unwritten } from './commands.ts';
 import { DurabilityWitness } from './durability-witness.ts';
+import { countedEviction, drawCacheBytes } from './eviction.ts';
 import { withHints } from './hints.ts';
 import { History } from './history.ts';
 import { Churn } from './churn.ts';
@@ -74,6 +75,8 @@ class RaftRun {
   readonly #voters: readonly string[];
   readonly #isMachineDurable: boolean;
   readonly #segmentBytes: number;
+  /** Undefined: no command is evicted. */
+  readonly #cacheBytes: number | undefined;
   readonly #policy: Partial<RaftConfigInput>;
   readonly #history: History;
   readonly #requests = new Requests();
@@ -109,6 +112,7 @@ class RaftRun {
     mutant: Mutant | undefined,
     weights: NemesisOptions['weights'],
     losesStorage: boolean | null,
+    evicts: boolean,
   ) {
     this.#world = new World({ seed, trace, ...(watched === undefined ? {} : { network: watched }) });
     this.#isWatched = watched !== undefined;
@@ -124,6 +128,7 @@ class RaftRun {
     this.#voters = this.#changesMembers || isLarge ? this.#nodes.slice(0, founders) : this.#nodes;
     this.#isMachineDurable = this.#prng.chance(0.5);
     this.#segmentBytes = this.#prng.pick([4096, 8192, 65_536]) ?? 4096;
+    this.#cacheBytes = evicts && !this.#isWatched ? drawCacheBytes(seed) : undefined;
     const policy = drawPolicy(this.#prng);
     this.#policy = this.#isWatched ? {} : policy;
     this.#leaseReads = this.#prng.chance(0.5) && !this.#isWatched;
@@ -197,7 +202,7 @@ class RaftRun {
     yield* pass(0);
     return {
       steps: world.steps,
-      coverage: pickCounts(world, [...counted, ...countedLosses, ...countedDamage]),
+      coverage: pickCounts(world, [...counted, ...countedLosses, ...countedDamage, ...countedEviction]),
     };
   }
 
@@ -405,6 +410,7 @@ class RaftRun {
       directory: 'data/wal',
       segmentBytes: this.#segmentBytes,
       growthBytes: 4096,
+      cacheBytes: this.#cacheBytes,
     });
     const files = new SnapshotFiles({
       disk: gate?.disk ?? ports.disk,
@@ -446,6 +452,7 @@ class RaftRun {
         wallClock: mutant?.wallClock?.(ports.clock, clock) ?? ports.clock,
         channel,
         storage: witness.watch(storage),
+        logCache: this.#cacheBytes === undefined ? undefined : new LogCache(this.#cacheBytes),
         snapshots: mutant?.snapshots?.(files) ?? files,
         stateMachine: new AppendMachine(
           name,
@@ -501,17 +508,25 @@ class RaftRun {
  * @param mutant a planted bug. Without one, the world has no bug.
  * @param weights how often faults are drawn, where that differs from the usual weights.
  * @param options `losesStorage`: data directories are lost, replaced by older copies or by those of other nodes, and bootstrapped
- * again, at any moment only a minority. Null: in half of the seeds, and in the others files are corrupted.
+ * again, at any moment only a minority. Null: in half of the seeds, and in the others files are corrupted. `evicts`: in half of
+ * the seeds, applied commands are evicted from memory.
  */
 export function raftWorldWith(
   mutant?: Mutant,
   weights?: NemesisOptions['weights'],
-  { losesStorage = null }: { readonly losesStorage?: boolean | null } = {},
+  {
+    losesStorage = null,
+    evicts = mutant === undefined || mutant.evicts === true,
+  }: { readonly losesStorage?: boolean | null; readonly evicts?: boolean } = {},
 ): WorldKind {
   return playedKind({
     name: 'raft',
-    mustHappen: losesStorage === false ? counted : [...counted, ...countedLosses, ...countedDamage],
-    begin: (seed, options) => new RaftRun(seed, options, mutant, weights, losesStorage).play(),
+    mustHappen: [
+      ...counted,
+      ...(losesStorage === false ? [] : [...countedLosses, ...countedDamage]),
+      ...(evicts ? countedEviction : []),
+    ],
+    begin: (seed, options) => new RaftRun(seed, options, mutant, weights, losesStorage, evicts).play(),
   });
 }
 

@@ -25,7 +25,10 @@ export interface ReplicaView {
   readonly lastIndex: number;
   /** 0 for index 0; undefined outside of the log. */
   termAt(index: number): number | undefined;
+  /** Undefined outside of the log, and for an evicted command. */
   entryAt(index: number): EntryView | undefined;
+  /** The commands up to here are only on the disk. */
+  readonly evictedIndex?: number;
 }
 
 /** The part of a configuration that determines quorums. */
@@ -85,6 +88,9 @@ export function viewOf({ core }: RaftReplica): ReplicaView {
     },
     get lastIndex() {
       return log.lastIndex;
+    },
+    get evictedIndex() {
+      return log.evictedIndex;
     },
     termAt: (index) => log.termAt(index),
     entryAt: (index) => log.entryAt(index),

@@ -1,0 +1,42 @@
+/** Makes replicas evict their applied commands, and checks what they read back. */
+import { type Done, Prng } from '@cluster/core';
+import type { Entry, LogStorage } from '@cluster/raft';
+import type { World } from '@cluster/sim';
+import { atIndex } from '../subjects.ts';
+import type { DurableView } from './views.ts';
+
+/** The events that have to happen where commands are evicted. */
+export const countedEviction: readonly string[] = ['entriesReadBack', 'outlinesRecovered'];
+
+/** The limit of the log cache in half of the seeds: nothing, or a few entries. */
+export function drawCacheBytes(seed: number): number | undefined {
+  const prng = Prng.fromSeed(seed, 'eviction');
+  return prng.chance(0.5) ? prng.pick([0, 256, 1024]) : undefined;
+}
+
+export interface ReadWatch {
+  readonly world: World;
+  readonly node: string;
+  readonly durable: DurableView;
+  /** Whether a file of this node may be corrupt. */
+  readonly isDamaged: () => boolean;
+}
+
+/** A failed read stops a replica, and a supervisor restarts it. That would hide a read that fails without a fault of the disk. */
+export function watchedRead(
+  read: NonNullable<LogStorage['read']>,
+  { world, node, durable, isDamaged }: ReadWatch,
+): NonNullable<LogStorage['read']> {
+  return (groupId, from, to, done: Done<readonly Entry[]>) => {
+    const term = durable.termAt(to);
+    if (term === undefined)
+      world.fail('only durable entries are evicted', `${node} reads back entry ${to}`, atIndex(to));
+    read(groupId, from, to, (outcome) => {
+      const isStored = from > durable.coveredIndex && durable.termAt(to) === term;
+      world.counters.add(outcome.ok ? 'entriesReadBack' : isStored ? 'readsFailed' : 'readsOvertaken');
+      if (!outcome.ok && isStored && outcome.error.code !== 'RAFT_STORAGE_FAILED' && !isDamaged())
+        world.fail('what is durable can be read back', `${node}: ${outcome.error.line}`, atIndex(from));
+      done(outcome);
+    });
+  };
+}
