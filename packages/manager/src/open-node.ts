@@ -105,7 +105,7 @@ export function composeNode(parts: NodeParts, ports: NodePorts) {
   const { nodeId, config, database = null, shards, participants, logger, metrics, tracer } = parts;
   const tracing = parts.tracing && guardedTracing(parts.tracing, logger);
   const { clock, wallClock } = ports;
-  warnOfShardCount(shards, config.raft, logger);
+  warnOfShardCount(shards, logger);
   const diskProblems = new DiskProblems(clock, logger, metrics);
   const eventLoop = new EventLoopWatch(clock, config.stallToleranceMs);
   const latency = new LatencyWatch({

@@ -16,6 +16,8 @@ import type {
 import type { Entry, HardState, LogBase, SessionKey, SnapshotId, SnapshotMeta } from './core/types.ts';
 import type { LogLoss, StorageRecord } from './core/storages.ts';
 import type { LogCache } from './log-cache.ts';
+import type { ElectionPacer } from './election-pacer.ts';
+import type { Keepalives } from './keepalives.ts';
 import type { SnapshotRateLimiter } from './snapshots/rate-limiter.ts';
 
 /**
@@ -218,6 +220,13 @@ export interface RaftPorts {
    * place of `applied()` then.
    */
   readonly logCache?: Pick<LogCache, 'join'> | undefined;
+  /** Replicas with the same pacer limit their concurrent elections. */
+  readonly electionPacer?: Pick<ElectionPacer, 'timerOf'> | undefined;
+  /**
+   * With it and `quiesce`, the group quiesces as soon as its followers have caught up, also while a minority is down. The replica's
+   * `channel` must come from its `channel`.
+   */
+  readonly keepalives?: Pick<Keepalives, 'add' | 'promise'> | undefined;
   /** Seed of the random election timeouts. It has to differ between nodes. */
   readonly seed: number;
   /**

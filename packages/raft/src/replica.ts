@@ -54,6 +54,7 @@ import {
 import type { Annotations, StorageRecord } from './core/storages.ts';
 import { heldLog, type HeldState } from './backup/backup.ts';
 import type { Draft, Entry, FailureCause, SessionKey, SessionRecord, SnapshotMeta } from './core/types.ts';
+import type { PacedTimer } from './election-pacer.ts';
 import * as errors from './errors.ts';
 import { eventBodyOf, logName, sizeOf } from './event-bodies.ts';
 import { guardedLog, guardedSend, guardedSnapshots } from './guarded-ports.ts';
@@ -115,8 +116,10 @@ export class RaftReplica {
   readonly #snapshotFailures = new FailureStreak();
   readonly #clockWatch: ClockWatch | null;
   readonly #linkMonitor: LinkMonitor | undefined;
+  readonly #electionTimer: PacedTimer | undefined;
   #stopMonitoring: (() => void) | undefined;
   #cacheShare: LogCacheShare | undefined;
+  #stopKeepalives: (() => void) | undefined;
   #phase: Phase = 'idle';
   #failure: ClusterError | null = null;
   #cause: ClusterError | null = null;
@@ -173,11 +176,13 @@ export class RaftReplica {
         withStandardNames(config).snapshotChunkBytes ??
         Math.min(defaultSnapshotPieceBytesMax, this.config.commandBytesMax),
       rests: mayQuiesce,
+      ...(mayQuiesce && ports.keepalives && { quiescesEagerly: true }),
       asksForAll: true,
       awaitsFormerLeader: true,
       backsOff: adaptsTimeouts,
     };
     this.core = new RaftCore(coreConfig, ports.seed, rules);
+    this.#electionTimer = ports.electionPacer?.timerOf(this.core, stalls ?? clock);
     this.#linkMonitor =
       channel.links &&
       new LinkMonitor({
@@ -201,7 +206,10 @@ export class RaftReplica {
       name: `raft:${this.config.groupId}`,
       core: this.core,
       clock: ports.clock,
-      clockOf: (timer) => (failureTimers.test(timer) ? stalls : undefined),
+      clockOf: (timer) => {
+        if (!failureTimers.test(timer)) return undefined;
+        return (timer.includes('electionTimeout') && this.#electionTimer) || stalls;
+      },
       execute: (effect) => this.#execute(effect),
       onBug: (error) => this.#stopWith(errors.bugFound(this.config.groupId, error)),
       tracer: ports.tracer,
@@ -236,6 +244,14 @@ export class RaftReplica {
         this.#stopMonitoring = this.#ports.channel.links?.onReceiving((peer) =>
           this.#linkMonitor?.receiving(peer),
         );
+        if (this.core.config.quiescesEagerly === true)
+          this.#stopKeepalives = this.#ports.keepalives?.add({
+            heartbeatMs: this.config.heartbeatMs,
+            electionTimeoutMinMs: this.config.electionTimeoutMinMs,
+            onSilent: (peer, silentMs) => {
+              if (peer === this.core.leaderId) this.#dispatch({ type: 'LINK_SILENT', peer, silentMs });
+            },
+          });
       } catch (cause) {
         const error = errors.channelUnusable(cause);
         this.#end(error);
@@ -558,6 +574,8 @@ export class RaftReplica {
 
   /** Stops immediately, like a crash. Pending calls fail with RAFT_STOPPED. The log stays open for its owner. */
   stop(): void {
+    // Its node's keepalives continue, so the followers must be told to expect heartbeats.
+    if (this.core.config.quiescesEagerly === true && this.core.role === 'leader') this.stayAwake();
     this.#end(null);
   }
 
@@ -741,6 +759,8 @@ export class RaftReplica {
     const { groupId } = this.config;
     this.#metrics.messagesSent.add();
     if (message.type === 'leftOut') this.#metrics.leftOutTold.add();
+    if (message.type === 'rest')
+      this.#ports.keepalives?.promise(to, this.core.keepalivesUntilMs - this.#ports.clock.nowMs());
     const urgent = this.#linkMonitor?.urgent(to, message) ?? null;
     if (urgent !== null) this.#send(to, encodeMessage({ groupId, message: urgent, label }), true);
     if (urgent !== message) this.#send(to, encodeMessage({ groupId, message, label }));
@@ -839,6 +859,7 @@ export class RaftReplica {
       case 'roleChanged':
       case 'leaderChanged':
         this.#logLeadership(effect);
+        this.#electionTimer?.roleChanged();
         this.#throttle?.release();
         this.#meter.update(this.core, this.#calls.size);
         return this.#publish(eventBodyOf(effect));
@@ -971,6 +992,8 @@ export class RaftReplica {
     this.#driver.stop();
     this.#stopMonitoring?.();
     this.#cacheShare?.release();
+    this.#stopKeepalives?.();
+    this.#electionTimer?.roleChanged(true);
     this.#throttle?.release();
     this.#snapshots?.stop();
     this.#stateMachine.stop();

@@ -8,6 +8,7 @@ const due = (missing: number, isLate = false): QuiescenceEvent => ({
   missing,
   isLate,
 });
+const slow: QuiescenceEvent = { type: 'HEARTBEAT_DUE', missing: 1, isLate: false, mayWait: true };
 const request = (isAcceptable: boolean): QuiescenceEvent => ({
   type: 'REQUESTED',
   leaderId: 'a',
@@ -22,6 +23,14 @@ it.each<[string, QuiescenceEvent, string, number]>([
   ['active', { type: 'IDLE' }, 'requesting: sendRequest', 4],
   ['requesting', due(0), 'quiescent: suspendHeartbeats', 1],
   ['requesting', due(1), 'active:', 8],
+  ['requesting', slow, 'requesting: repeatRequest', 4],
+  ['requesting', { type: 'ALL_ACKNOWLEDGED' }, 'quiescent: suspendHeartbeats', 1],
+  ['requesting', { type: 'LEAVING' }, 'requesting: wakePeers', 4],
+  ['active', { type: 'ALL_ACKNOWLEDGED' }, 'active:', 1],
+  ['quiescent', { type: 'LEAVING' }, 'quiescent: wakePeers', 4],
+  ['renewing', slow, 'requesting: repeatRequest', 4],
+  ['renewing', { type: 'LEAVING' }, 'renewing: wakePeers', 4],
+  ['following', { type: 'LEADER_DOUBTED' }, 'active: expectHeartbeats, wakeLeader', 4],
   ['requesting', { type: 'ACTIVITY' }, 'active:', 4],
   ['requesting', { type: 'STEPPED_DOWN' }, 'active:', 4],
   ['quiescent', due(0), 'renewing: sendRequest, awaitRenewal', 4],

@@ -187,6 +187,8 @@ describe('planted bugs are found', () => {
     ['staleNodeCampaigns', 'a voter keeps its storage', 35, true],
     ['demotionForgotten', 'whoever lost its storage counts again', 1, true],
     ['peersNotWoken', 'a silent leader is replaced when it is needed', 4, false],
+    ['leaderNotWoken', 'a quiescent leader with a majority stays', 4, false],
+    ['keepalivesDropped', 'a leader that falls silent after a write is replaced in time', 4, false],
   ] as const)(
     'a broken machine: %s',
     (name, invariant, first, losesStorage) => {

@@ -53,8 +53,8 @@ export interface DatabasesInput<Shards extends ShardsSetting = readonly ShardInp
   readonly participants?: Readonly<Record<string, Participant>> | undefined;
 }
 
-/** The tested numbers. Releases before 0.7 accepted any number, so a larger one is not rejected. */
-const shardsMax = { supported: 256, withDefaultTimeouts: 64 };
+/** The tested number. Releases before 0.7 accepted any number, so a larger one is not rejected. */
+const shardsMax = 256;
 const countedSettings: ReadonlySet<string> = new Set(['count', 'open', 'replicas', 'replaceAfterMs']);
 const replaceAfter = { minMs: 100, maxMs: 604_800_000, defaultMs: 300_000 };
 const namePattern = /^[A-Za-z0-9_-]{1,32}$/;
@@ -91,8 +91,8 @@ export function shardPlaces(
   directoryOf: ((name: string) => string) | null,
 ): readonly ShardPlace[] {
   const { count, open } = counted;
-  if (!Number.isInteger(count) || count < 1 || count > shardsMax.supported)
-    refuse(`shards.count must be an integer from 1 to ${shardsMax.supported}, not ${describeValue(count)}`);
+  if (!Number.isInteger(count) || count < 1 || count > shardsMax)
+    refuse(`shards.count must be an integer from 1 to ${shardsMax}, not ${describeValue(count)}`);
   if (typeof open !== 'function') refuse('shards.open must be a function that returns a database');
   for (const name of Object.keys(counted))
     if (!countedSettings.has(name)) refuse(`shards.${name} is not a setting`);
@@ -176,21 +176,12 @@ export function checkDatabases(
 }
 
 /** @param databases those of `checkDatabases`. */
-export function warnOfShardCount(
-  databases: readonly Shard[],
-  raft: ManagerConfig['raft'],
-  logger: Logger,
-): void {
+export function warnOfShardCount(databases: readonly Shard[], logger: Logger): void {
   const { length } = databases.filter(({ group }) => group !== mainGroup);
-  if (length > shardsMax.supported)
+  if (length > shardsMax)
     logger.log(
       'warn',
-      `${length} shards exceed the supported maximum of ${shardsMax.supported}: backups may time out, and further shards may never be created`,
-    );
-  if (length > shardsMax.withDefaultTimeouts && raft['electionTimeoutMinMs'] === undefined)
-    logger.log(
-      'warn',
-      `${length} shards exceed the ${shardsMax.withDefaultTimeouts} that the default Raft timeouts support, so elections may overload the CPU: set \`raft: { heartbeatMs: 500, electionTimeoutMinMs: 3000, electionTimeoutMaxMs: 6000 }\` and \`stallToleranceMs: 2000\` on every node`,
+      `${length} shards exceed the supported maximum of ${shardsMax}: backups may time out, and further shards may never be created`,
     );
 }
 

@@ -70,8 +70,9 @@ class MemberFollower {
   /** Created by the first step, so a group that never changes leaves nothing in the trace. */
   #machine: { core: MachineCore<typeof moveMachine>; driver: Driver<MoveEvent, Effect> } | null = null;
   #attempt: Attempt | null = null;
-  /** Null while a request is in flight. */
+  /** Null while a request is in flight, and while another node leads. */
   #timer: TimerHandle | null = null;
+  #awaitsLeadership = false;
   #retries = 0;
   #nextTransferMs = -Infinity;
   #isCancelled = false;
@@ -86,7 +87,11 @@ class MemberFollower {
     options.shard?.onAccepted(wake);
     // The main log would keep the listener, and with it every replica that this node has ever hosted.
     if (options.shard?.isPlaced !== true) main.onEvent(({ type }) => type === 'MembersChanged' && wake());
-    this.#checkAfter(checkIntervalMs);
+    log.onEvent((change) => {
+      if (this.#awaitsLeadership && change.type === 'LeaderChanged' && change.leaderId === options.nodeId)
+        this.#checkRoutinely();
+    });
+    this.#checkRoutinely();
   }
 
   cancel(): void {
@@ -102,7 +107,15 @@ class MemberFollower {
 
   #checkAfter(ms: number): void {
     this.#timer?.cancel();
+    this.#awaitsLeadership = false;
     if (!this.#isCancelled) this.#timer = this.#options.clock.setTimer(ms, () => this.#check());
+  }
+
+  /** All groups that a node leads are checked at the same time, so an idle process wakes up once for them. */
+  #checkRoutinely(): void {
+    // A timer may fire a little early.
+    const nowMs = this.#options.clock.nowMs() + soonMs;
+    this.#checkAfter(soonMs + checkIntervalMs - (nowMs % checkIntervalMs));
   }
 
   #check(): void {
@@ -112,7 +125,9 @@ class MemberFollower {
     if (next === 'undecided') return this.#checkAfter(soonMs);
     if (next === null) {
       if (this.#state !== 'settled') this.#dispatch({ type: 'SETTLED' });
-      return this.#checkAfter(checkIntervalMs);
+      if (status.role === 'leader') this.#checkRoutinely();
+      else this.#awaitsLeadership = true;
+      return;
     }
     const { kind, nodeId } = next.step;
     this.#attempt = next;

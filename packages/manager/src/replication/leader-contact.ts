@@ -9,13 +9,19 @@
  *   That also covers a deposed leader that still sends heartbeats, and a replica that has much to catch up on.
  *
  * The renewals of a quiescent group are contacts too. Periodic read indexes would be simpler, but would keep every group active.
+ * A group that quiesces eagerly has no fixed interval, so a stall can pass for a quiescent period. Its periods count as short gaps.
  */
 import type { Clock, WallClock } from '@cluster/core';
 
 /** The Raft replica whose contacts are dated. */
 export interface ContactSource {
   readonly config: { readonly heartbeatMs: number; readonly electionTimeoutMinMs: number };
-  readonly core: { readonly contactMs: number; readonly isQuiescent: boolean; readonly restMs: number };
+  readonly core: {
+    readonly contactMs: number;
+    readonly isQuiescent: boolean;
+    readonly restMs: number;
+    readonly config?: { readonly quiescesEagerly?: boolean };
+  };
   onMessageHandled(listener: () => void): void;
 }
 
@@ -109,7 +115,8 @@ export class LeaderContact {
     this.#heardMs = heardMs;
     if (heardMs - beforeMs > core.restMs + config.electionTimeoutMinMs) this.#gaps++;
     if (this.needsProof) return this.#requestProof();
-    if (heardMs - beforeMs > gapMs && !core.isQuiescent) {
+    const isOnSchedule = core.isQuiescent && core.config?.quiescesEagerly !== true;
+    if (heardMs - beforeMs > gapMs && !isOnSchedule) {
       this.#provenMs = Math.max(this.#provenMs, beforeMs);
       this.#bufferedUntilMs = heardMs + gapMs;
     } else if (heardMs >= this.#bufferedUntilMs) this.#provenMs = heardMs;

@@ -3,7 +3,9 @@ import type { Disk, Logger, MetricsRegistry, Outcome, Tracer } from '@cluster/co
 import { withStandardNames } from '@cluster/core/support';
 import {
   type DiskWatch,
+  ElectionPacer,
   groupChannels,
+  Keepalives,
   LogCache,
   Raft,
   type RaftChannel,
@@ -119,7 +121,7 @@ export interface LogsOptions {
   readonly onError: (error: unknown) => void;
 }
 
-type GroupPorts = Pick<RaftPorts, 'channel' | 'epochClock' | 'stateMachine'>;
+type GroupPorts = Pick<RaftPorts, 'channel' | 'electionPacer' | 'epochClock' | 'keepalives' | 'stateMachine'>;
 /** The groups that apply the application's commands, and run behind the `ApplyGuard`. */
 type DataPorts = GroupPorts & Pick<ShardStart, 'isPlaced'>;
 type GroupSettings = Pick<
@@ -138,10 +140,10 @@ interface InitialVoters {
 }
 
 /**
- * A quiescence period lasts 21 heartbeats. A group quiesces only if that is short enough for health checks and for
- * `maxStalenessMs`.
+ * A quiescence period lasts 21 heartbeats, and that of a shard at most a second and one heartbeat. A group quiesces only if that is
+ * short enough for health checks and for `maxStalenessMs`.
  */
-const quiescence = { heartbeatMsMax: 100, stalenessMsMin: 5000 } as const;
+const quiescence = { heartbeatMsMax: 100, shardHeartbeatMsMax: 500, stalenessMsMin: 5000 } as const;
 const ignore = (): void => undefined;
 const smallWal: WalConfigInput = { segmentBytes: 1024 * 1024, growthBytes: 1024 * 1024 };
 
@@ -199,6 +201,8 @@ export class Logs {
   readonly channelOf: (groupId: number) => RaftChannel;
   readonly guard: ApplyGuard;
   readonly #snapshotLimiter: SnapshotRateLimiter;
+  readonly #keepalives: Keepalives;
+  readonly #electionPacer = new ElectionPacer();
   #voters: readonly string[] | null;
   #firstTerm = 0;
   /** The voters of a main log that was empty when it was opened. The groups that are opened with it have the same founders. */
@@ -212,7 +216,8 @@ export class Logs {
     this.guard = new ApplyGuard({ clock: ports.clock, logger, disk: folder.disk, groups });
     // A single group has no messages of other groups to wait for.
     const lingerMs = config.quorum === undefined && machines.length === 1 ? 0 : undefined;
-    this.channelOf = groupChannels(channel, { clock: ports.clock, lingerMs });
+    this.#keepalives = new Keepalives(channel, { clock: ports.clock, logger, stalls: options.stalls });
+    this.channelOf = groupChannels(this.#keepalives.channel, { clock: ports.clock, lingerMs });
     this.#snapshotLimiter = new SnapshotRateLimiter(ports.clock);
   }
 
@@ -317,7 +322,14 @@ export class Logs {
     const raft = await this.#startIn(
       { ports },
       this.#dataSettings(group),
-      { channel, stateMachine, isPlaced, ...gated },
+      {
+        channel,
+        stateMachine,
+        isPlaced,
+        electionPacer: this.#electionPacer,
+        keepalives: this.#keepalives,
+        ...gated,
+      },
       detach,
       {
         ofEmptyLog: mayCofound ? this.#cofounders : [],
@@ -359,8 +371,9 @@ export class Logs {
   #dataSettings(groupId: number): GroupSettings {
     const { raft, maxStalenessMs } = this.#options.config;
     const given = withStandardNames(raft) as Partial<RaftConfigInput>;
+    const heartbeatMsMax = groupId === mainGroup ? quiescence.heartbeatMsMax : quiescence.shardHeartbeatMsMax;
     const isRestShort =
-      (given.heartbeatMs ?? 0) <= quiescence.heartbeatMsMax &&
+      (given.heartbeatMs ?? 0) <= heartbeatMsMax &&
       (maxStalenessMs === 0 || maxStalenessMs >= quiescence.stalenessMsMin);
     const quiesce = isRestShort && (given.quiesce ?? componentDefaults.raft.quiesce);
     return { groupId, applyEveryMs: given.applyEveryMs ?? componentDefaults.raft.applyEveryMs, quiesce };
@@ -430,6 +443,8 @@ export class Logs {
         ...folder.ports,
         storage,
         channel: group.channel,
+        electionPacer: group.electionPacer,
+        keepalives: group.keepalives,
         ...(group.epochClock && { epochClock: group.epochClock }),
         stateMachine: (guarded ?? group).stateMachine,
         snapshotLimiter: this.#snapshotLimiter,

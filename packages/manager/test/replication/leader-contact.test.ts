@@ -6,7 +6,7 @@ import { LeaderContact } from '../../src/replication/leader-contact.ts';
 async function setUp(restMs = 0) {
   const clock = new ManualClock();
   const wall = { offsetMs: 0, nowMs: (): number => clock.nowMs() + wall.offsetMs };
-  const core = { contactMs: -Infinity, isQuiescent: false, restMs };
+  const core = { contactMs: -Infinity, isQuiescent: false, restMs, config: { quiescesEagerly: false } };
   const reads: { resolve: (index: number) => void; reject: (error: Error) => void }[] = [];
   let handled = (): void => undefined;
   const contact = new LeaderContact({
@@ -50,6 +50,13 @@ describe('the silence of a leader', () => {
     core.isQuiescent = true;
     await hear(1000, 1000, 1020);
     expect([contact.silenceMs(), reads.length]).toEqual([0, 0]);
+  });
+
+  it('includes the last period of an eager group, which may have been a stall', async () => {
+    const { contact, core, hear, reads } = await setUp(1050);
+    core.isQuiescent = core.config.quiescesEagerly = true;
+    await hear(1000, 1000, 900);
+    expect([contact.silenceMs(), reads.length]).toEqual([900, 0]);
   });
 
   it('includes a short stall, until later heartbeats arrive', async () => {

@@ -60,21 +60,14 @@ describe('with 256 shards and 31 voters with the longest names, a node accepts',
   });
 });
 
-const longTimeouts = { electionTimeoutMinMs: 3000 };
-
 it.each([
-  [64, {}, []],
-  [65, {}, [expect.stringContaining('65 shards exceed the 64 that the default Raft timeouts support')]],
-  [256, longTimeouts, []],
-  [257, longTimeouts, [expect.stringContaining('257 shards exceed the supported maximum of 256')]],
-])(
-  '%i shards with the Raft settings %j are accepted, with a warning above the limit',
-  (count, raft, expected) => {
-    const shards = groupsOf(count).map((group) => ({ group, name: `s${group}`, database: new KvDatabase() }));
-    const warnings: string[] = [];
-    warnOfShardCount(checkDatabases({ database: new KvDatabase(), shards }, new ManualClock()), raft, {
-      log: (_level, message) => void warnings.push(message),
-    });
-    expect(warnings).toEqual(expected);
-  },
-);
+  [256, []],
+  [257, [expect.stringContaining('257 shards exceed the supported maximum of 256')]],
+])('%i shards are accepted, with a warning above the limit', (count, expected) => {
+  const shards = groupsOf(count).map((group) => ({ group, name: `s${group}`, database: new KvDatabase() }));
+  const warnings: string[] = [];
+  warnOfShardCount(checkDatabases({ database: new KvDatabase(), shards }, new ManualClock()), {
+    log: (_level, message) => void warnings.push(message),
+  });
+  expect(warnings).toEqual(expected);
+});

@@ -82,6 +82,8 @@ export type RaftInput =
   | { readonly type: 'LINK_MEASURED'; readonly peer: string; readonly roundTripMs: number | null }
   /** A part of a slow message has arrived from a peer. Its later messages wait behind the rest. */
   | { readonly type: 'LINK_RECEIVING'; readonly peer: string }
+  /** A peer that has promised keepalives has sent nothing for `silentMs`, in any group. */
+  | { readonly type: 'LINK_SILENT'; readonly peer: string; readonly silentMs: number }
   /** The data that is queued for a peer will take about `forMs` to arrive. */
   | { readonly type: 'LINK_BACKLOGGED'; readonly peer: string; readonly forMs: number }
   /** A peer sent bytes that are not a valid message. */

@@ -76,6 +76,7 @@ export class Leading {
   end(nowMs: number, out: Out): void {
     const { shared, replication, registration, readRounds, quiescence } = this.#parts;
     shared.leaderId = null;
+    quiescence.wakeFollowers(nowMs, out);
     quiescence.interrupt('STEPPED_DOWN', nowMs, out);
     replication.end(out);
     registration.end(out);
@@ -89,7 +90,7 @@ export class Leading {
     const { shared, replication, sending, readRounds, transfers, quiescence } = this.#parts;
     if (!shared.isLeader) return true;
     quiescence.heartbeatDue(nowMs, out);
-    if (quiescence.suspendsHeartbeats) return true;
+    if (quiescence.replacesHeartbeats) return true;
     replication.heartbeat(nowMs, out);
     sending.repeat(nowMs, out);
     readRounds.heartbeat(nowMs, out);

@@ -137,7 +137,7 @@ export class MessageHandler {
     // The log has a start ID only for a node that supports labels. Without one, its response may come from a wiped storage.
     if (label === undefined && countsForQuorum(message) && identity.knownStart(from) !== undefined)
       return this.#refuseForeign(from, message, 'namesNoLog', out);
-    if (quiescence.isFollowing && message.type !== 'rest') quiescence.interrupt('PEER_ACTIVE', nowMs, out);
+    quiescence.received(from, message, nowMs, out);
     if (message.type === 'hello') return this.#handleHello(from, message, out);
     // A correct leader has every committed entry, so it also knows the log ID (leader completeness, thesis 3.6.3).
     const isImpossible = isFromLeader(message) && message.term >= shared.term && !identity.isOfThisLog(label);
@@ -318,9 +318,9 @@ export class MessageHandler {
     this.#raise({ type: 'ELECTION_DUE', silentMs: 0 - forMs, rank: this.#parts.shared.rank }, nowMs, out);
   }
 
-  /** The election timeout starts now, unless it is already running. */
-  resumeElection(nowMs: number, out: Out): void {
-    if (nowMs < this.#timerBaseMs) this.deferElection(0, nowMs, out);
+  /** The election timeout started `silentMs` ago, unless it has run for longer. */
+  resumeElection(silentMs: number, nowMs: number, out: Out): void {
+    if (nowMs - silentMs < this.#timerBaseMs) this.deferElection(0 - silentMs, nowMs, out);
   }
 
   #hearLeader(atMs: number): void {

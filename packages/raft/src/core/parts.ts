@@ -103,10 +103,10 @@ export class Parts {
       () => this.readRounds.lease.giveUp(),
     );
     this.registration = new StorageRegistration(this.shared, this.replication);
-    this.quiescence = new Quiescence(this.shared, this.replication, {
+    this.quiescence = new Quiescence(this, {
       armHeartbeat,
       deferElection: (forMs, nowMs, out) => this.messageHandler.deferElection(forMs, nowMs, out),
-      resumeElection: (nowMs, out) => this.messageHandler.resumeElection(nowMs, out),
+      resumeElection: (silentMs, nowMs, out) => this.messageHandler.resumeElection(silentMs, nowMs, out),
     });
     this.leading = new Leading(this);
     this.repair = new Repair(this);

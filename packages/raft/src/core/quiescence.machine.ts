@@ -22,14 +22,20 @@ export type QuiescenceEvent =
   | { readonly type: 'ELECTED' }
   /** This node is no longer the leader. */
   | { readonly type: 'STEPPED_DOWN' }
-  /** The leader has had no work for a period, all followers have caught up, and the backoff has passed. */
+  /** The followers have caught up, and the backoff has passed. Unless the group is eager, it has had no work for a period. */
   | { readonly type: 'IDLE' }
   /**
    * The heartbeat timer fired. `missing` members have not acknowledged the latest request. `isLate`: the timer fired
-   * more than an election timeout too late, because the process was suspended.
+   * more than an election timeout too late, because the process was suspended. `mayWait`: the group is eager, and the missing
+   * members may just be slow.
    */
-  | { readonly type: 'HEARTBEAT_DUE'; readonly missing: number; readonly isLate: boolean }
-  /** The last member acknowledged a renewal before the heartbeat timer fired. */
+  | {
+      readonly type: 'HEARTBEAT_DUE';
+      readonly missing: number;
+      readonly isLate: boolean;
+      readonly mayWait?: boolean;
+    }
+  /** The last member has acknowledged a renewal in time or, in an eager group, any request. */
   | { readonly type: 'ALL_ACKNOWLEDGED' }
   /** The leader has handled an input other than a timer or an acknowledgement. */
   | { readonly type: 'ACTIVITY' }
@@ -44,6 +50,10 @@ export type QuiescenceEvent =
     }
   /** A peer has sent any other message. */
   | { readonly type: 'PEER_ACTIVE' }
+  /** An eager follower has heard from a third node, which the leader may not hear, or the keepalives of its leader have stopped. */
+  | { readonly type: 'LEADER_DOUBTED' }
+  /** An eager leader steps down or stops. Its node's keepalives would not reveal that. */
+  | { readonly type: 'LEAVING' }
   /** A proposal or a read waits at this follower, or the follower must stay active from now on. */
   | { readonly type: 'LEADER_NEEDED' }
   /** The connection to the leader is lost. */
@@ -59,8 +69,11 @@ const acknowledge = {
 
 const endOfRequest = [
   { guard: 'allAcknowledged', target: 'quiescent', actions: ['resetBackoff', 'suspendHeartbeats'] },
+  { guard: 'mayWait', target: 'requesting', actions: 'repeatRequest' },
   { target: 'active', actions: 'increaseBackoff' },
 ] as const;
+
+const leave = { actions: 'wakePeers' } as const;
 
 /** Whether a Raft group exchanges heartbeats, or has quiesced because it is idle. */
 export const quiescenceMachine = setup({
@@ -71,6 +84,7 @@ export const quiescenceMachine = setup({
       backoffMs: Math.min(context.backoffMs * 2, context.periodMs * backoffPeriodsMax),
     })),
     sendRequest: effect(),
+    repeatRequest: effect(),
     suspendHeartbeats: effect(),
     awaitRenewal: effect(),
     extendPeriod: effect(),
@@ -78,9 +92,11 @@ export const quiescenceMachine = setup({
     acknowledge: effect<{ readonly leaderId: string; readonly round: number; readonly forMs: number }>(),
     expectHeartbeats: effect(),
     wakePeers: effect(),
+    wakeLeader: effect(),
   },
   guards: {
     allAcknowledged: ({ event }) => event.type === 'HEARTBEAT_DUE' && event.missing === 0,
+    mayWait: ({ event }) => event.type === 'HEARTBEAT_DUE' && event.mayWait === true,
     // The followers may have elected another leader meanwhile, so their silence is no longer expected.
     wasSuspended: ({ event }) => event.type === 'HEARTBEAT_DUE' && event.isLate,
     isAcceptable: ({ event }) => event.type === 'REQUESTED' && event.isAcceptable,
@@ -94,24 +110,33 @@ export const quiescenceMachine = setup({
       description: 'The leader sends heartbeats, and its followers expect them (thesis 3.4).',
       on: {
         ELECTED: { actions: 'resetBackoff' },
+        // The member was slow, and has not declined.
+        ALL_ACKNOWLEDGED: { actions: 'resetBackoff' },
         IDLE: { target: 'requesting', actions: 'sendRequest' },
         REQUESTED: { guard: 'isAcceptable', target: 'following', actions: acknowledge },
       },
     },
     requesting: {
       description:
-        'The idle leader has asked all members to quiesce. Unless all acknowledge within one heartbeat interval, its heartbeats continue (thesis 3.4).',
-      on: { HEARTBEAT_DUE: [...endOfRequest], ACTIVITY: 'active', STEPPED_DOWN: 'active' },
+        'The idle leader has asked all members to quiesce. Unless all acknowledge within one heartbeat interval, its heartbeats continue (thesis 3.4). An eager leader asks only the reachable members, and repeats its request for slow ones.',
+      on: {
+        ALL_ACKNOWLEDGED: { target: 'quiescent', actions: ['resetBackoff', 'suspendHeartbeats'] },
+        HEARTBEAT_DUE: [...endOfRequest],
+        ACTIVITY: 'active',
+        LEAVING: leave,
+        STEPPED_DOWN: 'active',
+      },
     },
     quiescent: {
       description:
-        'All members have acknowledged. The leader sends no heartbeats for one period, and skips its quorum check (thesis 6.2).',
+        'All members that were asked have acknowledged, and they are a majority. The leader sends no heartbeats for one period, and skips its quorum check (thesis 6.2).',
       on: {
         HEARTBEAT_DUE: [
           { guard: 'wasSuspended', target: 'active' },
           { target: 'renewing', actions: ['sendRequest', 'awaitRenewal'] },
         ],
         ACTIVITY: { target: 'active', actions: 'resumeHeartbeats' },
+        LEAVING: leave,
         STEPPED_DOWN: 'active',
       },
     },
@@ -122,6 +147,7 @@ export const quiescenceMachine = setup({
         ALL_ACKNOWLEDGED: { target: 'quiescent', actions: 'extendPeriod' },
         HEARTBEAT_DUE: [{ guard: 'wasSuspended', target: 'active' }, ...endOfRequest],
         ACTIVITY: { target: 'active', actions: 'resumeHeartbeats' },
+        LEAVING: leave,
         STEPPED_DOWN: 'active',
       },
     },
@@ -131,6 +157,7 @@ export const quiescenceMachine = setup({
       on: {
         REQUESTED: { guard: 'isAcceptable', actions: acknowledge },
         PEER_ACTIVE: { target: 'active', actions: 'expectHeartbeats' },
+        LEADER_DOUBTED: { target: 'active', actions: ['expectHeartbeats', 'wakeLeader'] },
         LEADER_NEEDED: { target: 'active', actions: ['expectHeartbeats', 'wakePeers'] },
         LEADER_LOST: 'active',
       },

@@ -9,14 +9,21 @@
  * reports broken connections, and a follower that needs the leader wakes all members. Otherwise a silent leader failure
  * is detected after the quiescent period plus an election timeout.
  *
+ * A group with `keepalives.ts` is eager. It quiesces as soon as it has settled, because the keepalives reveal a silent leader
+ * for the next period. It waits for slow members, and quiesces without unreachable ones, which it probes once a period. All eager groups
+ * of a node renew at the same time, so that their channel sends one frame to each peer.
+ *
  * The machine `raft.quiescence` decides. This class counts acknowledgements and performs its actions.
  */
 import { type ActionOf, MachineInstance, type Sink } from '@cluster/core';
+import type { Applying } from './applying.ts';
 import type { RaftEffect } from './inputs-and-effects.ts';
-import type { Rest } from './messages.ts';
+import type { RaftMessage, Rest } from './messages.ts';
 import type { QuiescenceEvent, quiescenceMachine } from './quiescence.machine.ts';
+import { jointVoteResult } from './quorum.ts';
+import type { ReadRounds } from './read-rounds.ts';
 import type { Replication } from './replication.ts';
-import type { Shared } from './state.ts';
+import type { CoreConfig, Shared } from './state.ts';
 
 type Out = Sink<RaftEffect>;
 
@@ -28,6 +35,19 @@ export interface QuiescenceCheckpoint {
   readonly pauseMs: number;
   readonly answered: readonly string[] | null;
   readonly isResting: boolean;
+  readonly eager?: {
+    readonly acknowledged: readonly string[];
+    readonly lost: readonly string[];
+    readonly probedMs: number;
+  };
+}
+
+/** The parts of the core that quiescence reads. */
+export interface QuiescenceParts {
+  readonly shared: Shared;
+  readonly replication: Replication;
+  readonly applying: Pick<Applying, 'appliedIndex'>;
+  readonly readRounds: Pick<ReadRounds, 'isIdle'>;
 }
 
 /** The timers of other parts that quiescence moves. */
@@ -35,33 +55,56 @@ export interface QuiescenceTimers {
   readonly armHeartbeat: (delayMs: number, out: Out) => void;
   /** Lets the election timeout start `forMs` from now. */
   readonly deferElection: (forMs: number, nowMs: number, out: Out) => void;
-  /** Lets a deferred election timeout start now. */
-  readonly resumeElection: (nowMs: number, out: Out) => void;
+  /** Lets the election timeout start `silentMs` ago at the latest. */
+  readonly resumeElection: (silentMs: number, nowMs: number, out: Out) => void;
 }
 
 /** The length of a quiescent period, and of the idle time before the first, in heartbeat intervals. */
 const periodHeartbeats = 20;
 
+/** The period of an eager group does not grow with slow heartbeats, so that health checks and staleness bounds hold. */
+const eagerPeriodMsMax = 1000;
+/** What the manager of 0.8 requests at most. */
+const formerQuiescentMsMax = 2100;
+
+type Timings = Pick<CoreConfig, 'heartbeatMs' | 'quiescesEagerly'>;
+
+const periodOf = ({ heartbeatMs, quiescesEagerly }: Timings): number =>
+  Math.min(heartbeatMs * periodHeartbeats, quiescesEagerly === true ? eagerPeriodMsMax : Infinity);
+
 /** The longest time for which a follower expects no heartbeat. */
-export const quiescentMsMax = (heartbeatMs: number): number => heartbeatMs * (periodHeartbeats + 1);
+export const quiescentMsMax = (timings: Timings): number =>
+  Math.max(
+    periodOf(timings) + timings.heartbeatMs,
+    Math.min(timings.heartbeatMs * (periodHeartbeats + 1), formerQuiescentMsMax),
+  );
 
 export class Quiescence {
   readonly #shared: Shared;
   readonly #replication: Replication;
+  readonly #parts: QuiescenceParts;
   readonly #timers: QuiescenceTimers;
   readonly #machine: MachineInstance<typeof quiescenceMachine, RaftEffect>;
   readonly #periodMs: number;
+  readonly #isEager: boolean;
+  // The members whose connection has broken, or whose keepalives have stopped, and that have sent nothing since.
+  #lost = new Set<string>();
   // The members that have acknowledged the request of this round.
   #acknowledged = new Set<string>();
   #round = 0;
+  // At an eager follower: when it last quiesced.
   #activityMs = 0;
   #requestedMs = 0;
+  #probedMs = 0;
 
-  constructor(shared: Shared, replication: Replication, timers: QuiescenceTimers) {
+  constructor(parts: QuiescenceParts, timers: QuiescenceTimers) {
+    const { shared, replication } = parts;
+    this.#parts = parts;
     this.#shared = shared;
     this.#replication = replication;
     this.#timers = timers;
-    this.#periodMs = shared.config.heartbeatMs * periodHeartbeats;
+    this.#periodMs = periodOf(shared.config);
+    this.#isEager = shared.config.quiescesEagerly === true;
     this.#machine = new MachineInstance('quiescence', shared.steppers.quiescence, (action, nowMs, out) =>
       this.#perform(action, nowMs, out),
     );
@@ -70,6 +113,17 @@ export class Quiescence {
   /** Whether this node leads and has suspended its heartbeats. */
   get suspendsHeartbeats(): boolean {
     return this.#in('quiescent') || this.#in('renewing');
+  }
+
+  /** Whether this node leads, and sends requests to quiesce in place of heartbeats. */
+  get replacesHeartbeats(): boolean {
+    return this.suspendsHeartbeats || (this.#isEager && this.#in('requesting'));
+  }
+
+  /** A group that is not eager would have sent heartbeats for a period, and its followers time out after that. */
+  get keepalivesUntilMs(): number {
+    if (!this.#isEager) return -Infinity;
+    return this.#activityMs + this.#periodMs + this.#shared.config.electionTimeoutMinMs;
   }
 
   /** Whether this node follows and expects no heartbeats. */
@@ -88,15 +142,48 @@ export class Quiescence {
 
   /** The leader has handled something that its followers may have to hear of. */
   activity(nowMs: number, out: Out): void {
+    // Work that comes after a pause is likely to be followed by another. A busy group asks only when a heartbeat is due.
+    const hasPaused = nowMs - this.#activityMs >= this.#shared.config.heartbeatMs;
+    if (this.#isEager && hasPaused && this.replacesHeartbeats) this.#replication.defersCommit = true;
     this.#activityMs = nowMs;
     this.interrupt('ACTIVITY', nowMs, out);
+  }
+
+  /** A valid message has arrived, and is about to be handled. */
+  received(from: string, { type }: RaftMessage, nowMs: number, out: Out): void {
+    if (this.#isEager) {
+      this.#lost.delete(from);
+      // Its sender still waits for the response, or has woken the other members, so the request would come too early.
+      if (type === 'wake') this.#replication.defersCommit = false;
+    }
+    if (!this.isFollowing || type === 'rest') return;
+    const leaderKnows = !this.#isEager || from === this.#shared.leaderId || type === 'wake';
+    this.interrupt(leaderKnows ? 'PEER_ACTIVE' : 'LEADER_DOUBTED', nowMs, out);
+  }
+
+  peerLost(peer: string): void {
+    if (this.#isEager && this.#shared.peers.includes(peer)) this.#lost.add(peer);
+  }
+
+  /** The keepalives of a peer have stopped. A group that has been idle for a period waits for its renewal, as any other does. */
+  peerSilent(peer: string, silentMs: number, nowMs: number, out: Out): void {
+    if (peer !== this.#shared.leaderId) return;
+    this.peerLost(peer);
+    if (this.isFollowing && nowMs - silentMs > this.#activityMs + this.#periodMs) return;
+    this.interrupt('LEADER_DOUBTED', nowMs, out);
+    this.#timers.resumeElection(silentMs, nowMs, out);
+  }
+
+  /** The leader will send no further renewal. */
+  wakeFollowers(nowMs: number, out: Out): void {
+    if (this.#isEager && this.replacesHeartbeats) this.#machine.send({ type: 'LEAVING' }, nowMs, out);
   }
 
   /** Reports a reason to end quiescence. An active group is the common case, and costs no machine step. */
   interrupt(
     type: Extract<
       QuiescenceEvent['type'],
-      'ACTIVITY' | 'STEPPED_DOWN' | 'PEER_ACTIVE' | 'LEADER_NEEDED' | 'LEADER_LOST'
+      'ACTIVITY' | 'STEPPED_DOWN' | 'PEER_ACTIVE' | 'LEADER_DOUBTED' | 'LEADER_NEEDED' | 'LEADER_LOST'
     >,
     nowMs: number,
     out: Out,
@@ -106,20 +193,49 @@ export class Quiescence {
 
   /** The leader's heartbeat timer has fired. */
   heartbeatDue(nowMs: number, out: Out): void {
-    if (this.#in('active')) return;
+    this.#replication.defersCommit = false;
+    if (this.#in('active')) return this.#requestEagerly(nowMs, out);
     const isLate = nowMs >= this.#replication.silentUntilMs + this.#shared.config.electionTimeoutMinMs;
-    this.#machine.send({ type: 'HEARTBEAT_DUE', missing: this.#missing(), isLate }, nowMs, out);
+    const due = { type: 'HEARTBEAT_DUE', missing: this.#missing(nowMs), isLate } as const;
+    this.#machine.send(this.#isEager ? { ...due, mayWait: this.#mayWait(nowMs) } : due, nowMs, out);
+  }
+
+  /** Called after every input. An eager leader whose work came after a pause asks as soon as that work is done. */
+  requestIfSettled(nowMs: number, out: Out): void {
+    if (this.#replication.defersCommit && this.#shared.isLeader) this.#requestEagerly(nowMs, out);
+  }
+
+  /** Called after every input of a leader. A member that was unreachable may have responded. */
+  wakeIfUnsettled(nowMs: number, out: Out): void {
+    if (!this.#isEager || !this.replacesHeartbeats) return;
+    const isComplete = !this.#in('quiescent') || this.#missing(nowMs) === 0;
+    if (!isComplete || !this.#replication.isSettled(this.#members(nowMs)))
+      this.interrupt('ACTIVITY', nowMs, out);
+  }
+
+  #requestEagerly(nowMs: number, out: Out): void {
+    if (!this.#isEager || this.#shared.commitIndex < this.#shared.log.lastIndex || !this.#mayRequest) return;
+    const { applying, readRounds } = this.#parts;
+    // Applying is activity, and would wake the group again. A long apply does not keep it active, though.
+    const isApplying =
+      applying.appliedIndex < this.#shared.commitIndex && nowMs < this.#activityMs + this.#periodMs;
+    const { backoffMs } = this.#machine.context;
+    const backsOff = backoffMs > this.#periodMs && nowMs < this.#requestedMs + backoffMs;
+    if (isApplying || backsOff || !readRounds.isIdle) return;
+    const members = this.#members(nowMs);
+    if (!this.#replication.isSettled(members) || !this.#isMajority(members)) return;
+    this.#replication.defersCommit = false;
+    this.#machine.send({ type: 'IDLE' }, nowMs, out);
   }
 
   /** The leader has sent its heartbeats. */
   heartbeatSent(nowMs: number, out: Out): void {
-    const { mayQuiesce, holdsProposals, identity } = this.#shared;
-    if (!mayQuiesce || holdsProposals || (identity.log === 0 && identity.isOn)) return;
+    if (this.#isEager || !this.#mayRequest) return;
     const dueMs = Math.max(
       this.#activityMs + this.#periodMs,
       this.#requestedMs + this.#machine.context.backoffMs,
     );
-    if (nowMs < dueMs || !this.#replication.isSettled) return;
+    if (nowMs < dueMs || !this.#replication.isSettled(this.#shared.peers)) return;
     this.#requestedMs = nowMs;
     this.#machine.send({ type: 'IDLE' }, nowMs, out);
   }
@@ -130,15 +246,17 @@ export class Quiescence {
 
   /** Called after an acknowledgement. The last one renews the period, so that the leader need not wake up to count them. */
   renewIfAcknowledged(nowMs: number, out: Out): void {
-    if (this.#in('renewing') && this.#missing() === 0 && nowMs < this.#replication.silentUntilMs)
-      this.#machine.send({ type: 'ALL_ACKNOWLEDGED' }, nowMs, out);
+    const isAwaited = this.#isEager
+      ? this.#in('requesting') || this.#in('renewing') || this.#machine.context.backoffMs > this.#periodMs
+      : this.#in('renewing') && nowMs < this.#replication.silentUntilMs;
+    if (isAwaited && this.#missing(nowMs) === 0) this.#machine.send({ type: 'ALL_ACKNOWLEDGED' }, nowMs, out);
   }
 
   /** The leader asks this node to quiesce. */
   requested(leaderId: string, { round, commit, forMs }: Rest, nowMs: number, out: Out): void {
     const { config, commitIndex, mayQuiesce } = this.#shared;
-    const isAcceptable =
-      mayQuiesce && commitIndex >= commit && forMs <= 2 * quiescentMsMax(config.heartbeatMs);
+    const isAcceptable = mayQuiesce && commitIndex >= commit && forMs <= 2 * quiescentMsMax(config);
+    if (this.#isEager && !this.isFollowing) this.#activityMs = nowMs;
     this.#machine.send({ type: 'REQUESTED', leaderId, round, forMs, isAcceptable }, nowMs, out);
   }
 
@@ -146,28 +264,99 @@ export class Quiescence {
     return this.#machine.started && this.#machine.in(state);
   }
 
-  #missing(): number {
-    return this.#shared.peers.filter((id) => !this.#acknowledged.has(id)).length;
+  get #mayRequest(): boolean {
+    const { mayQuiesce, holdsProposals, identity } = this.#shared;
+    return mayQuiesce && !holdsProposals && !(identity.log === 0 && identity.isOn);
+  }
+
+  /** The members that have to acknowledge: all or, in an eager group, the reachable ones. */
+  #members(nowMs: number): readonly string[] {
+    const { peers } = this.#shared;
+    if (!this.#isEager) return peers;
+    return peers.filter((id) => !this.#lost.has(id) && this.#replication.isHeard(id, nowMs));
+  }
+
+  #isMajority(members: readonly string[]): boolean {
+    const { config, membership } = this.#shared;
+    const counts = (id: string): boolean =>
+      id === config.nodeId || (members.includes(id) && this.#replication.counts(id));
+    return jointVoteResult(membership.quorum, counts) === 'won';
+  }
+
+  /** Without a reachable majority, the unreachable members are missing too. */
+  #missing(nowMs: number): number {
+    const members = this.#members(nowMs);
+    const awaited = this.#isEager && this.#isMajority(members) ? members : this.#shared.peers;
+    return awaited.filter((id) => !this.#acknowledged.has(id)).length;
+  }
+
+  /** A member that responds to later heartbeats, but not to the request, has declined it. */
+  #mayWait(nowMs: number): boolean {
+    const members = this.#members(nowMs);
+    const hasDeclined = (id: string): boolean =>
+      !this.#acknowledged.has(id) && this.#replication.contactMs(id) >= this.#requestedMs + this.#responseMs;
+    return this.#isMajority(members) && !members.some(hasDeclined);
+  }
+
+  /** How long an eager leader waits before it repeats a request. A follower that has missed one must not time out. */
+  get #responseMs(): number {
+    const { config, timeouts } = this.#shared;
+    return Math.max(config.heartbeatMs, Math.min(timeouts.electionTimeoutMinMs, this.#periodMs) / 2);
+  }
+
+  #sendRequest(nowMs: number, out: Out): void {
+    const { peers, term, commitIndex: commit, config } = this.#shared;
+    const members = this.#members(nowMs);
+    const request = { round: this.#round, commit, forMs: this.#periodMs + config.heartbeatMs };
+    for (const peer of members) {
+      this.#shared.send(out, peer, { type: 'rest', term, ...request });
+      this.#replication.commitSent(peer);
+    }
+    if (!this.#isEager) return;
+    this.#timers.armHeartbeat(this.#responseMs, out);
+    if (members.length === peers.length || nowMs - this.#probedMs < this.#periodMs / 2) return;
+    this.#probedMs = nowMs;
+    const unreachable = peers.filter((id) => !members.includes(id));
+    this.#replication.heartbeat(nowMs, out, unreachable);
+  }
+
+  /** The first period lasts as long as it may. Later ones end at a multiple of the period, as those of the node's other groups do. */
+  #suspendEagerly(nowMs: number, out: Out): void {
+    const periodMs = this.#periodMs;
+    const latestMs = this.#requestedMs + periodMs + this.#shared.config.heartbeatMs;
+    const isFirst = this.#requestedMs < this.#activityMs + periodMs / 2;
+    const endMs = isFirst ? this.#requestedMs + periodMs : latestMs - (latestMs % periodMs);
+    this.#replication.excuseOnly(this.#acknowledged);
+    this.#replication.silentUntilMs = endMs;
+    this.#timers.armHeartbeat(Math.max(0, endMs - nowMs), out);
   }
 
   #perform(action: ActionOf<typeof quiescenceMachine>, nowMs: number, out: Out): void {
     const shared = this.#shared;
     const replication = this.#replication;
-    const { peers, term, commitIndex: commit, config } = shared;
+    const { peers, term, config } = shared;
     switch (action.type) {
-      case 'sendRequest': {
+      case 'sendRequest':
         this.#acknowledged.clear();
-        const request = { round: ++this.#round, commit, forMs: quiescentMsMax(config.heartbeatMs) };
-        for (const peer of peers) shared.send(out, peer, { type: 'rest', term, ...request });
-        return;
+        this.#round++;
+        if (this.#isEager) this.#requestedMs = nowMs;
+        return this.#sendRequest(nowMs, out);
+      case 'repeatRequest': {
+        // A member that declines, or does not know the request, needs its heartbeats.
+        const missing = this.#members(nowMs).filter((id) => !this.#acknowledged.has(id));
+        replication.heartbeat(nowMs, out, missing);
+        return this.#sendRequest(nowMs, out);
       }
       case 'suspendHeartbeats':
-      case 'awaitRenewal': {
-        const delayMs = action.type === 'awaitRenewal' ? config.heartbeatMs : this.#periodMs;
-        replication.silentUntilMs = nowMs + delayMs;
-        return this.#timers.armHeartbeat(delayMs, out);
-      }
+        if (this.#isEager) return this.#suspendEagerly(nowMs, out);
+        replication.silentUntilMs = nowMs + this.#periodMs;
+        return this.#timers.armHeartbeat(this.#periodMs, out);
+      case 'awaitRenewal':
+        replication.silentUntilMs = nowMs + config.heartbeatMs;
+        if (!this.#isEager) this.#timers.armHeartbeat(config.heartbeatMs, out);
+        return;
       case 'extendPeriod':
+        if (this.#isEager) return this.#suspendEagerly(nowMs, out);
         replication.silentUntilMs += this.#periodMs;
         return this.#timers.armHeartbeat(replication.silentUntilMs - nowMs, out);
       case 'resumeHeartbeats':
@@ -179,7 +368,10 @@ export class Quiescence {
         return shared.sendWhenTermIsDurable(out, leaderId, { type: 'rested', term: shared.term, round });
       }
       case 'expectHeartbeats':
-        return this.#timers.resumeElection(nowMs, out);
+        return this.#timers.resumeElection(0, nowMs, out);
+      case 'wakeLeader':
+        if (shared.leaderId !== null) shared.send(out, shared.leaderId, { type: 'wake', term });
+        return;
       case 'wakePeers':
         for (const peer of peers) shared.send(out, peer, { type: 'wake', term });
         return;
@@ -198,6 +390,9 @@ export class Quiescence {
       pauseMs: this.#machine.started ? this.#machine.context.backoffMs : 0,
       answered: this.#in('requesting') || this.#in('renewing') ? [...this.#acknowledged] : null,
       isResting: this.suspendsHeartbeats,
+      ...(this.#isEager && {
+        eager: { acknowledged: [...this.#acknowledged], lost: [...this.#lost], probedMs: this.#probedMs },
+      }),
     };
   }
 
@@ -210,11 +405,14 @@ export class Quiescence {
       pauseMs = 0,
       answered = null,
       isResting = false,
+      eager,
     } = from ?? {};
     this.#round = round;
     this.#activityMs = workMs;
     this.#requestedMs = askedMs;
-    this.#acknowledged = new Set(answered);
+    this.#acknowledged = new Set(eager?.acknowledged ?? answered);
+    this.#lost = new Set(eager?.lost);
+    this.#probedMs = eager?.probedMs ?? 0;
     const [settled, inFlight] = isResting ? ['quiescent', 'renewing'] : ['active', 'requesting'];
     const value = isFollowing ? 'following' : answered === null ? settled : inFlight;
     this.#machine.restore({ value, context: { periodMs: this.#periodMs, backoffMs: pauseMs }, timers: [] });

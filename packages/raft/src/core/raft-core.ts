@@ -24,7 +24,7 @@ import { type Rules, thesisRules } from './rules.ts';
 import type { ForeignMember } from './storage-identity.ts';
 import type { Contacts } from './replication.ts';
 import { quiescentMsMax } from './quiescence.ts';
-import type { CoreConfig } from './state.ts';
+import type { CoreConfig, Shared } from './state.ts';
 import type { Storages } from './storages.ts';
 import type { RaftEffect, RaftInput } from './inputs-and-effects.ts';
 import type { Entry, FailureCause, Role, SnapshotId, SnapshotProgress, SessionKey } from './types.ts';
@@ -192,7 +192,11 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   }
   /** How much later this node may notice a partition because its group quiesces; 0 if it never quiesces. */
   get restMs(): number {
-    return this.#parts.shared.mayQuiesce ? quiescentMsMax(this.config.heartbeatMs) : 0;
+    return this.#parts.shared.mayQuiesce ? quiescentMsMax(this.config) : 0;
+  }
+  /** At a leader: until when its followers need keepalives, to notice its silence as soon as heartbeats would. */
+  get keepalivesUntilMs(): number {
+    return this.#parts.quiescence.keepalivesUntilMs;
   }
   /** Number of elections that this node has started since startup. */
   get electionsStarted(): number {
@@ -270,8 +274,9 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     if (input.type === 'TIMER') this.#adjustTimeouts(nowMs, out);
     if (this.#parts.shared.isLeader) {
       this.#parts.registration.advance(nowMs, out);
-      if (isWork(input, this.#parts.shared.peers)) this.#parts.quiescence.activity(nowMs, out);
+      if (isWork(input, this.#parts.shared)) this.#parts.quiescence.activity(nowMs, out);
       else if (input.type === 'MESSAGE') this.#parts.quiescence.renewIfAcknowledged(nowMs, out);
+      this.#parts.quiescence.wakeIfUnsettled(nowMs, out);
       if (this.#parts.quiescence.suspendsHeartbeats !== wasQuiescent)
         this.#raise({ type: wasQuiescent ? 'REST_ENDED' : 'REST_BEGAN' }, nowMs, out);
     }
@@ -285,6 +290,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     this.#parts.transfers.advance(out);
     this.#serveReads(nowMs, out);
     this.#parts.messageHandler.wakeIfNeeded(nowMs, out);
+    this.#parts.quiescence.requestIfSettled(nowMs, out);
     this.#parts.shared.persistHardState(out);
   }
 
@@ -294,6 +300,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
         return this.#parts.messageHandler.receive(input.from, input.message, input.label, nowMs, out);
       case 'PEER_LOST':
         this.#parts.proposals.peerLost(input.peer, out);
+        this.#parts.quiescence.peerLost(input.peer);
         return this.#parts.messageHandler.peerLost(input.peer, nowMs, out);
       case 'LINK_MEASURED':
         this.#parts.shared.links.measured(input.peer, input.roundTripMs);
@@ -301,6 +308,8 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       case 'LINK_RECEIVING':
         this.#parts.shared.links.busy(input.peer, 0, nowMs);
         return this.#parts.messageHandler.receiving(input.peer, nowMs, out);
+      case 'LINK_SILENT':
+        return this.#parts.quiescence.peerSilent(input.peer, input.silentMs, nowMs, out);
       case 'LINK_BACKLOGGED':
         return this.#parts.shared.links.busy(input.peer, input.forMs, nowMs);
       case 'PERSISTED':
@@ -323,7 +332,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
         return this.#parts.readRounds.doubtClock();
       case 'STAY_AWAKE':
         this.#parts.shared.staysAwake = true;
-        return;
+        return this.#parts.quiescence.wakeFollowers(nowMs, out);
       case 'BOOTSTRAP':
         return this.#bootstrap(input.voters, nowMs, out);
       case 'ANNOTATE':
@@ -664,10 +673,11 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
 }
 
 /** Whether an input is anything other than a timer, an eviction, a link measurement, a heartbeat response, or a broken connection to a non-member. */
-function isWork(input: RaftInput | TimerInput, peers: readonly string[]): boolean {
+function isWork(input: RaftInput | TimerInput, { config, peers }: Shared): boolean {
   if (input.type === 'EVICT') return false;
   if (input.type === 'PEER_LOST') return peers.includes(input.peer);
   if (input.type !== 'MESSAGE') return input.type !== 'TIMER' && !input.type.startsWith('LINK_');
   const { type } = input.message;
+  if (type === 'confirmed') return config.quiescesEagerly !== true;
   return type !== 'appendAccepted' && type !== 'rested';
 }

@@ -79,6 +79,11 @@ export class ReadRounds {
     return this.#rounds;
   }
 
+  /** Whether no read waits for a confirmation. */
+  get isIdle(): boolean {
+    return this.#round === null && this.#requesters.size === 0;
+  }
+
   request(node: string, { boot, request }: ReadKey): void {
     const known = this.#requesters.get(node);
     // The request is older than the one that is already known.

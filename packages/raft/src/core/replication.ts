@@ -41,6 +41,10 @@ interface Peer {
   isWhole: boolean | null;
   /** Whether the follower had been heard from within an election timeout at the last heartbeat. */
   answers: boolean;
+  /** The group has quiesced without this follower, so quiescence does not excuse its silence. */
+  isLeftBehind?: boolean;
+  /** Entries were sent since the last heartbeat, and replace the next one. */
+  skipsHeartbeat?: boolean;
   /** The commit index that was last sent to the follower. */
   toldCommit: number;
   /** Bytes that the follower may get until the next heartbeat; null if only its window limits them. */
@@ -58,6 +62,7 @@ export interface ReplicationCheckpoint {
   readonly news: number | null;
   readonly catchingUp: CatchUpLimitCheckpoint;
   readonly silentUntilMs?: number;
+  readonly defersCommit?: true;
 }
 
 /** When the leader last heard from its followers. */
@@ -70,6 +75,8 @@ const stepper = new Stepper(progressMachine);
 const commitTimer = 'commitNews';
 // The commit index is not sent separately if an append carries it within this fraction of a heartbeat.
 const commitDelayShare = 0.1;
+// A skipped heartbeat can double the time between two messages, so the election timeout must have room for that.
+const heartbeatsPerTimeoutMin = 5;
 
 export class Replication {
   readonly #shared: Shared;
@@ -77,10 +84,13 @@ export class Replication {
   readonly #peers = new Map<string, Peer>();
   readonly #table: MachineTable<typeof progressMachine, RaftEffect>;
   readonly #catchUpLimit: CatchUpLimit;
+  readonly #skipsHeartbeats: boolean;
   // The commit index that all followers have to know when the timer fires; null while the timer is not set.
   #announcedCommit: number | null = null;
   /** While the group is quiescent, followers have no reason to send anything before this time. */
   silentUntilMs = 0;
+  /** A request to quiesce or the next heartbeat will carry the commit index, so it is not sent separately. */
+  defersCommit = false;
   /** A follower has reported a different storage than before, or its storage counts again. */
   storagesChanged = false;
 
@@ -89,6 +99,8 @@ export class Replication {
     this.#shared = shared;
     this.#sending = sending;
     this.#catchUpLimit = new CatchUpLimit(shared);
+    const { quiescesEagerly = false, electionTimeoutMinMs, heartbeatMs } = shared.config;
+    this.#skipsHeartbeats = quiescesEagerly && electionTimeoutMinMs >= heartbeatsPerTimeoutMin * heartbeatMs;
     this.#table = new MachineTable('progress', stepper, (id, action, nowMs, out) => {
       const peer = this.#peers.get(id);
       if (peer === undefined) return;
@@ -105,6 +117,7 @@ export class Replication {
   begin(nowMs: number, out: Out): void {
     this.#catchUpLimit.begin();
     this.silentUntilMs = nowMs;
+    this.defersCommit = false;
     for (const id of this.#shared.peers) this.#add(id, nowMs, out);
   }
 
@@ -180,11 +193,14 @@ export class Replication {
     this.#shared.persist(out, null, entries);
   }
 
-  heartbeat(nowMs: number, out: Out): void {
-    this.#catchUpLimit.heartbeat();
+  /** @param only the followers that get it. Default: all. */
+  heartbeat(nowMs: number, out: Out, only?: readonly string[]): void {
+    if (only === undefined) this.#catchUpLimit.heartbeat();
     for (const peer of this.#peers.values()) {
+      if (only?.includes(peer.id) === false) continue;
       if (this.#lacksEntries(peer)) this.#table.send(peer.id, { type: 'BEHIND_LOG' }, nowMs, out);
-      if (!peer.snapshotting) this.#sendAppend(peer, [], out);
+      if (peer.skipsHeartbeat === true && only === undefined) peer.skipsHeartbeat = false;
+      else if (!peer.snapshotting) this.#sendAppend(peer, [], out);
       this.#sending.heartbeat(peer.id, out);
       this.#shared.offerLabels(peer.id, out);
       peer.answers = this.#isHeard(peer, nowMs);
@@ -312,12 +328,33 @@ export class Replication {
     );
   }
 
-  /** Whether all followers have the whole log, and know that all of it is committed. */
-  get isSettled(): boolean {
+  /** Whether the whole log is committed, and these followers have all of it. */
+  isSettled(followers: readonly string[]): boolean {
     const { log, commitIndex } = this.#shared;
-    const hasAll = ({ id, match, toldCommit }: Peer): boolean =>
-      !this.#sending.needsSnapshot(id) && match === log.lastIndex && toldCommit === commitIndex;
-    return commitIndex === log.lastIndex && [...this.#peers.values()].every(hasAll);
+    const hasAll = (id: string): boolean =>
+      !this.#sending.needsSnapshot(id) && this.matchOf(id) === log.lastIndex;
+    return commitIndex === log.lastIndex && followers.every(hasAll);
+  }
+
+  /** Another message has carried the commit index to this follower. */
+  commitSent(id: string): void {
+    const peer = this.#peers.get(id);
+    if (peer !== undefined) peer.toldCommit = this.#shared.commitIndex;
+  }
+
+  /** Whether a follower was heard from within an election timeout, or quiescence excuses its silence. */
+  isHeard(id: string, nowMs: number): boolean {
+    const peer = this.#peers.get(id);
+    return peer !== undefined && this.#isHeard(peer, nowMs);
+  }
+
+  contactMs(id: string): number {
+    return this.#peers.get(id)?.contactMs ?? -Infinity;
+  }
+
+  /** The group quiesces with these followers. `silentUntilMs` applies to no other. */
+  excuseOnly(followers: ReadonlySet<string>): void {
+    for (const peer of this.#peers.values()) peer.isLeftBehind = !followers.has(peer.id);
   }
 
   /** A follower's log is known to match the leader's up to this index; -1 if the node is not a follower. */
@@ -329,8 +366,10 @@ export class Replication {
     const { config, membership } = this.#shared;
     // While the group is quiescent, their silence does not mean that this leader is partitioned.
     const excusedMs = Math.min(this.silentUntilMs, nowMs);
-    const heardMs = (voter: string): number =>
-      voter === config.nodeId ? nowMs : Math.max(this.#peers.get(voter)?.contactMs ?? 0, excusedMs);
+    const heardMs = (voter: string): number => {
+      const { contactMs = 0, isLeftBehind = false } = this.#peers.get(voter) ?? {};
+      return voter === config.nodeId ? nowMs : Math.max(contactMs, isLeftBehind ? 0 : excusedMs);
+    };
     return {
       followers: [...this.#peers.values()],
       majorityHeardMs: jointCommittedIndex(membership.quorum, heardMs),
@@ -410,9 +449,10 @@ export class Replication {
     if (best !== undefined) this.#shared.send(out, best, { type: 'timeoutNow', term });
   }
 
-  #isHeard({ id, contactMs }: Peer, nowMs: number): boolean {
+  #isHeard({ id, contactMs, isLeftBehind }: Peer, nowMs: number): boolean {
     const { config, links } = this.#shared;
-    return nowMs - Math.max(contactMs, this.silentUntilMs) < config.electionTimeoutMaxMs * links.scale(id);
+    const heardMs = isLeftBehind === true ? contactMs : Math.max(contactMs, this.silentUntilMs);
+    return nowMs - heardMs < config.electionTimeoutMaxMs * links.scale(id);
   }
 
   /** A read of evicted entries for this follower has ended. */
@@ -447,6 +487,7 @@ export class Replication {
       if (entries === null) break;
       const bytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
       this.#sendAppend(peer, entries, out);
+      if (this.#skipsHeartbeats) peer.skipsHeartbeat = true;
       peer.next += entries.length;
       peer.window.add(peer.next - 1, bytes);
       if (peer.allowance !== null) peer.allowance -= bytes;
@@ -464,7 +505,7 @@ export class Replication {
    * be half of all messages. A follower with a waiting read or barrier gets the commit index with the response to it.
    */
   #scheduleCommit(out: Out): void {
-    if (this.#announcedCommit !== null) return;
+    if (this.#announcedCommit !== null || this.defersCommit) return;
     this.#announcedCommit = this.#shared.commitIndex;
     const delayMs = this.#shared.config.heartbeatMs * commitDelayShare;
     out.emit({ type: 'setTimer', timer: commitTimer, delayMs });
@@ -511,10 +552,12 @@ export class Replication {
       news: this.#announcedCommit,
       catchingUp: this.#catchUpLimit.checkpoint(),
       silentUntilMs: this.silentUntilMs,
+      ...(this.defersCommit && { defersCommit: true }),
     };
   }
 
-  restore({ peers, table, news, catchingUp, silentUntilMs = 0 }: ReplicationCheckpoint): void {
+  restore({ peers, table, news, catchingUp, silentUntilMs = 0, defersCommit }: ReplicationCheckpoint): void {
+    this.defersCommit = defersCommit === true;
     this.silentUntilMs = silentUntilMs;
     this.#announcedCommit = news;
     this.#catchUpLimit.restore(catchingUp);

@@ -49,7 +49,7 @@ export type RoleEvent =
   | { readonly type: 'TIMEOUT_NOW' }
   /** Whether a majority of the voters was heard from within an election timeout. */
   | { readonly type: 'QUORUM_COUNTED'; readonly isInContact: boolean }
-  /** All members have agreed to expect no heartbeats. */
+  /** The members have agreed to expect no heartbeats. */
   | { readonly type: 'REST_BEGAN' }
   /** There is work, or a member has not acknowledged the renewal. */
   | { readonly type: 'REST_ENDED' }
@@ -225,7 +225,7 @@ export const roleMachine = setup({
         },
         resting: {
           description:
-            'The group has quiesced (see raft.quiescence). The quorum check (thesis 6.2) is skipped, because quiescence lasts only while all members acknowledge it.',
+            'The group has quiesced (see raft.quiescence). The quorum check (thesis 6.2) is skipped, because quiescence lasts only while a majority acknowledges it.',
           on: { REST_ENDED: 'steady', TRANSFER_ASKED: 'transferring' },
         },
         transferring: {

@@ -62,6 +62,8 @@ export interface CoreConfig {
   readonly readmit?: boolean | undefined;
   /** An idle group may quiesce: the channel reports broken connections, and nothing relies on leases. */
   readonly rests?: boolean;
+  /** The node's keepalives reveal a silent leader, so the group quiesces as soon as it has settled. */
+  readonly quiescesEagerly?: boolean;
   /** A follower asks for `proposedAll`. Not in traces of older releases, which are replayed as they ran. */
   readonly asksForAll?: boolean;
   /** After a leader change, a forwarded proposal waits for the former leader's verdict. Not in older traces either. */

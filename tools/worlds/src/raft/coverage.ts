@@ -13,6 +13,7 @@ export const counted: readonly string[] = [
   'refusedSafely',
   'leaseReads',
   'rests',
+  'eagerRests',
   'staleReads',
   'staleAnswers',
   'transfersAsked',

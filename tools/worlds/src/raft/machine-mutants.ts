@@ -1,6 +1,6 @@
 /** Planted bugs in the machines for storage identity, readmission and quiescence. Each replaces one guard or action. */
 import { Stepper } from '@cluster/core';
-import { type Rules, thesisRules } from '@cluster/raft/internal';
+import { decodeMessage, type Rules, thesisRules } from '@cluster/raft/internal';
 import { identityMachine, quiescenceMachine, readmissionMachine } from '@cluster/raft/machines';
 import { assign } from 'xstate';
 import type { Mutant } from './mutants.ts';
@@ -32,3 +32,23 @@ export const demotionForgotten: Mutant = withMachines('a readmission that never 
 export const peersNotWoken: Mutant = withMachines('a follower that wakes no peer', {
   quiescence: new Stepper(quiescenceMachine.provide({ actions: { wakePeers: assign({}) } })),
 });
+
+/** A follower that a third node has woken does not tell the leader, which stays quiescent. */
+export const leaderNotWoken: Mutant = {
+  ...withMachines('a follower that does not wake its leader', {
+    quiescence: new Stepper(quiescenceMachine.provide({ actions: { wakeLeader: assign({}) } })),
+  }),
+  isEager: true,
+};
+
+/** No keepalive arrives, so no follower expects any. */
+export const keepalivesDropped: Mutant = {
+  name: 'quiescence right after a write, without keepalives',
+  isEager: true,
+  channel: (channel) => ({
+    onMessage: (receive) => channel.onMessage(receive),
+    send: (to, bytes) => {
+      if ('message' in decodeMessage(bytes, bytes.length)) channel.send(to, bytes);
+    },
+  }),
+};

@@ -26,6 +26,8 @@ export interface Mutant {
   readonly rules?: Rules;
   /** The bug needs evicted commands. Other bugs are planted in a world without eviction. */
   readonly evicts?: true;
+  /** The bug is in eager quiescence, which shards use. All other bugs run without it. */
+  readonly isEager?: boolean;
   /** Changes what a replica is asked for when its members are to be changed. */
   readonly changes?: (changes: readonly MemberChange[]) => readonly MemberChange[];
   /** Changes how a replica reads its registers. */

@@ -4,7 +4,15 @@
  */
 import { type ClusterError, Prng } from '@cluster/core';
 import { nemesis, type NemesisOptions, type NodePorts, type Process, World } from '@cluster/sim';
-import { LogCache, type LogStorage, type RaftConfigInput, SnapshotFiles, WriteAheadLog } from '@cluster/raft';
+import {
+  ElectionPacer,
+  Keepalives,
+  LogCache,
+  type LogStorage,
+  type RaftConfigInput,
+  SnapshotFiles,
+  WriteAheadLog,
+} from '@cluster/raft';
 import { membersOf, RaftReplica } from '@cluster/raft/internal';
 import { ofNode } from '../subjects.ts';
 import { metered } from './message-meter.ts';
@@ -28,6 +36,7 @@ import { countedDamage, DiskDamage } from './disk-damage.ts';
 import { FlushGate, type Mutant } from './mutants.ts';
 import { LeaseTrial, suspendingClock } from './leases.ts';
 import { drawProtections, type Protections } from './protections.ts';
+import { eagerTrial } from './eager-trial.ts';
 import { restTrial } from './rest-trial.ts';
 import { turnsOf } from './turns.ts';
 import { StaleReads } from './stale-reads.ts';
@@ -41,6 +50,7 @@ const votersOfMany = 7;
 const clientCount = 3;
 const sessionsExpireRate = 0.2;
 const losesStorageRate = 0.5;
+const eagerRate = 0.6;
 const faultsMs = 4000;
 // How long the group may take after all faults have ended. An election takes at most 500 ms, and a client may have to
 // repeat its request.
@@ -104,6 +114,8 @@ class RaftRun {
   readonly #everDamaged = new Set<string>();
   readonly #isWatched: boolean;
   #operations = 0;
+  /** The group runs as a shard does, and not as the main group. */
+  readonly #isEager: boolean;
   #isCalm = false;
 
   constructor(
@@ -135,6 +147,9 @@ class RaftRun {
     this.#sessionsExpire = Prng.fromSeed(seed, 'sessions').chance(sessionsExpireRate) && !this.#isWatched;
     this.#protections = this.#isWatched ? new Map() : drawProtections(seed, this.#nodes, this.#leaseReads);
     this.#gathers = Prng.fromSeed(seed, 'turns').chance(0.5) && !this.#isWatched;
+    this.#isEager = mutant
+      ? mutant.isEager === true
+      : Prng.fromSeed(seed, 'eager').chance(eagerRate) && !this.#isWatched;
     this.#suspends = this.#prng.chance(0.5) && !this.#isWatched;
     this.#history = new History(this.#world);
     for (const node of this.#nodes) this.#witnesses.set(node, new DurabilityWitness(this.#world, node));
@@ -251,6 +266,7 @@ class RaftRun {
     if (this.#mayRest) {
       this.#isCalm = true;
       yield* restTrial(world, this.#replicas);
+      if (this.#isEager) yield* eagerTrial(world, this.#replicas);
     }
     yield* pass(0);
   }
@@ -274,7 +290,7 @@ class RaftRun {
     const isUsual = [...this.#protections.values()].every(
       ({ preVote, checkQuorum }) => preVote && checkQuorum,
     );
-    return isUsual && !this.#leaseReads && !this.#changesMembers && this.#losses === null;
+    return isUsual && !this.#leaseReads && !this.#changesMembers && (this.#isEager || this.#losses === null);
   }
 
   /** Lets clients write for a while. */
@@ -434,6 +450,7 @@ class RaftRun {
       () => this.#world.counters.add('lossesHinted'),
       () => this.#isCalm,
     );
+    const keepalives = this.#isEager ? new Keepalives(channel, { clock }) : null;
     const protections = this.#protections.get(name);
     if (protections?.preVote === false) this.#world.counters.add('startsWithoutPreVote');
     if (protections?.checkQuorum === false) this.#world.counters.add('startsWithoutCheckQuorum');
@@ -450,7 +467,8 @@ class RaftRun {
       {
         clock,
         wallClock: mutant?.wallClock?.(ports.clock, clock) ?? ports.clock,
-        channel,
+        channel: keepalives?.channel ?? channel,
+        ...(keepalives && { keepalives, electionPacer: new ElectionPacer() }),
         storage: witness.watch(storage),
         logCache: this.#cacheBytes === undefined ? undefined : new LogCache(this.#cacheBytes),
         snapshots: mutant?.snapshots?.(files) ?? files,
