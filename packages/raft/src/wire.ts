@@ -164,7 +164,7 @@ export function encodeTogether(messages: readonly Uint8Array[]): Uint8Array {
   const writer = new ByteWriter(messages.reduce((sum, { length }) => sum + length + 4, 1));
   writer.u8(batchMark);
   for (const message of messages) writer.blob(message);
-  return writer.take();
+  return writer.view();
 }
 
 /**

@@ -104,6 +104,8 @@ export class ReplicaLineage {
   }
 
   get isSuperseded(): boolean {
+    // Every call to the shard asks several times.
+    if (this.#witnesses.size === 0 && this.#options.floor() === null) return false;
     const own = this.history;
     if (own === null || own.log === null) return false;
     const contradicts = (other: Lineage): boolean =>
