@@ -10,6 +10,7 @@ export interface LogCacheShare {
 
 interface Member {
   bytes: number;
+  isEvicting: boolean;
   readonly evict: () => void;
 }
 
@@ -35,11 +36,11 @@ export class LogCache {
 
   /** Adds a replica. */
   join(evict: () => void): LogCacheShare {
-    const member = { bytes: 0, evict };
+    const member = { bytes: 0, isEvicting: false, evict };
     this.#members.add(member);
     return {
       update: (bytes) => {
-        if (!this.#members.has(member)) return;
+        if (member.isEvicting || !this.#members.has(member)) return;
         this.#resize(member, bytes);
         while (this.#bytes > this.#bytesMax) this.#evictLargest();
       },
@@ -52,9 +53,11 @@ export class LogCache {
 
   #evictLargest(): void {
     const largest = [...this.#members].reduce((a, b) => (b.bytes > a.bytes ? b : a));
-    // A replica that is in the middle of a step evicts after it.
     this.#resize(largest, 0);
+    // A replica that is in the middle of a step evicts after it, and reports its old size until then.
+    largest.isEvicting = true;
     largest.evict();
+    largest.isEvicting = false;
   }
 
   #resize(member: Member, bytes: number): void {

@@ -1,9 +1,15 @@
 /** Replicas that evict applied commands from memory, and read them back. */
 import { type Disk, memoryDisk, replay, type TraceRecord, Tracer } from '@cluster/core';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { logDamaged } from '../src/errors.ts';
 import { type Entry, LogCache, type LogStorage, MemoryLogStorage, RaftCore } from '../src/index.ts';
-import { changeAndWait, type GroupOptions, proposeAndWait, TestGroup } from './support/group.ts';
+import {
+  changeAndWait,
+  type GroupOptions,
+  proposeAndWait,
+  TestGroup,
+  type TestNode,
+} from './support/group.ts';
 import { Ledger } from './support/ledger.ts';
 import { openIndexedWal } from './support/wal.ts';
 
@@ -95,6 +101,24 @@ describe('a replica with a log cache', () => {
     group.network.mend(leader.name);
     group.clock.advance(500);
     expect(linesOf(leader.name).slice(3)).toEqual(['kept']);
+  });
+
+  it('evicts after the step of a timer in which another replica has filled the cache', () => {
+    const caches: LogCache[] = [];
+    const { group, write } = setUp({
+      logCache: () => caches[caches.push(new LogCache(500)) - 1] as LogCache,
+    });
+    write(2);
+    group.clock.advance(100);
+    const { name, replica } = group.followers[0] as TestNode;
+    const other = caches[three.indexOf(name)]?.join(() => undefined);
+    replica.onEvent(() => other?.update(501 - replica.core.evictableBytes));
+    expect(replica.core.evictableBytes).toBeGreaterThan(250);
+    const errors = vi.spyOn(replica.logger, 'log');
+    group.network.cut(name);
+    group.clock.advanceUntil(() => replica.core.role === 'preCandidate');
+    expect(errors.mock.calls.filter(([level]) => level === 'error')).toEqual([]);
+    expect([replica.isRunning, replica.core.evictableBytes]).toEqual([true, 0]);
   });
 
   const changed =
