@@ -1,7 +1,7 @@
 /** Reading entries back from a write-ahead log that is written, copied forward and recycled meanwhile. */
 import { type Disk, diskError, memoryDisk, type Outcome, Prng, toPromise } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
-import type { Entry, RecoveredLog, WriteAheadLog } from '../src/index.ts';
+import { type Entry, type RecoveredLog, WriteAheadLog } from '../src/index.ts';
 import { entriesIn } from '../src/recovered-log.ts';
 import { words } from './support/ledger.ts';
 import { entry, openIndexedWal, put, recovered } from './support/wal.ts';
@@ -123,6 +123,70 @@ describe('a read of the write-ahead log', () => {
   it('returns commands that keep no other bytes in memory', () => {
     const { outcome } = read(setUp().wal, idle, 1, 2);
     expect(outcome?.ok && outcome.value.map(({ command }) => command.buffer.byteLength)).toEqual([20, 20]);
+  });
+
+  describe('of entries that are far apart', () => {
+    /** Each read of a file takes one event loop turn. */
+    function scattered(failingRead?: number) {
+      const inner = memoryDisk();
+      const turn: (() => void)[] = [];
+      let [isSlow, count] = [false, 0];
+      const disk: Disk = {
+        ...inner,
+        open: (path, options, done) =>
+          inner.open(path, options, (opened) => {
+            if (opened.ok && isSlow) {
+              const plainRead = opened.value.read.bind(opened.value);
+              opened.value.read = (offset, length, ended) => {
+                if (++count === failingRead)
+                  ended({ ok: false, error: diskError('DISK_IO', 'It has failed.') });
+                else turn.push(() => plainRead(offset, length, ended));
+              };
+            }
+            done(opened);
+          }),
+      };
+      const wal = new WriteAheadLog({ disk, cacheBytes: 0 });
+      for (const groupId of [busy, idle]) recovered(wal, groupId);
+      for (let index = 1; index <= 64; index++) {
+        put(wal, { entries: entries(index, index) }, idle);
+        put(wal, { entries: entries(index, index, 1, 40_000) }, busy);
+      }
+      isSlow = true;
+      return { reading: read(wal, idle, 1, 64), turn };
+    }
+
+    it('does not take an event loop turn for each, and limits the reads in flight', () => {
+      const { reading, turn } = scattered();
+      const inFlight: number[] = [];
+      while (turn.length > 0) {
+        inFlight.push(turn.length);
+        for (const run of turn.splice(0).reverse()) run();
+      }
+      expect([inFlight, reading.outcome]).toEqual([[32, 32], { ok: true, value: entries(1, 64) }]);
+    });
+
+    it('fails only when its other reads of the file have ended', () => {
+      const { reading, turn } = scattered(2);
+      expect(reading.outcome).toBeUndefined();
+      for (const run of turn.splice(0)) run();
+      expect([turn, reading.outcome]).toMatchObject([[], { error: { code: 'RAFT_STORAGE_FAILED' } }]);
+    });
+  });
+
+  it('follows the outline of a group that is recovered a second time', async () => {
+    const { wal, churn } = setUp();
+    churn();
+    put(wal, { base: { index: 1, term: 1 } }, idle);
+    wal.release(idle);
+    const log = await toPromise<RecoveredLog>((done) => wal.recover(idle, done, { acceptsOutline: true }));
+    expect([log.entries, entriesIn(log, 0, Infinity)]).toEqual([
+      [],
+      entries(2, 5).map((one) => ({ ...one, command: new Uint8Array(0) })),
+    ]);
+    expect(read(wal, idle, 2, 5).outcome).toEqual({ ok: true, value: entries(2, 5) });
+    wal.release(idle);
+    expect(recovered(wal, idle).entries).toEqual(entries(2, 5));
   });
 
   it.each([1, 2])('agrees with an array under random writes and restarts (seed %i)', async (seed) => {

@@ -11,6 +11,7 @@ import type {
   SnapshotStorage,
   StoredSnapshot,
 } from '../ports.ts';
+import { lastEntryOf } from '../recovered-log.ts';
 import { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 import { WriteAheadLog } from '../wal/write-ahead-log.ts';
 import { restoreContents } from './contents.ts';
@@ -68,8 +69,11 @@ export class LogCopy {
     from: LogStorage,
     groupId: number,
   ): Promise<{ readonly log: string | null; readonly lastIndex: number; readonly lastTerm: number }> {
-    const { base, entries, storage } = await toPromise<RecoveredLog>((done) => from.recover(groupId, done));
-    const { index, term } = entries.at(-1) ?? base;
+    const stored = await toPromise<RecoveredLog>((done) =>
+      from.recover(groupId, done, { acceptsOutline: true }),
+    );
+    const { storage } = stored;
+    const { index, term } = lastEntryOf(stored);
     const origin = storage?.origin ?? 0;
     const log = storage?.log || (origin === originOf(origin) ? 0 : origin);
     return { log: log === 0 ? null : logIdOf(log), lastIndex: index, lastTerm: term };

@@ -4,7 +4,7 @@
  * A read blocks neither writes nor the removal of segments. So a copy may move its entries, and their former segment may be renamed,
  * zeroed and reused while it is read. The checksum of each extent detects that, and the read starts again at the new location.
  */
-import { type Disk, type DiskFile, type Done, runTask, type Task, wait } from '@cluster/core';
+import { type Disk, type DiskFile, type Done, type Outcome, runTask, type Task, wait } from '@cluster/core';
 import { plainCopyOf } from '../bytes.ts';
 import type { Entry } from '../core/types.ts';
 import { crc32c } from '../crc32c.ts';
@@ -18,6 +18,18 @@ const readsMax = 2;
 /** Extents that are closer than this share one read of the file, up to `spanBytesMax`. */
 const gapBytesMax = 32 * 1024;
 const spanBytesMax = 1024 * 1024;
+/**
+ * This many spans are read concurrently, up to `spanBytesMax` together. Among many busy groups each entry is a span of its own, and
+ * a follower that got one per event loop turn would never catch up.
+ */
+const concurrentSpansMax = 32;
+
+/** Extents that share one read of a file. */
+interface Span {
+  readonly offset: number;
+  readonly length: number;
+  readonly extents: readonly Extent[];
+}
 
 export interface EntryReaderOptions {
   readonly disk: Disk;
@@ -91,21 +103,39 @@ export class EntryReader {
     const path = `${directory}/${segmentName((extents[0] as Extent).segment)}`;
     const file = yield* retry.run(() => wait<DiskFile>((done) => disk.open(path, { create: false }, done)));
     try {
-      for (const span of splitWhere(extents, isFar)) {
+      for (const spans of splitWhere(splitWhere(extents, isFar).map(spanOf), isFull)) {
         if (this.#closed !== null) throw storageClosed();
-        const [start, end] = [(span[0] as Extent).offset, endOf(span.at(-1) as Extent)];
-        const bytes = yield* wait<Uint8Array>((done) => file.read(start, end - start, done));
-        for (const extent of span) {
-          const records = bytes.subarray(extent.offset - start, endOf(extent) - start);
-          if (records.length !== extent.length || crc32c(records) !== extent.crc)
-            throw logDamaged(path, extent.offset, `the checksum of entry ${extent.firstIndex} is wrong`);
-          const entry = (_: number, one: Entry): void => void (one.index <= extent.lastIndex && onEntry(one));
-          readRecords(records, { ...ignoreRecords, entry });
-        }
+        const contents = yield* readSpans(file, spans);
+        for (const [at, span] of spans.entries()) decodeSpan(path, span, contents[at] as Uint8Array, onEntry);
       }
     } finally {
       yield* wait<void>((done) => file.close(done));
     }
+  }
+}
+
+/** Ends when no read is in flight any more, also after an error, so that the file can be closed. */
+function readSpans(file: DiskFile, spans: readonly Span[]): Task<readonly Uint8Array[]> {
+  return wait((done) => {
+    const contents: Uint8Array[] = [];
+    let failed: Outcome<never> | undefined;
+    let left = spans.length;
+    for (const [at, { offset, length }] of spans.entries())
+      file.read(offset, length, (read) => {
+        if (read.ok) contents[at] = read.value;
+        else failed ??= read;
+        if (--left === 0) done(failed ?? { ok: true, value: contents });
+      });
+  });
+}
+
+function decodeSpan(path: string, span: Span, bytes: Uint8Array, onEntry: (entry: Entry) => void): void {
+  for (const extent of span.extents) {
+    const records = bytes.subarray(extent.offset - span.offset, endOf(extent) - span.offset);
+    if (records.length !== extent.length || crc32c(records) !== extent.crc)
+      throw logDamaged(path, extent.offset, `the checksum of entry ${extent.firstIndex} is wrong`);
+    const entry = (_: number, one: Entry): void => void (one.index <= extent.lastIndex && onEntry(one));
+    readRecords(records, { ...ignoreRecords, entry });
   }
 }
 
@@ -115,15 +145,24 @@ const isFar = (span: readonly Extent[], next: Extent): boolean =>
   next.offset - endOf(span.at(-1) as Extent) > gapBytesMax ||
   endOf(next) - (span[0] as Extent).offset > spanBytesMax;
 
-function splitWhere(
-  extents: readonly Extent[],
-  beginsRun: (run: readonly Extent[], next: Extent) => boolean,
-): readonly (readonly Extent[])[] {
-  const runs: Extent[][] = [];
-  for (const extent of extents) {
+function spanOf(extents: readonly Extent[]): Span {
+  const { offset } = extents[0] as Extent;
+  return { offset, length: endOf(extents.at(-1) as Extent) - offset, extents };
+}
+
+const isFull = (spans: readonly Span[], next: Span): boolean =>
+  spans.length === concurrentSpansMax ||
+  spans.reduce((sum, { length }) => sum + length, next.length) > spanBytesMax;
+
+function splitWhere<T>(
+  items: readonly T[],
+  beginsRun: (run: readonly T[], next: T) => boolean,
+): readonly (readonly T[])[] {
+  const runs: T[][] = [];
+  for (const item of items) {
     const run = runs.at(-1);
-    if (run === undefined || beginsRun(run, extent)) runs.push([extent]);
-    else run.push(extent);
+    if (run === undefined || beginsRun(run, item)) runs.push([item]);
+    else run.push(item);
   }
   return runs;
 }

@@ -1,9 +1,10 @@
 /** Reads the entries of some groups back from the segments of an open log, which does not keep them in memory. */
 import { type Disk, type DiskFile, type Task, wait } from '@cluster/core';
 import { plainCopyOf } from '../bytes.ts';
-import type { Entry, LogBase } from '../core/types.ts';
+import type { LogBase } from '../core/types.ts';
 import type { DiskRetry } from '../disk-retry.ts';
 import { logDamaged } from '../errors.ts';
+import type { EntryList } from './entry-lists.ts';
 import type { RecordVisitor } from './format.ts';
 import { Groups } from './groups.ts';
 import type { Segment } from './segment.ts';
@@ -16,15 +17,23 @@ export class GroupReader {
   readonly #retry: DiskRetry;
   readonly #sliceBytes: number;
   readonly #groupIds: readonly number[];
-  readonly #groups = new Groups();
+  readonly #groups: Groups;
   readonly #visitor: RecordVisitor;
   #path = '';
 
-  constructor(disk: Disk, retry: DiskRetry, sliceBytes: number, groupIds: readonly number[]) {
+  /** @param isOutline whether the commands are omitted. */
+  constructor(
+    disk: Disk,
+    retry: DiskRetry,
+    sliceBytes: number,
+    groupIds: readonly number[],
+    isOutline = false,
+  ) {
     this.#disk = disk;
     this.#retry = retry;
     this.#sliceBytes = sliceBytes;
     this.#groupIds = groupIds;
+    this.#groups = new Groups(isOutline);
     this.#visitor = only(new Set(groupIds), this.#groups);
   }
 
@@ -67,10 +76,9 @@ export class GroupReader {
   }
 
   /** The entries of a group, once all segments are read. @throws ClusterError `RAFT_LOG_DAMAGED` */
-  entriesAfter(groupId: number, base: LogBase): readonly Entry[] {
-    const { entries } = this.#groups.take(groupId);
-    const first = entries[0]?.index ?? base.index + 1;
-    if (first === base.index + 1) return entries;
+  contentsAfter(groupId: number, base: LogBase): EntryList['contents'] {
+    const { firstIndex: first = base.index + 1, contents } = this.#groups.entriesOf(groupId);
+    if (first === base.index + 1) return contents;
     throw logDamaged(this.#path, 0, `group ${groupId} starts at entry ${first}, not ${base.index + 1}`);
   }
 }

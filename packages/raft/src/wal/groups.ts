@@ -136,6 +136,10 @@ export class Groups implements RecordVisitor {
     return { hardState, base, ...entries.contents, storage };
   }
 
+  entriesOf(groupId: number): EntryList {
+    return this.#group(groupId).entries;
+  }
+
   /** Returns a group's log, and removes it from memory here. */
   take(groupId: number): RecoveredLog {
     const group = this.peek(groupId);

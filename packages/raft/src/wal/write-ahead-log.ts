@@ -267,22 +267,25 @@ export class WriteAheadLog implements LogStorage {
       const loss = this.#awareOfLoss.has(groupId) ? null : this.#loss;
       done({ ok: true, value: loss === null ? log : { ...log, loss } });
     };
+    const isOutline = this.read !== undefined && options?.acceptsOutline === true;
     if (taken === undefined) {
       const stored = (this.#groups as Groups).take(groupId);
-      if (stored.outline === undefined || options?.acceptsOutline === true) return finish(stored);
+      if (stored.outline === undefined || isOutline) return finish(stored);
     }
-    this.#whileReading(this.#readAgain(groupId), (read) => (read.ok ? finish(read.value) : done(read)));
+    this.#whileReading(this.#readAgain(groupId, isOutline), (read) =>
+      read.ok ? finish(read.value) : done(read),
+    );
   }
 
-  *#readAgain(groupId: number): Task<RecoveredLog> {
+  *#readAgain(groupId: number, isOutline: boolean): Task<RecoveredLog> {
     // This waits for the writes of the stopped replica, and for a removal of segments that has begun.
     yield* wait<void>((done) => this.#enqueue({ run: nothing, done }));
     const state = this.#obsolete.stateOf(groupId);
     if (this.isDeleted(groupId)) return { ...state, entries: [] };
-    const reader = new GroupReader(this.#disk, this.#retry, this.#sliceBytes, [groupId]);
+    const reader = new GroupReader(this.#disk, this.#retry, this.#sliceBytes, [groupId], isOutline);
     // A copy of the group may be appended meanwhile, but it has the same entries.
     yield* this.#read(reader, [...this.#segments]);
-    return { ...state, entries: reader.entriesAfter(groupId, state.base) };
+    return { ...state, ...reader.contentsAfter(groupId, state.base) };
   }
 
   *#read(reader: GroupReader, segments: readonly Segment[]): Task<void> {
@@ -459,7 +462,7 @@ export class WriteAheadLog implements LogStorage {
     for (const segment of this.#segments.slice(segmentsRead)) yield* reader.read(segment);
     const writes = groupIds.map((groupId): GroupWrite => {
       const { base } = this.#obsolete.stateOf(groupId);
-      const entries = reader.entriesAfter(groupId, base);
+      const { entries } = reader.contentsAfter(groupId, base);
       return { groupId, write: { hardState: null, base: null, truncateAfter: base.index, entries } };
     });
     // The disk may have filled up while the segments were read. The planner counts the same bytes, so it does not retry in a loop.
