@@ -1,6 +1,7 @@
 /** A replica with promises, AbortSignals and async iteration. */
 import {
   type ClusterError,
+  describeError,
   type Done,
   type DumpTraceOptions,
   EventHub,
@@ -19,6 +20,7 @@ import { aborted } from './errors.ts';
 import { ExactlyOnceProposer } from './exactly-once.ts';
 import type { ProposalResult } from './calls.ts';
 import type { MemberChange } from './core/configuration-changes.ts';
+import type { Entry } from './core/types.ts';
 import type { ChangeOptions, ProposeOptions, RaftEvent, RaftStatus, ReadOptions } from './api.ts';
 import type { RaftPorts, WithSimpleStateMachine } from './ports.ts';
 import { RaftReplica } from './replica.ts';
@@ -41,6 +43,7 @@ export class Raft {
   readonly #hub: EventHub<RaftEvent>;
   readonly #onStop: () => Promise<void>;
   readonly #applied: AppliedLog;
+  #hasReadFailed = false;
   readonly #recording: Recording;
   readonly #exactlyOnce: ExactlyOnceProposer;
   #stopped: Promise<void> | undefined;
@@ -55,9 +58,7 @@ export class Raft {
     this.#replica = replica;
     this.#onStop = onStop;
     const { groupId } = replica.config;
-    this.#applied = new AppliedLog(replica.core, groupId, (from, to) =>
-      toPromise((done) => replica.readEntries(from, to, done)),
-    );
+    this.#applied = new AppliedLog(replica.core, groupId, (from, to) => this.#readEvicted(from, to));
     this.#hub = new EventHub({
       logger: replica.logger,
       onOverflow: (dropped) => ({ type: 'Overflow', groupId, dropped }),
@@ -251,6 +252,27 @@ export class Raft {
   ): Promise<AppliedCommands> {
     calls.check('readApplied', { fromIndex }, options);
     return this.#applied.readBack(fromIndex, options.bytesMax ?? 1024 * 1024);
+  }
+
+  /** The replica continues after a failed read, and a change feed retries it silently. So the first failure is logged. */
+  async #readEvicted(from: number, to: number): Promise<readonly Entry[]> {
+    const replica = this.#replica;
+    try {
+      return await toPromise((done) => replica.readEntries(from, to, done));
+    } catch (error) {
+      if (replica.isRunning && from >= replica.core.log.firstIndex && !this.#hasReadFailed) {
+        this.#hasReadFailed = true;
+        const { nodeId: node, groupId: group } = replica.config;
+        replica.logger.log('error', 'cannot read applied entries from the Raft log', {
+          node,
+          group,
+          from,
+          to,
+          error: describeError(error),
+        });
+      }
+      throw error;
+    }
   }
 
   status(): RaftStatus {

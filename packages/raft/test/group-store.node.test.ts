@@ -1,10 +1,12 @@
 /** `GroupStore`: listing, restarting and deleting groups in real directories. */
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Logger } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type ByteSource, channelOver, groupChannels, type RaftChannel } from '../src/index.ts';
 import { EngineStateMachine, openGroupStore } from '../src/node.ts';
+import { segmentName } from '../src/wal/format.ts';
 import { Ledger, text, words } from './support/ledger.ts';
 import { MemoryStore } from './support/memory-engine.ts';
 import { directory, transports } from './support/node-fixtures.ts';
@@ -64,6 +66,33 @@ describe('a group store with `wal.cacheBytes`', () => {
     const pieces: Buffer[] = [];
     for await (const piece of await raft.backup()) pieces.push(Buffer.from(piece));
     expect(commands.filter((command) => Buffer.concat(pieces).includes(command))).toEqual(commands);
+  });
+
+  it('fails readApplied() for a corrupt entry, logs that once, and continues', async () => {
+    const dataDir = directory();
+    const store = await openGroupStore({ dataDir, nodeId: 'a', wal: { cacheBytes: 0, growthBytes: 4096 } });
+    onTestFinished(() => store.stop());
+    const logger = { log: vi.fn<Logger['log']>() };
+    const raft = await store.start(
+      { nodeId: 'a', voters: ['a'] },
+      { channel: noPeers, stateMachine: new Ledger(), logger },
+    );
+    await raft.propose(text('corrupted'), wait);
+    const path = join(dataDir, 'wal', segmentName(1));
+    const bytes = readFileSync(path);
+    writeFileSync(path, bytes.fill(0, bytes.indexOf('corrupted'), bytes.indexOf('corrupted') + 1), {
+      flag: 'r+',
+    });
+    for (let left = 2; left > 0; left--)
+      await expect(raft.readApplied(1)).rejects.toMatchObject({ code: 'RAFT_LOG_DAMAGED' });
+    expect(logger.log.mock.calls.filter(([level]) => level === 'error')).toMatchObject([
+      [
+        'error',
+        'cannot read applied entries from the Raft log',
+        { error: expect.stringContaining(segmentName(1)) },
+      ],
+    ]);
+    await raft.propose(text('later'), wait);
   });
 });
 
