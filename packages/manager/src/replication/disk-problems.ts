@@ -3,13 +3,13 @@ import type { Clock, ClusterError, Gauge, Logger, Metrics, TimerHandle } from '@
 import type { DiskWatch, RaftPorts } from '@cluster/raft';
 import { describeDiskProblem, type DiskProblem, nameOf } from '../base/disk-problem.ts';
 import type { Shard } from './shard.ts';
+import { methodsOf } from './storage-adapter.ts';
 
 /** Raft retries a snapshot every few seconds, but only while it is needed. */
 const snapshotForgottenMs = 20_000;
-/** The Raft log is also in memory, and is not compacted while its database is paused. So it pauses, too, after this much. */
+/** The Raft log may be in memory, and is not compacted while its database is paused. So it pauses, too, after this much. */
 const backlogBytesMax = 64 * 1024 * 1024;
 const entryOverheadBytes = 200;
-import { methodsOf } from './storage-methods.ts';
 
 type LogStorage = RaftPorts['storage'];
 

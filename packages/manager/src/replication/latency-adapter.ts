@@ -3,7 +3,7 @@ import type { Done } from '@cluster/core';
 import { isPromise } from '@cluster/core/support';
 import type { ApplyBatch, RaftPorts } from '@cluster/raft';
 import type { Stopwatch } from '../base/latency-watch.ts';
-import { methodsOf } from './storage-methods.ts';
+import { methodsOf } from './storage-adapter.ts';
 
 type LogStorage = RaftPorts['storage'];
 

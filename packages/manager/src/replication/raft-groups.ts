@@ -33,7 +33,7 @@ import type { LeadershipTransfers } from './leadership-transfers.ts';
 import { deleteLogsIn, holdsLogIn } from './log-directories.ts';
 import { LeaderContact } from './leader-contact.ts';
 import { historyOf, logComponent } from './raft-adapter.ts';
-import { methodsOf } from './storage-methods.ts';
+import { methodsOf } from './storage-adapter.ts';
 import type { ShardTarget } from './targets/shard-target.ts';
 import type { ShardTargets } from './targets/shard-targets.ts';
 

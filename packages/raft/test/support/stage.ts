@@ -345,6 +345,7 @@ export class Stage {
       case 'roleChanged':
       case 'leaderChanged':
       // Between the node and its disk.
+      case 'readEntries':
       case 'takeSnapshot':
       case 'readSnapshot':
       case 'writePiece':
