@@ -85,7 +85,7 @@ describe('planted bugs are found', () => {
   });
 
   test('entries that are read back without their checksum', () => {
-    expect(find(readBackUnverified, 10)).not.toBeNull();
+    expect(find(readBackUnverified, 10, weights, 1, 'log matching')).not.toBeNull();
   });
 
   test('a corrupt log that is treated as empty', () => {

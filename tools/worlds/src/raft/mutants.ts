@@ -137,6 +137,7 @@ export const readBackUnverified: Mutant = {
   storage: (storage) => ({
     recover: (groupId, done, options) => storage.recover(groupId, done, options),
     write: (groupId, write, done) => storage.write(groupId, write, done),
+    repair: (...call) => storage.repair?.(...call),
     read: (groupId, from, to, done) =>
       storage.read?.(groupId, from, to, (outcome) => {
         const last = outcome.ok ? outcome.value.at(-1) : undefined;
