@@ -14,6 +14,7 @@ export { soakTransport } from './transport/soak.ts';
 export { benchManager, managerDefaults, managerQuick } from './manager/bench.ts';
 export { benchRaft } from './raft/bench.ts';
 export { benchPlacement, placementDefaults, placementQuick } from './placement/bench.ts';
+export { benchShards, shardsDefaults, shardsQuick } from './shards/bench.ts';
 export { benchGroups, groupsDefaults, groupsQuick } from './raft/groups-bench.ts';
 export { raftDefaults, raftQuick } from './raft/options.ts';
 export { benchRouting, routingDefaults, routingQuick } from './routing/bench.ts';

@@ -2,10 +2,6 @@
 import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatAddress } from '@cluster/core';
-import type { Remote } from '@cluster/programs';
-import type { NodeAddresses } from '@cluster/programs/child';
-import { Credentials } from '@cluster/programs/cluster';
 import { machine } from '../machine.ts';
 import type { Say } from '../measure.ts';
 import { callAll, profiled } from '../process/remotes.ts';
@@ -13,7 +9,7 @@ import { Workplace } from '../process/workplace.ts';
 import { type BenchResult, figure, markdownTable, plainRow } from '../result.ts';
 import { mean, sum } from '../statistics.ts';
 import type { WriteRun, WriteTotals } from './client-program.ts';
-import type { HostConfig } from './node-program.ts';
+import { replicas, startHosts } from './hosts.ts';
 
 export interface PlacementBenchOptions {
   /** The numbers of nodes that the first three grow to, in turn. */
@@ -44,7 +40,6 @@ export const placementQuick: PlacementBenchOptions = {
   seconds: 1,
 };
 
-const replicas = 3;
 /** For all moves of a run together. */
 const movesLimitMs = 900_000;
 
@@ -69,22 +64,8 @@ export function benchPlacement(options: PlacementBenchOptions, say: Say): Promis
       { node: 'placement/node-program.ts', client: 'placement/client-program.ts' },
       { withSql: true },
     );
-    const [credentials, home] = [new Credentials('bench'), await place.directory('placement')];
     const client = place.start('client', programs.client);
-    const nodes: Remote[] = [];
-    let added = 0;
-    const dataDirs = (): string[] => nodes.map(({ name }) => join(home, name));
-    const addNode = async (seeds: string[]): Promise<Required<NodeAddresses>> => {
-      const name = `n${++added}`;
-      const identity = await credentials.node(name);
-      const config: HostConfig = { ...identity, dataDir: join(home, name), shards, join: seeds };
-      const node = place.start(name, programs.node, { config });
-      nodes.push(node);
-      return node.call('addresses');
-    };
-    const first = await addNode([]);
-    const growTo = (size: number): Promise<unknown> =>
-      Promise.all(Array.from({ length: size - nodes.length }, () => addNode([formatAddress(first.gossip)])));
+    const { nodes, access, dataDirs, growTo } = await startHosts(place, programs.node, shards);
     const underLoad = async (work: () => Promise<unknown>): Promise<WriteRun> => {
       const [run] = await Promise.all([
         client.call<WriteRun>('run', writesPerSecond),
@@ -112,11 +93,7 @@ export function benchPlacement(options: PlacementBenchOptions, say: Say): Promis
       say(JSON.stringify(samples.at(-1)));
     };
 
-    await growTo(replicas);
-    await client.call('connect', {
-      ...(await credentials.client('load')),
-      nodes: [{ nodeId: 'n1', address: first.transport }],
-    });
+    await client.call('connect', access);
     await client.call('fill', rowsPerShard);
     await measure({});
     let leftMs = movesLimitMs;

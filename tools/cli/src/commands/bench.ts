@@ -37,7 +37,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .description('benchmark the packages against a baseline and other projects, in one run')
     .argument(
       '[benchmarks...]',
-      'stepper, balancer, transport, raft, groups, manager, sql, placement, routing, swim, swim-join, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
+      'stepper, balancer, transport, raft, groups, manager, sql, placement, shards, routing, swim, swim-join, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
     )
     .option('--rounds <n>', 'number of rounds for each contender', integer(1, 1000))
     .option('--quick', 'smoke test: short runs with unreliable figures')
@@ -93,7 +93,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--seconds <n>',
-      'sim-cost: how long that pool runs (60); swim-join: time limit for each pool (45); cluster: how long readiness and idle cost are watched (30); groups: the same for idle cost (5); placement: length of each warm-up and measurement (30)',
+      'sim-cost: how long that pool runs (60); swim-join: time limit for each pool (45); cluster: how long readiness and idle cost are watched (30); groups: the same for idle cost (5); placement: length of each warm-up and measurement (30); shards: length of a measurement (5)',
       integer(1, 3600),
     )
     .option(
@@ -131,7 +131,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--dir <directory>',
-      'raft, groups, manager, sql, placement, cluster: directory for the Raft logs; balancer: directory for the plot',
+      'raft, groups, manager, sql, placement, shards, cluster: directory for the Raft logs; balancer: directory for the plot',
       tmpdir(),
     )
     .option(
@@ -238,6 +238,10 @@ function benchmarks(
     placement: () => {
       const given = { seconds: flags.seconds, profile, folder };
       return bench.benchPlacement(override(base(bench.placementDefaults, bench.placementQuick), given), say);
+    },
+    shards: () => {
+      const given = { seconds: flags.seconds, folder };
+      return bench.benchShards(override(base(bench.shardsDefaults, bench.shardsQuick), given), say);
     },
     routing: () =>
       bench.benchRouting(override(base(bench.routingDefaults, bench.routingQuick), { rounds }), say),

@@ -1,0 +1,124 @@
+/** The client of `bench shards`. Each write appends 100 bytes to a random shard, or to a random JetStream stream. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describeError, silentLogger } from '@cluster/core';
+import { ClusterClient, type ConnectOptions } from '@cluster/manager/node';
+import { serveParent } from '@cluster/programs/child';
+import { connect, type JetStreamClient, StorageType } from 'nats';
+import { closedLoop } from '../measure.ts';
+import { sum } from '../statistics.ts';
+
+export interface Totals {
+  readonly acknowledged: number;
+  readonly stored: number;
+  /** Writes that failed during a start or a failover. They may have been stored. */
+  readonly retried: number;
+  /** The error of each write that failed at any other time. */
+  readonly errors: readonly string[];
+}
+
+interface Shard {
+  write(): Promise<unknown>;
+  count(): Promise<number>;
+}
+
+const callers = 64;
+const value = 'x'.repeat(100);
+const timeoutMs = 40_000;
+const retryLimitMs = 300_000;
+
+let shards: readonly Shard[] = [];
+let acknowledged = 0;
+let retried = 0;
+const errors: string[] = [];
+
+async function withRetries<T>(attempt: () => Promise<T>): Promise<T> {
+  for (const endMs = performance.now() + retryLimitMs; ; await sleep(250)) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (performance.now() > endMs) throw error;
+    }
+  }
+}
+
+/** Runs an operation for each item, with at most `callers` in flight, and retries it until it succeeds. */
+async function forEach<Item, T>(items: readonly Item[], operate: (item: Item) => Promise<T>): Promise<T[]> {
+  const [pending, results] = [items.values(), [] as T[]];
+  const caller = async (): Promise<void> => {
+    for (const item of pending) results.push(await withRetries(() => operate(item)));
+  };
+  await Promise.all(Array.from({ length: callers }, caller));
+  return results;
+}
+
+async function createTables(access: ConnectOptions): Promise<void> {
+  const client = await withRetries(() => ClusterClient.connect({ ...access, logger: silentLogger }));
+  shards = await forEach(await withRetries(() => client.shards({ timeoutMs })), async ({ group }) => {
+    const call = { group, timeoutMs };
+    await client.query('CREATE TABLE IF NOT EXISTS messages (body TEXT)', call);
+    return {
+      write: () => client.query('INSERT INTO messages VALUES (?)', { ...call, params: [value] }),
+      count: () =>
+        client
+          .query('SELECT count(*) FROM messages', { ...call, consistency: 'linearizable' })
+          .then(({ rows }) => Number(rows[0]?.[0])),
+    };
+  });
+}
+
+async function createStreams({ urls, count }: { urls: string[]; count: number }): Promise<void> {
+  const connections = await forEach(urls, (servers) => connect({ servers, noAsyncTraces: true }));
+  const clients = new Map<string | undefined, JetStreamClient>(
+    connections.map((one) => [one.info?.server_name, one.jetstream({ timeout: timeoutMs })]),
+  );
+  const [first] = connections;
+  if (first === undefined) throw new Error('No NATS server was given.');
+  const { streams } = await withRetries(() => first.jetstreamManager());
+  const [names, bytes] = [Array.from({ length: count }, (_, at) => `s${at}`), Buffer.from(value)];
+  shards = await forEach(names, async (name) => {
+    const { cluster } = await streams.add({ name, num_replicas: urls.length, storage: StorageType.File });
+    // `ClusterClient` also sends each write to its leader.
+    const leader = clients.get(cluster?.leader);
+    if (leader === undefined) throw new Error(`Stream ${name} has no leader.`);
+    return {
+      write: () => leader.publish(name, bytes),
+      count: async () => (await streams.info(name)).state.messages,
+    };
+  });
+}
+
+/** @returns the number of shards. */
+async function writeToAll(): Promise<number> {
+  const written = await forEach(shards, (shard) =>
+    shard.write().catch((error: unknown) => {
+      retried++;
+      throw error;
+    }),
+  );
+  acknowledged += written.length;
+  return written.length;
+}
+
+const write = (): Promise<unknown> =>
+  (shards[Math.floor(Math.random() * shards.length)] as Shard).write().then(
+    () => acknowledged++,
+    (error: unknown) => errors.push(describeError(error)),
+  );
+
+/** An open loop. */
+async function paced({ writes, perSecond }: { writes: number; perSecond: number }): Promise<void> {
+  await Promise.all(Array.from({ length: writes }, (_, at) => sleep((at * 1000) / perSecond).then(write)));
+}
+
+async function totals(): Promise<Totals> {
+  return { acknowledged, retried, errors, stored: sum(await forEach(shards, (shard) => shard.count())) };
+}
+
+serveParent({
+  createTables,
+  createStreams,
+  writeToAll,
+  saturate: (runMs: number) => closedLoop(callers, runMs, write),
+  paced,
+  totals,
+});
