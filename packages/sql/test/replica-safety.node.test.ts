@@ -15,6 +15,7 @@ import { Connection } from '../src/node/sqlite/connection.ts';
 import { systemWorkerPorts } from '../src/node/threads/worker/system-worker-ports.ts';
 import { Rehearsal } from '../src/node/transactions/worker/rehearsal.ts';
 import type { SqlResult } from '../src/results.ts';
+import { initialCounters } from '../src/script.ts';
 import { entry, Replica } from './support/replica.ts';
 
 let folder = '';
@@ -192,7 +193,7 @@ describe('a foreign key that a temporary table hides', () => {
       'DROP TABLE temp.z',
     ].map((sql, at) => ({ kind: 'sql' as const, sql, params: [], mayFail: at === 0 }));
     const source = new Connection(replica.path, 'write', systemWorkerPorts);
-    const failure = forbiddenKey(source, { steps });
+    const failure = forbiddenKey(source, { steps, counters: initialCounters, foreignKeys: 'on' });
     source.close();
     expect(failure?.error).toContain('a schema change that may fail');
   });
