@@ -9,6 +9,7 @@ import { Scrubber, type ScrubberOptions } from '../src/node/integrity/scrubber.t
 import { NodeResources } from '../src/node/node-resources.ts';
 import type { SqlPorts } from '../src/node/ports.ts';
 import { ReadDispatch } from '../src/node/reads/read-dispatch.ts';
+import type { DatabaseFile } from '../src/node/sqlite/driver.ts';
 import type { ThreadData } from '../src/node/threads/messages.ts';
 import type { ThreadPort } from '../src/node/threads/thread.ts';
 import { initialCounters } from '../src/script.ts';
@@ -107,6 +108,35 @@ it('40 shards answer from their own files, within the budgets of the node', asyn
   expect(live.size).toBe(2);
   await Promise.all(shards.map((shard) => shard.close()));
   expect(live.size).toBe(0);
+});
+
+it('a merge opens a long query on each of 12 shards, and a database keeps its own limit', async () => {
+  const shards = openShards(12);
+  const [first] = shards as [ReadDispatch];
+  const query = { sql: 'SELECT x.a FROM t x, t y', params: [] };
+  const streams = [...shards, first, first, first, first].map((shard) => shard.rows(query));
+  let opened = 0;
+  const heads = streams.map((stream) => stream.next().then(() => opened++));
+  await vi.advanceTimersByTimeAsync(500);
+  expect(countOf('process')).toBe(7);
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect([opened, countOf('process')]).toEqual([15, 15]);
+  await streams[0]?.return(undefined);
+  await Promise.all(heads);
+  await Promise.all(shards.map((shard) => shard.close()));
+  expect(live.size).toBe(0);
+});
+
+it.each([
+  [16, -2000n],
+  [256, -125n],
+])('the page cache for point reads of each of %i shards has the size %s', async (count, size) => {
+  const connect = vi.spyOn(ports, 'connect');
+  const shard = new ReadDispatch(ports, createFile(1), { node: shardsOfNode(count)[0] as NodeResources });
+  const file = connect.mock.results[0]?.value as DatabaseFile;
+  connect.mockRestore();
+  expect(file.prepare('PRAGMA cache_size').first()).toEqual([size]);
+  await shard.close();
 });
 
 it('no cached connection reads a file that has been replaced, and the other shard continues', async () => {

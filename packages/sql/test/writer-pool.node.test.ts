@@ -230,6 +230,26 @@ describe('without a long write', () => {
     expect(threads).toHaveLength(1);
   });
 
+  it('a dedicated writer stays dedicated when its replica installs a snapshot', async () => {
+    ports = portsWith(2);
+    const [a, b] = await shards(2);
+    await settled(b.install(a.index, imageOf(await settled(a.take().then(bytesOf)))));
+    expect(threads).toEqual([]);
+  });
+
+  it('only 16 idle databases of a thread keep their page caches', async () => {
+    const exec = vi.spyOn(DatabaseFile.prototype, 'exec');
+    const shrunk = (): number => exec.mock.calls.filter(([sql]) => sql.includes('shrink_memory')).length;
+    const [a, b] = await shards(19);
+    const whileActive = shrunk();
+    tickMs = 2000;
+    await settled(insert(a));
+    const whenIdle = shrunk();
+    exec.mockRestore();
+    await settled(insert(b));
+    expect([whileActive, whenIdle, await count(b)]).toEqual([0, 3, 1]);
+  });
+
   it('a busy thread is split up to the number of cores, and quiet ones are merged', async () => {
     const all = await shards(8);
     durationOf = () => 10;

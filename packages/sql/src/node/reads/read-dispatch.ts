@@ -5,14 +5,14 @@
  * threads run only queries whose plan bounds their run time. Any other query runs in a child process, which is killed when the caller
  * cancels. The threads and processes belong to the node, and serve all its databases.
  */
-import { type Clock, type Done, toPromise } from '@cluster/core';
+import { type Clock, type Done, type TimerHandle, toPromise } from '@cluster/core';
 import { onAbort, StatementTimes } from '@cluster/core/support';
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { accepted, errorOf } from '../../errors.ts';
 import { columnsOf, type SqlColumn, type SqlResult } from '../../results.ts';
 import { readScript, scriptKind } from '../../script.ts';
 import type { ReaderCalls, SnapshotCalls } from '../threads/messages.ts';
-import { FairSlots } from '../threads/fair-slots.ts';
+import { FairSlots, type SlotRequest } from '../threads/fair-slots.ts';
 import type { SharedFile } from '../threads/shared-thread.ts';
 import { type PooledWorker, WorkerPool } from '../threads/worker-pool.ts';
 import { ReadPool, type ReaderThread } from './read-pool.ts';
@@ -31,6 +31,11 @@ const heavyMax = 6;
  * and do not wait, because a caller may merge the streams of all shards.
  */
 const streamsMax = 32;
+/**
+ * On a node with several databases, a stream that asks for no page for this time keeps its process, but no longer counts against the
+ * node's limit. Its caller may be waiting for the stream of another shard.
+ */
+const pausedAfterMs = 1000;
 /** Beyond so many databases with open read transactions, some share a thread. */
 const snapshotThreadsMax = 16;
 const largeLength = 512 * 1024;
@@ -46,6 +51,11 @@ const isLarge = ({ sql, params }: Statement): boolean =>
     readScript(params).steps.some((step) => step.kind === 'sql' && step.sql.length > largeLength));
 
 type Ask<T> = (thread: ReaderThread, done: Done<T>) => void;
+
+interface Stream extends PooledWorker<ReaderCalls> {
+  /** Null: a pause frees nothing. */
+  readonly onPaused: (() => void) | null;
+}
 
 interface Pools {
   readonly readers: ReadPool;
@@ -81,11 +91,15 @@ export interface ReadDispatchOptions extends Pick<SharedFile, 'guard'> {
 
 export class ReadDispatch {
   readonly #clock: Clock;
+  readonly #backgroundClock: Clock;
+  readonly #isAlone: boolean;
   readonly #file: SharedFile;
   readonly #lightFirst: boolean;
   readonly #short: ShortReads;
   readonly #pools: Pools;
   readonly #streamSlots: FairSlots;
+  /** Limits the streams of this database that have a process, including the paused ones. */
+  readonly #longStreamSlots: FairSlots;
   readonly #transactions: ReadTransactions;
   /** Of the queries in processes. */
   readonly #times = new StatementTimes();
@@ -94,11 +108,14 @@ export class ReadDispatch {
   constructor(ports: SqlPorts, path: string, options: ReadDispatchOptions = {}) {
     const { node = new NodeResources(ports), lightFirst = false, guard } = options;
     this.#clock = ports.clock;
+    this.#backgroundClock = ports.backgroundClock;
+    this.#isAlone = node.isAlone;
     this.#file = { path, ...(guard && { guard }) };
     this.#lightFirst = lightFirst;
-    this.#short = new ShortReads(path, ports);
+    this.#short = new ShortReads(path, ports, node.isShard ? node.shardCount : 0);
     this.#pools = node.shared(createPools);
     this.#streamSlots = new FairSlots(ports.backgroundClock, { max: streamsMax });
+    this.#longStreamSlots = new FairSlots(ports.backgroundClock, { max: processesMax });
     this.#transactions = new ReadTransactions(this.#pools.snapshots, this.#file, node.isAlone);
     this.#pools.readers.open(this.#file);
   }
@@ -115,7 +132,9 @@ export class ReadDispatch {
   /** How long the oldest query has waited for a thread or a process. */
   get queuedMs(): number {
     const { readers, processSlots } = this.#pools;
-    return Math.max(readers.queuedMs(this.#file), processSlots.queuedMs(this.#file));
+    return Math.max(
+      ...[readers, processSlots, this.#longStreamSlots].map((queue) => queue.queuedMs(this.#file)),
+    );
   }
 
   /** Runs a query in this thread, in this turn of the event loop or in the next one. Null: it has to wait for a thread, with `query`. */
@@ -183,40 +202,61 @@ export class ReadDispatch {
 
   /** Yields the rows of one query, which are read in pages. */
   async *rows(query: Statement, caller?: string): AsyncGenerator<readonly SqlValue[]> {
-    const place = await this.#open(query, caller);
+    const { thread, leave, onPaused } = await this.#open(query, caller);
+    let pause: TimerHandle | null = null;
     try {
       for (;;) {
-        const next = toPromise<SqlResult>((done) => place.thread.call('next', [], done));
+        const next = toPromise<SqlResult>((done) => thread.call('next', [], done));
         const { rows } = accepted(await next);
         if (rows.length === 0) return;
+        pause = onPaused && this.#backgroundClock.setTimer(pausedAfterMs, onPaused);
         yield* rows;
+        pause?.cancel();
       }
     } finally {
-      place.thread.call('stop', [], () => place.leave());
+      pause?.cancel();
+      thread.call('stop', [], () => leave());
     }
   }
 
-  /** @returns the pool worker from which the rows can be read. */
-  async #open(
-    query: Statement,
-    caller: string | undefined,
-    pool = this.#pools.streams,
-    slots = this.#streamSlots,
-  ): Promise<PooledWorker<ReaderCalls>> {
-    const { processes, processSlots } = this.#pools;
-    const place = await pool.take(slots, { file: this.#file, caller });
+  /** Opens the query on a thread, or in a process if it may be long. */
+  async #open(query: Statement, caller: string | undefined, isLong = false): Promise<Stream> {
+    const { streams, processes } = this.#pools;
+    const request = { file: this.#file, caller };
+    const stream =
+      isLong && processes !== null
+        ? await this.#takeProcess(processes, request)
+        : { ...(await streams.take(this.#streamSlots, request)), onPaused: null };
     try {
-      const result = await toPromise<SqlResult>((done) => place.thread.call('open', [query], done));
+      const result = await toPromise<SqlResult>((done) => stream.thread.call('open', [query], done));
       if (processes === null || !mayBeLong(result)) {
         accepted(result);
-        return place;
+        return stream;
       }
     } catch (error) {
-      place.leave();
+      stream.leave();
       throw error;
     }
-    place.leave();
-    return this.#open(query, caller, processes, processSlots);
+    stream.leave();
+    return this.#open(query, caller, true);
+  }
+
+  async #takeProcess(processes: WorkerPool<ReaderCalls>, request: SlotRequest): Promise<Stream> {
+    const free = await this.#longStreamSlots.take(request, (freeOwn) => freeOwn);
+    try {
+      const { thread, leave, freeSlot } = await processes.take(this.#pools.processSlots, request);
+      return {
+        thread,
+        leave: () => {
+          leave();
+          free();
+        },
+        onPaused: this.#isAlone ? null : freeSlot,
+      };
+    } catch (error) {
+      free();
+      throw error;
+    }
   }
 
   /** Runs work that ends soon. @param retires whether its thread ends afterwards. */
@@ -245,6 +285,7 @@ export class ReadDispatch {
     const { readers, streams, processes, processSlots } = this.#pools;
     const file = this.#file;
     this.#streamSlots.close(file);
+    this.#longStreamSlots.close(file);
     processSlots.close(file);
     await Promise.all([
       readers.close(file),

@@ -43,6 +43,8 @@ const waitingMax = 256;
  * for the disk at most a tenth of the time.
  */
 const slowMs = 5;
+/** The page cache of a connection, which is SQLite's default, and those of all shards of a node together. */
+const cacheKib = { each: 2000, shards: 32_000 };
 
 /** Null: the query has to run elsewhere. */
 export type ShortResult = (StatementResult & Pick<SqlSuccess, 'types'>) | null;
@@ -71,12 +73,15 @@ export class ShortReads {
   #diskReads: number;
   #waiting: (() => void)[] = [];
 
-  constructor(path: string, ports: SqlPorts) {
+  /** @param shardCount how many shards divide the node's cache; 0 for the main database. */
+  constructor(path: string, ports: SqlPorts, shardCount = 0) {
     this.#ports = ports;
     this.#diskReads = ports.diskReads();
     this.#connection = new Connection(path, 'query', ports, valueBytesMax);
     // Never waits for a lock.
     this.#connection.database.exec('PRAGMA busy_timeout = 0');
+    if (shardCount * cacheKib.each > cacheKib.shards)
+      this.#connection.database.exec(`PRAGMA cache_size = -${Math.floor(cacheKib.shards / shardCount)}`);
     this.#version = this.#connection.database.prepare('PRAGMA schema_version');
     this.#meter = new RowMeter(this.#connection);
   }

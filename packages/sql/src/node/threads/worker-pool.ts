@@ -15,6 +15,11 @@ export interface PooledWorker<C extends Calls> {
   readonly leave: () => void;
 }
 
+export interface WorkerWithSlot<C extends Calls> extends PooledWorker<C> {
+  /** Frees the slot before `leave` does. The caller keeps the worker, beyond the limit of the slots. */
+  readonly freeSlot: () => void;
+}
+
 interface Worker<C extends Calls> {
   readonly thread: SharedThread<C>;
   readonly leases: Map<Thread<C>, SharedFile>;
@@ -42,11 +47,12 @@ export class WorkerPool<C extends Calls> {
   }
 
   /** Leases a worker once one of the slots is free. @throws as {@link FairSlots.take} */
-  take(slots: FairSlots, request: SlotRequest): Promise<PooledWorker<C>> {
+  take(slots: FairSlots, request: SlotRequest): Promise<WorkerWithSlot<C>> {
     return slots.take(request, (free) => {
       const { thread, leave } = this.lease(request.file);
       return {
         thread,
+        freeSlot: free,
         leave: () => {
           leave();
           free();

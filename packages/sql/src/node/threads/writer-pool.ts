@@ -76,8 +76,9 @@ export class WriterPool {
   readonly #members = new Set<Member>();
   /** Those with calls that have found no available thread, the oldest first. */
   readonly #waiting = new Set<Member>();
+  /** By path: a database that installs a snapshot opens again before its previous thread has exited. */
+  readonly #dedicated = new Map<string, ThreadPort>();
   #slots: readonly Slot[] = [];
-  #dedicated = 0;
   #assignments = 0;
   #pollTimer: TimerHandle | null = null;
   #balanceTimer: TimerHandle | null = null;
@@ -93,10 +94,13 @@ export class WriterPool {
 
   /** The writer of a database. The first few get a dedicated thread. */
   open(data: ThreadData): ThreadPort {
-    if (this.#dedicated < this.#shared.dedicatedMax) {
+    const { path } = data;
+    if (this.#dedicated.has(path) || this.#dedicated.size < this.#shared.dedicatedMax) {
       const port = this.#ports.startThread(data);
-      this.#dedicated++;
-      port.on('exit', () => this.#dedicated--);
+      this.#dedicated.set(path, port);
+      port.on('exit', () => {
+        if (this.#dedicated.get(path) === port) this.#dedicated.delete(path);
+      });
       return port;
     }
     const writer = new PooledWriter(data, this.#ports, {

@@ -294,6 +294,11 @@ export class SqlEngine {
     this.#speculation.suspend();
   }
 
+  /** Frees the page cache. */
+  shrink(): void {
+    this.#connection.database.exec('PRAGMA shrink_memory');
+  }
+
   close(): void {
     this.suspend();
     this.#executor.close();

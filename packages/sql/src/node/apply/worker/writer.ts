@@ -78,6 +78,11 @@ export class Writer implements WriterCalls {
     this.#reported = [];
   }
 
+  /** Frees the page cache. It touches no file, so another thread may be the writer by now. */
+  shrink(): void {
+    this.#open?.engine.shrink();
+  }
+
   /** Closes the connection and writes nothing, because another thread is the writer now. */
   abandon(): void {
     const open = this.#open;

@@ -20,11 +20,15 @@ import {
   type WritersRequest,
   type WritersData,
 } from '../messages.ts';
+import { type Handler, PageCaches } from './page-caches.ts';
 import { serveFile } from './serve.ts';
+
+/** Writes that are spread over many databases find their pages cached. */
+const cacheKeptMs = 1000;
 
 interface Assigned {
   readonly writer: Writer;
-  readonly handle: (request: Request) => Reply;
+  readonly handle: Handler;
   readonly begun: Int32Array;
   calls: number;
   /** Of the calls of its latest transaction. */
@@ -57,7 +61,14 @@ export function serveWriters(
 ): (request: WritersRequest) => WritersReply {
   const finishedCell = new Int32Array(finished);
   const byId = new Map<number, Assigned>();
+  const caches = new PageCaches(cacheKeptMs);
   let holder: Assigned | null = null;
+
+  const forget = (assignmentId: number): void => {
+    const assigned = byId.get(assignmentId);
+    if (assigned !== undefined) caches.forget(assigned.handle);
+    byId.delete(assignmentId);
+  };
 
   const assign = ({ data, begun, state }: Assignment): Assigned => {
     const { path, descriptor = -1, applying } = data;
@@ -80,6 +91,7 @@ export function serveWriters(
     if (Atomics.compareExchange(begun, 0, calls, nextCount(calls)) !== calls) return null;
     assigned.calls = nextCount(calls);
     const startMs = ports.clock.nowMs();
+    caches.use(handle, startMs);
     let reply = handle(request);
     const tookMs = ports.clock.nowMs() - startMs;
     const isFirst = beginsTransaction(request);
@@ -101,10 +113,10 @@ export function serveWriters(
       const { assignmentId, assignment, request, isAlone } = message;
       if (assignment !== null) byId.set(assignmentId, assign(assignment));
       reply = call(byId.get(assignmentId) as Assigned, request, isAlone);
-      if (reply !== null && request.call === 'close') byId.delete(assignmentId);
+      if (reply !== null && request.call === 'close') forget(assignmentId);
     } else if (message.kind === 'abandon') {
       insideGate(() => byId.get(message.assignmentId)?.writer.abandon());
-      byId.delete(message.assignmentId);
+      forget(message.assignmentId);
     }
     Atomics.add(finishedCell, 0, 1);
     return reply;
