@@ -214,7 +214,7 @@ export class Shard {
   #watched(database: Database): StateMachine {
     const fenced = wrapStateMachine(database.stateMachine, {
       apply: (batch, done, next) => {
-        this.longWrites?.progress.watch();
+        this.longWrites?.progress.watchApply();
         return next(batch, this.#unlessReleased(database, done));
       },
       install: (meta, image, done, next) => next(meta, image, this.#unlessReleased(database, done)),

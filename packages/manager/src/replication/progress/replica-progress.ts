@@ -79,6 +79,8 @@ export class ReplicaProgress {
   #floorIndex = 0;
   #barriers = 0;
   #timer: TimerHandle | null = null;
+  /** Whether the timer only waits for an entry to become long. */
+  #isTickDeferred = false;
 
   constructor(options: ReplicaProgressOptions) {
     this.#options = options;
@@ -164,7 +166,19 @@ export class ReplicaProgress {
 
   /** To be called when work begins that may turn out to be long. */
   watch(): void {
-    if (!this.isStopped) this.#timer ??= this.#options.clock.setTimer(tickMs, this.#tick);
+    if (this.isStopped || (this.#timer !== null && !this.#isTickDeferred)) return;
+    this.#timer?.cancel();
+    this.#isTickDeferred = false;
+    this.#timer = this.#options.clock.setTimer(tickMs, this.#tick);
+  }
+
+  /** To be called when a batch begins. Most are short and a tick is expensive, so the next one waits until this batch could be long. */
+  watchApply(elapsedMs = 0): void {
+    if (this.isStopped || this.#timer !== null) return;
+    const leftMs = longMs - elapsedMs;
+    this.#isTickDeferred = leftMs > tickMs;
+    const delayMs = this.#isTickDeferred ? Math.min(leftMs, longMs) : tickMs;
+    this.#timer = this.#options.clock.setTimer(delayMs, this.#tick);
   }
 
   stop(): void {
@@ -184,8 +198,10 @@ export class ReplicaProgress {
     if (hasLongWork !== this.#hasAnnounced || (hasSomeLongWork && nowMs >= this.#polledMs + pollMs))
       this.#startPoll();
     for (const listener of this.#tickListeners) listener();
-    const mayBecomeLong = loadOf(shard.database)?.applying !== undefined || shard.watch.holderId !== null;
-    if (mayBecomeLong || hasLongWork || this.#hasAnnounced || this.#reports.size > 0) this.watch();
+    if (shard.watch.holderId !== null || hasLongWork || this.#hasAnnounced || this.#reports.size > 0)
+      return this.watch();
+    const applying = loadOf(shard.database)?.applying;
+    if (applying !== undefined) this.watchApply(applying.elapsedMs);
   };
 
   #checkEpoch(): void {
