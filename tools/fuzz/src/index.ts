@@ -1,4 +1,4 @@
-/** @packageDocumentation Hostile bytes against every decoder and engine, by seed. */
+/** @packageDocumentation Malformed input for decoders and engines, by seed. */
 export { hostile, noise, pieces } from './hostile.ts';
 export { type FuzzFailure, type FuzzOptions, type FuzzReport, runFuzz } from './run-fuzz.ts';
 export { demand, type FuzzSubject, type FuzzTarget, type Verdict } from './target.ts';

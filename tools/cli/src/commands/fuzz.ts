@@ -12,7 +12,7 @@ interface Options {
 export const fuzzCommand: MakeCommand = ({ out, err }, done) =>
   new Command('fuzz')
     .description(
-      'fuzz every decoder and engine: malformed input must not crash, hang, leak memory or change state',
+      'fuzz the decoders and engines: malformed input must not crash, hang, leak memory or change state',
     )
     .argument(
       '[targets...]',
