@@ -18,7 +18,8 @@ export { type BackedUpLog, LogCopy, type NewSoleVoter, type ReplicaStorage } fro
 export { backupOfSeed, type LogSeed } from './backup/seed.ts';
 export { groupChannels, type GroupChannelsOptions } from './channels.ts';
 export { ElectionPacer, type PacedTimer } from './election-pacer.ts';
-export { Keepalives, type KeepaliveUser } from './keepalives.ts';
+export { Keepalives } from './keepalives.ts';
+export type { KeepalivePort, KeepaliveUser } from './ports.ts';
 export { type RaftConfig, raftConfigSchema, type WalConfig, walConfigSchema } from './config.ts';
 export { crc32c } from './crc32c.ts';
 export type { RaftConfigInput, WalConfigInput } from './generated/options.ts';

@@ -6,21 +6,16 @@
  * fills the gaps. If the frames stop, the follower's groups start their election timeouts from the last one.
  *
  * A keepalive says nothing about any group. Its absence can hasten an election, and its arrival never delays one, so no lease, read
- * or staleness bound depends on it. Older releases drop it as a message of an unknown group.
+ * or staleness bound depends on it.
+ *
+ * Releases up to 0.8 drop both messages of this file, as those of an unknown group. So a node probes each peer until it has responded,
+ * and its groups keep sending heartbeats to a peer that has not.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 import { guardedLogger } from '@cluster/core/support';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { guardedSend } from './guarded-ports.ts';
-import type { RaftChannel, RaftPorts } from './ports.ts';
-
-/** A replica that uses {@link Keepalives}. All replicas of a node have the same timings. */
-export interface KeepaliveUser {
-  readonly heartbeatMs: number;
-  readonly electionTimeoutMinMs: number;
-  /** A peer has broken its promise, and has sent nothing for `silentMs`. */
-  onSilent(peer: string, silentMs: number): void;
-}
+import type { KeepalivePort, KeepaliveUser, RaftChannel, RaftPorts } from './ports.ts';
 
 /** A promise of frames, made to a peer or by it. */
 interface Promised {
@@ -32,11 +27,14 @@ interface Promised {
 /** The layout is `0xc0 u8, forMs u32`: the sender promises frames for that long. */
 const keepaliveMark = 0xc0;
 const keepaliveBytes = 5;
+/** The layout is `0xc1 u8`: the sender supports keepalives, and asks for one. */
+const probeMark = 0xc1;
+const probeEveryMs = 1000;
 /** A promise lasts this much longer than needed, so that it is rarely renewed. */
 const promiseMargin = 1.25;
 
 /** Detects a silent peer for all groups on a channel, so that they can quiesce between two writes. */
-export class Keepalives {
+export class Keepalives implements KeepalivePort {
   /** Use it in place of the given channel, below `groupChannels`. */
   readonly channel: RaftChannel;
   readonly #transmit: RaftChannel['send'];
@@ -45,6 +43,8 @@ export class Keepalives {
   readonly #users = new Set<KeepaliveUser>();
   readonly #given = new Map<string, Promised>();
   readonly #received = new Map<string, Promised>();
+  readonly #supporting = new Set<string>();
+  readonly #probedMs = new Map<string, number>();
 
   constructor(channel: RaftChannel, ports: Pick<RaftPorts, 'clock' | 'logger' | 'stalls'>) {
     const { clock, logger, stalls } = ports;
@@ -53,8 +53,17 @@ export class Keepalives {
     this.#transmit = guardedSend(channel, guardedLogger(logger));
     this.channel = {
       ...(channel.links && { links: channel.links }),
-      ...(channel.onPeerLost && { onPeerLost: channel.onPeerLost.bind(channel) }),
+      ...(channel.onPeerLost && {
+        onPeerLost: (lost: (peer: string) => void) =>
+          channel.onPeerLost?.((peer) => {
+            // It may return with an older release.
+            this.#supporting.delete(peer);
+            this.#probedMs.delete(peer);
+            lost(peer);
+          }),
+      }),
       send: (to, ...message) => {
+        if (this.#users.size > 0 && !this.#supporting.has(to)) this.#probe(to);
         this.#noteFrame(this.#given.get(to));
         return channel.send(to, ...message);
       },
@@ -63,7 +72,9 @@ export class Keepalives {
         channel.onMessage((from, bytes) => {
           if (bytes[0] === keepaliveMark && bytes.length === keepaliveBytes) return this.#expect(from, bytes);
           this.#noteFrame(this.#received.get(from));
-          receive(from, bytes);
+          if (bytes[0] !== probeMark || bytes.length !== 1) return receive(from, bytes);
+          this.#supporting.add(from);
+          this.#sendKeepalive(from);
         });
       },
     };
@@ -92,6 +103,18 @@ export class Keepalives {
     this.#keep(to, promised, user.heartbeatMs, true);
   }
 
+  /** Whether the peer has sent a probe or a keepalive since its connection last broke. */
+  isSupportedBy(peer: string): boolean {
+    return this.#supporting.has(peer);
+  }
+
+  #probe(to: string): void {
+    const nowMs = this.#clock.nowMs();
+    if (nowMs < (this.#probedMs.get(to) ?? -Infinity) + probeEveryMs) return;
+    this.#probedMs.set(to, nowMs);
+    this.#transmit(to, Uint8Array.of(probeMark));
+  }
+
   #noteFrame(promised: Promised | undefined): void {
     if (promised !== undefined) promised.frameMs = this.#clock.nowMs();
   }
@@ -105,14 +128,19 @@ export class Keepalives {
     if (isDue) promised.frameMs = nowMs;
     const delayMs = promised.frameMs + heartbeatMs - nowMs;
     promised.timer = this.#clock.setTimer(delayMs, () => this.#keep(to, promised, heartbeatMs));
-    if (!isDue) return;
+    if (isDue) this.#sendKeepalive(to);
+  }
+
+  #sendKeepalive(to: string): void {
+    const forMs = (this.#given.get(to)?.untilMs ?? -Infinity) - this.#clock.nowMs();
     const writer = new ByteWriter(keepaliveBytes);
     writer.u8(keepaliveMark);
-    writer.u32(Math.floor(promised.untilMs - nowMs));
+    writer.u32(Math.max(0, Math.floor(forMs)));
     this.#transmit(to, writer.take());
   }
 
   #expect(from: string, bytes: Uint8Array): void {
+    this.#supporting.add(from);
     const [user] = this.#users;
     if (user === undefined) return;
     const nowMs = this.#clock.nowMs();

@@ -17,7 +17,6 @@ import type { Entry, HardState, LogBase, SessionKey, SnapshotId, SnapshotMeta } 
 import type { LogLoss, StorageRecord } from './core/storages.ts';
 import type { LogCache } from './log-cache.ts';
 import type { ElectionPacer } from './election-pacer.ts';
-import type { Keepalives } from './keepalives.ts';
 import type { SnapshotRateLimiter } from './snapshots/rate-limiter.ts';
 
 /**
@@ -51,6 +50,24 @@ export interface ChannelLinks {
   backlogMs(peer: string): number;
   /** Registers a listener for the arrival of a part of a message. @returns a function that removes it. */
   onReceiving(listener: (peer: string) => void): () => void;
+}
+
+/** A replica that uses `Keepalives`. All replicas of a node have the same timings. */
+export interface KeepaliveUser {
+  readonly heartbeatMs: number;
+  readonly electionTimeoutMinMs: number;
+  /** A peer has broken its promise, and has sent nothing for `silentMs`. */
+  onSilent(peer: string, silentMs: number): void;
+}
+
+/** What a replica needs from its node's `Keepalives`. */
+export interface KeepalivePort {
+  /** @returns a function that removes the user. */
+  add(user: KeepaliveUser): () => void;
+  /** Promises the peer a frame in every heartbeat interval, for at least `forMs`. */
+  promise(to: string, forMs: number): void;
+  /** Whether the peer has shown, since its connection last broke, that it watches keepalives. Releases up to 0.8 do not. */
+  isSupportedBy(peer: string): boolean;
 }
 
 export type { ApplyBatch, ByteSource };
@@ -226,7 +243,7 @@ export interface RaftPorts {
    * With it and `quiesce`, the group quiesces as soon as its followers have caught up, also while a minority is down. The replica's
    * `channel` must come from its `channel`.
    */
-  readonly keepalives?: Pick<Keepalives, 'add' | 'promise'> | undefined;
+  readonly keepalives?: KeepalivePort | undefined;
   /** Seed of the random election timeouts. It has to differ between nodes. */
   readonly seed: number;
   /**

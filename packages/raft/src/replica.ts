@@ -748,6 +748,11 @@ export class RaftReplica {
     if (group !== undefined && group !== this.config.groupId) {
       return this.#dispatch({ type: 'MALFORMED', from, reason: 'otherGroup' });
     }
+    if (this.core.config.quiescesEagerly === true) {
+      const isSupported = this.#ports.keepalives?.isSupportedBy(from) === true;
+      if (isSupported !== this.core.supportsKeepalives(from))
+        this.#dispatch({ type: 'LINK_KEEPALIVES', peer: from, isSupported });
+    }
     const decoded = decodeMessage(bytes, this.config.messageBytesMax);
     if ('problem' in decoded) this.#dispatch({ type: 'MALFORMED', from, reason: decoded.problem });
     else this.#dispatch({ type: 'MESSAGE', from, message: decoded.message, label: decoded.label });

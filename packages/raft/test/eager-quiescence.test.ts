@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { CoreConfig } from '../src/index.ts';
-import { type Bench, BenchCluster } from './support/bench.ts';
+import { Bench, BenchCluster, log } from './support/bench.ts';
+import { snapshotOf } from './support/snapshots.ts';
 
 type Keep = NonNullable<Parameters<BenchCluster['pass']>[1]>;
 
@@ -103,7 +104,7 @@ describe('an eager group', () => {
     const { group, leader } = settled();
     group.nodes.delete('c');
     group.pass(3000);
-    const ref = leader.change({ b: 'none' });
+    const ref = leader.change({ b: 'removed' });
     group.pass(100);
     expect([leader.outcomeOf(ref), leader.core.configuration.voters]).toEqual([
       expect.any(String),
@@ -142,6 +143,70 @@ describe('an eager group', () => {
     expect(count(group, 900)).toEqual({ append: 2, appendAccepted: 2, rest: 2, rested: 2 });
   });
 
+  it('sends heartbeats for a second after a write while a member does not support keepalives', () => {
+    const { group, leader } = settled({}, { c: { quiescesEagerly: false } });
+    leader.input({ type: 'LINK_KEEPALIVES', peer: 'c', isSupported: false });
+    leader.propose('x');
+    const counts = count(group, 950);
+    expect([counts['rest'], counts['append']]).toEqual([undefined, 38]);
+    group.pass(200);
+    expect(leader.core.isQuiescent).toBe(true);
+  });
+
+  it.each([
+    ['c', false],
+    ['b', true],
+  ])('with an older member c, and without a link to %s, sends heartbeats: %s', (cut, isActive) => {
+    const { group, leader } = settled({}, { c: { quiescesEagerly: false } });
+    leader.input({ type: 'LINK_KEEPALIVES', peer: 'c', isSupported: false });
+    const keep: Keep = ({ from, to }) => ![`a${cut}`, `${cut}a`].includes(from + to);
+    group.pass(3000, keep);
+    const { append = 0 } = count(group, 3000, keep);
+    expect([append > 100, leader.core.role, leader.core.currentTerm]).toEqual([isActive, 'leader', 1]);
+  });
+
+  it('keeps its leader when a follower that cannot reach it wakes the other', () => {
+    const { group, leader } = settled();
+    leader.propose('x');
+    group.pass(1);
+    group.node('b').propose('y');
+    group.pass(3000, ({ from, to }) => from !== 'b' || to !== 'a');
+    expect([leader.core.role, leader.core.currentTerm]).toEqual(['leader', 1]);
+  });
+
+  it.each<[string, Keep]>([
+    ['is not heard', ({ from }) => from !== 'a'],
+    ['hears nothing', ({ to }) => to !== 'a'],
+  ])('replaces a leader that %s', (_, keep) => {
+    const { group } = settled();
+    group.pass(2200, keep);
+    expect(group.leaders.map(({ name }) => name)).toEqual(['b']);
+  });
+
+  it('elects the follower with the whole log, if the other was partitioned before the leader', () => {
+    const { group, leader } = settled();
+    leader.propose('x');
+    group.pass(3000, ({ from, to }) => from === 'c' || to === 'c');
+    group.pass(1400, without('a'));
+    expect(group.node('c').core.role).toBe('leader');
+  });
+
+  it('elects a successor immediately when its leader becomes a learner', () => {
+    const { group, leader } = settled();
+    leader.change({ a: 'learner' });
+    group.pass(10);
+    expect(group.leaders.map(({ name }) => name)).toEqual(['b']);
+  });
+
+  it('promotes a new replica within a second of its start', () => {
+    const { group, leader } = settled();
+    leader.change({ d: 'staged' });
+    group.pass(3000);
+    group.join('d', eager);
+    group.pass(1100);
+    expect(leader.core.configuration.voters).toContain('d');
+  });
+
   it('loses its leader without a majority', () => {
     const { group, leader } = settled();
     group.pass(1600, without('a'));
@@ -169,5 +234,51 @@ describe('an eager group', () => {
     leader.input({ type: 'FAILED', what: 'storage', reason: 'test' });
     group.pass(300);
     expect(group.leaders.map(({ name }) => name)).toEqual(['b']);
+  });
+});
+
+describe('an eager leader whose snapshot is for a follower that went down', () => {
+  function sending(): { leader: Bench; pass: (ms: number) => number } {
+    const snapshot = snapshotOf(3);
+    const past = {
+      base: { index: 3, term: 1 },
+      entries: log(1, 1, 1, 1).slice(3),
+      appliedIndex: 3,
+      snapshot,
+    };
+    const leader = new Bench(eager, past);
+    leader.input({ type: 'FLUSH_OFFERED', flushes: true });
+    leader.becomeLeader();
+    leader.accept('c');
+    leader.receive('b', { type: 'appendRejected', term: 2, rejected: 4, hintIndex: 0, hintTerm: 0 });
+    leader.receive('b', { type: 'snapshotAnswer', term: 2, index: 0, offset: 0, status: 'more' });
+    /** @returns the number of messages to `c`. */
+    const pass = (ms: number): number => {
+      let messages = 0;
+      for (let left = ms; left > 0; left -= 10) {
+        leader.pass(10);
+        const [reads, sends] = [leader.of('readSnapshot'), leader.of('send').filter(({ to }) => to === 'c')];
+        leader.clear();
+        messages += sends.length;
+        for (const read of reads) leader.input({ ...read, type: 'SNAPSHOT_READ', bytes: new Uint8Array(1) });
+        for (const { message } of sends)
+          if (message.type === 'rest') leader.receive('c', { type: 'rested', term: 2, round: message.round });
+          else leader.accept('c');
+      }
+      return messages;
+    };
+    pass(3000);
+    return { leader, pass };
+  }
+
+  it('stays quiescent while it resends a chunk', () => {
+    expect(sending().pass(5000)).toBe(5);
+  });
+
+  it('releases the snapshot after a minute', () => {
+    const { leader, pass } = sending();
+    expect(leader.core.sendingTo('b')).not.toBeNull();
+    pass(60_000);
+    expect(leader.core.sendingTo('b')).toBeNull();
   });
 });

@@ -23,6 +23,11 @@ function setUp() {
   const timings = { heartbeatMs: 50, electionTimeoutMinMs: 250 };
   const stop = a.add({ ...timings, onSilent: () => undefined });
   b.add({ ...timings, onSilent: (peer, silentMs) => void silences.push([peer, silentMs]) });
+  // The handshake is done: `a` has received a probe.
+  a.channel.onMessage(() => undefined);
+  link.isUp = false;
+  link.receive('b', Uint8Array.of(0xc1));
+  Object.assign(link, { isUp: true, frames: [] });
   b.channel.onMessage((_from, bytes) => void delivered.push(bytes));
   return { a, clock, delivered, link, silences, stop, wire };
 }
@@ -72,4 +77,42 @@ it('reaches no group on a node without keepalives', () => {
   );
   a.promise('b', 800);
   expect(seen).toEqual(['unknown']);
+});
+
+it('probes a peer once a second until it responds, and again after its connection broke', async () => {
+  const clock = new ManualClock();
+  const receivers = new Map<string, (from: string, bytes: Uint8Array) => void>();
+  let lose = (_peer: string): void => undefined;
+  let probes = 0;
+  const start = (name: string): Keepalives => {
+    const wire: RaftChannel = {
+      send: (to, bytes) => {
+        if (bytes.length === 1) probes++;
+        receivers.get(to)?.(name, bytes);
+      },
+      onMessage: (receive) => void receivers.set(name, receive),
+      onPeerLost: (lost) => void (lose = lost),
+    };
+    const keepalives = new Keepalives(wire, { clock });
+    keepalives.channel.onMessage(() => undefined);
+    return keepalives;
+  };
+  const a = start('a');
+  a.channel.onPeerLost?.(() => undefined);
+  const send = async (forMs: number): Promise<[number, boolean]> => {
+    for (let left = forMs; left > 0; left -= 100) {
+      a.channel.send('b', new Uint8Array(2));
+      await clock.advance(100);
+    }
+    return [probes, a.isSupportedBy('b')];
+  };
+  // A node without shards has no users.
+  expect(await send(1000)).toEqual([0, false]);
+  a.add({ heartbeatMs: 50, electionTimeoutMinMs: 250, onSilent: () => undefined });
+  expect(await send(3000)).toEqual([3, false]);
+  const b = start('b');
+  expect([await send(3000), b.isSupportedBy('a')]).toEqual([[4, true], true]);
+  receivers.delete('b');
+  lose('b');
+  expect(await send(100)).toEqual([5, false]);
 });

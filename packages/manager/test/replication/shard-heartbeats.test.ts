@@ -13,10 +13,9 @@ beforeAll(async () => {
 const running = (): string[] => names.filter((name) => cluster.world.isUp(name));
 
 /** The sum of a Raft counter of one group on these nodes. */
-async function counter(name: string, group: number, nodes = running()): Promise<number> {
-  const texts = await Promise.all(nodes.map((node) => cluster.at(node).prometheus()));
-  return texts
-    .flatMap((text) => text.split('\n'))
+function counter(name: string, group: number, nodes = running()): number {
+  return nodes
+    .flatMap((node) => cluster.at(node).prometheus().split('\n'))
     .filter((line) => line.startsWith(`cluster_raft_${name}_total`) && line.includes(`group="${group}"`))
     .reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
 }
@@ -27,12 +26,12 @@ async function leaderOf(group: number): Promise<string> {
 }
 
 async function messagesPerWrite(group: number): Promise<number> {
-  const [leader, before] = [await leaderOf(group), await counter('messages_sent', group)];
+  const [leader, before] = [await leaderOf(group), counter('messages_sent', group)];
   for (let write = 0; write < 5; write++) {
     await cluster.world.settle(cluster.at(leader).query('SET a 1', { group }));
     await cluster.world.pass(600);
   }
-  return ((await counter('messages_sent', group)) - before) / 5;
+  return (counter('messages_sent', group) - before) / 5;
 }
 
 it('a shard sends no heartbeats between two writes', async () => {
@@ -41,7 +40,7 @@ it('a shard sends no heartbeats between two writes', async () => {
 });
 
 it('an idle shard serves stale reads on every node without waking up', async () => {
-  const before = await counter('messages_sent', 4);
+  const before = counter('messages_sent', 4);
   for (let read = 0; read < 12; read++) {
     await cluster.world.pass(500);
     for (const name of names)
@@ -49,18 +48,18 @@ it('an idle shard serves stale reads on every node without waking up', async () 
         cluster.at(name).read('COUNT', { group: 4, consistency: 'stale', timeoutMs: 50 }),
       );
   }
-  expect((await counter('messages_sent', 4)) - before).toBeLessThanOrEqual(4 * 7);
+  expect(counter('messages_sent', 4) - before).toBeLessThanOrEqual(4 * 7);
 });
 
 it('a leader that freezes after a write is replaced after an election timeout', async () => {
   const leader = await leaderOf(3);
   const others = names.filter((name) => name !== leader);
-  const before = await counter('elections', 3, others);
+  const before = counter('elections', 3, others);
   await cluster.world.settle(cluster.at(leader).query('SET a 2', { group: 3 }));
   await cluster.world.pass(200);
   cluster.world.pause(leader);
   await cluster.world.pass(400);
-  expect(await counter('elections', 3, others)).toBe(before + 1);
+  expect(counter('elections', 3, others)).toBe(before + 1);
   cluster.world.crash(leader);
 });
 

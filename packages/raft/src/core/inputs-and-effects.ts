@@ -84,6 +84,8 @@ export type RaftInput =
   | { readonly type: 'LINK_RECEIVING'; readonly peer: string }
   /** A peer that has promised keepalives has sent nothing for `silentMs`, in any group. */
   | { readonly type: 'LINK_SILENT'; readonly peer: string; readonly silentMs: number }
+  /** Whether a peer watches keepalives. Until this input, it is assumed to. */
+  | { readonly type: 'LINK_KEEPALIVES'; readonly peer: string; readonly isSupported: boolean }
   /** The data that is queued for a peer will take about `forMs` to arrive. */
   | { readonly type: 'LINK_BACKLOGGED'; readonly peer: string; readonly forMs: number }
   /** A peer sent bytes that are not a valid message. */

@@ -11,7 +11,8 @@
  *
  * A group with `keepalives.ts` is eager. It quiesces as soon as it has settled, because the keepalives reveal a silent leader
  * for the next period. It waits for slow members, and quiesces without unreachable ones, which it probes once a period. All eager groups
- * of a node renew at the same time, so that their channel sends one frame to each peer.
+ * of a node renew at the same time, so that their channel sends one frame to each peer. While a reachable member does not support
+ * keepalives, the group waits for an idle period and for all members, as that member expects.
  *
  * The machine `raft.quiescence` decides. This class counts acknowledgements and performs its actions.
  */
@@ -23,6 +24,7 @@ import type { QuiescenceEvent, quiescenceMachine } from './quiescence.machine.ts
 import { jointVoteResult } from './quorum.ts';
 import type { ReadRounds } from './read-rounds.ts';
 import type { Replication } from './replication.ts';
+import type { Sending } from './sending.ts';
 import type { CoreConfig, Shared } from './state.ts';
 
 type Out = Sink<RaftEffect>;
@@ -38,6 +40,7 @@ export interface QuiescenceCheckpoint {
   readonly eager?: {
     readonly acknowledged: readonly string[];
     readonly lost: readonly string[];
+    readonly older: readonly string[];
     readonly probedMs: number;
   };
 }
@@ -48,6 +51,7 @@ export interface QuiescenceParts {
   readonly replication: Replication;
   readonly applying: Pick<Applying, 'appliedIndex'>;
   readonly readRounds: Pick<ReadRounds, 'isIdle'>;
+  readonly sending: Pick<Sending, 'repeat'>;
 }
 
 /** The timers of other parts that quiescence moves. */
@@ -89,6 +93,8 @@ export class Quiescence {
   readonly #isEager: boolean;
   // The members whose connection has broken, or whose keepalives have stopped, and that have sent nothing since.
   #lost = new Set<string>();
+  // The peers that do not support keepalives.
+  #older = new Set<string>();
   // The members that have acknowledged the request of this round.
   #acknowledged = new Set<string>();
   #round = 0;
@@ -144,7 +150,8 @@ export class Quiescence {
   activity(nowMs: number, out: Out): void {
     // Work that comes after a pause is likely to be followed by another. A busy group asks only when a heartbeat is due.
     const hasPaused = nowMs - this.#activityMs >= this.#shared.config.heartbeatMs;
-    if (this.#isEager && hasPaused && this.replacesHeartbeats) this.#replication.defersCommit = true;
+    if (this.#isEager && hasPaused && this.replacesHeartbeats && !this.#hasOlderMember(nowMs))
+      this.#replication.defersCommit = true;
     this.#activityMs = nowMs;
     this.interrupt('ACTIVITY', nowMs, out);
   }
@@ -157,8 +164,17 @@ export class Quiescence {
       if (type === 'wake') this.#replication.defersCommit = false;
     }
     if (!this.isFollowing || type === 'rest') return;
-    const leaderKnows = !this.#isEager || from === this.#shared.leaderId || type === 'wake';
+    const leaderKnows = !this.#isEager || from === this.#shared.leaderId;
     this.interrupt(leaderKnows ? 'PEER_ACTIVE' : 'LEADER_DOUBTED', nowMs, out);
+  }
+
+  supportsKeepalives(peer: string): boolean {
+    return !this.#older.has(peer);
+  }
+
+  noteSupport(peer: string, supportsKeepalives: boolean): void {
+    if (supportsKeepalives) this.#older.delete(peer);
+    else this.#older.add(peer);
   }
 
   peerLost(peer: string): void {
@@ -224,6 +240,9 @@ export class Quiescence {
     if (isApplying || backsOff || !readRounds.isIdle) return;
     const members = this.#members(nowMs);
     if (!this.#replication.isSettled(members) || !this.#isMajority(members)) return;
+    const isIdle = nowMs >= this.#activityMs + this.#periodMs;
+    if (this.#hasOlderMember(nowMs) && !(isIdle && members.every((id) => this.#isReachable(id, nowMs))))
+      return;
     this.#replication.defersCommit = false;
     this.#machine.send({ type: 'IDLE' }, nowMs, out);
   }
@@ -269,11 +288,20 @@ export class Quiescence {
     return mayQuiesce && !holdsProposals && !(identity.log === 0 && identity.isOn);
   }
 
-  /** The members that have to acknowledge: all or, in an eager group, the reachable ones. */
+  #isReachable(id: string, nowMs: number): boolean {
+    return !this.#lost.has(id) && this.#replication.isHeard(id, nowMs);
+  }
+
+  /** Such a member would miss a silent leader after a write, and would not wake the leader when an excluded member campaigns. */
+  #hasOlderMember(nowMs: number): boolean {
+    return this.#shared.peers.some((id) => this.#older.has(id) && this.#isReachable(id, nowMs));
+  }
+
+  /** The members that have to acknowledge: all or, in an eager group without older members, the reachable ones. */
   #members(nowMs: number): readonly string[] {
     const { peers } = this.#shared;
-    if (!this.#isEager) return peers;
-    return peers.filter((id) => !this.#lost.has(id) && this.#replication.isHeard(id, nowMs));
+    if (!this.#isEager || this.#hasOlderMember(nowMs)) return peers;
+    return peers.filter((id) => this.#isReachable(id, nowMs));
   }
 
   #isMajority(members: readonly string[]): boolean {
@@ -295,7 +323,7 @@ export class Quiescence {
     const members = this.#members(nowMs);
     const hasDeclined = (id: string): boolean =>
       !this.#acknowledged.has(id) && this.#replication.contactMs(id) >= this.#requestedMs + this.#responseMs;
-    return this.#isMajority(members) && !members.some(hasDeclined);
+    return this.#isMajority(members) && !members.some(hasDeclined) && !this.#hasOlderMember(nowMs);
   }
 
   /** How long an eager leader waits before it repeats a request. A follower that has missed one must not time out. */
@@ -318,6 +346,8 @@ export class Quiescence {
     this.#probedMs = nowMs;
     const unreachable = peers.filter((id) => !members.includes(id));
     this.#replication.heartbeat(nowMs, out, unreachable);
+    // A snapshot transfer to one of them must expire, or the snapshot and the log after it would be kept.
+    this.#parts.sending.repeat(nowMs, out);
   }
 
   /** The first period lasts as long as it may. Later ones end at a multiple of the period, as those of the node's other groups do. */
@@ -391,7 +421,12 @@ export class Quiescence {
       answered: this.#in('requesting') || this.#in('renewing') ? [...this.#acknowledged] : null,
       isResting: this.suspendsHeartbeats,
       ...(this.#isEager && {
-        eager: { acknowledged: [...this.#acknowledged], lost: [...this.#lost], probedMs: this.#probedMs },
+        eager: {
+          acknowledged: [...this.#acknowledged],
+          lost: [...this.#lost],
+          older: [...this.#older],
+          probedMs: this.#probedMs,
+        },
       }),
     };
   }
@@ -412,6 +447,7 @@ export class Quiescence {
     this.#requestedMs = askedMs;
     this.#acknowledged = new Set(eager?.acknowledged ?? answered);
     this.#lost = new Set(eager?.lost);
+    this.#older = new Set(eager?.older);
     this.#probedMs = eager?.probedMs ?? 0;
     const [settled, inFlight] = isResting ? ['quiescent', 'renewing'] : ['active', 'requesting'];
     const value = isFollowing ? 'following' : answered === null ? settled : inFlight;

@@ -198,6 +198,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   get keepalivesUntilMs(): number {
     return this.#parts.quiescence.keepalivesUntilMs;
   }
+  /** The last value of `LINK_KEEPALIVES` for this peer. */
+  supportsKeepalives(peer: string): boolean {
+    return this.#parts.quiescence.supportsKeepalives(peer);
+  }
   /** Number of elections that this node has started since startup. */
   get electionsStarted(): number {
     return this.#parts.election.started;
@@ -310,6 +314,8 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
         return this.#parts.messageHandler.receiving(input.peer, nowMs, out);
       case 'LINK_SILENT':
         return this.#parts.quiescence.peerSilent(input.peer, input.silentMs, nowMs, out);
+      case 'LINK_KEEPALIVES':
+        return this.#parts.quiescence.noteSupport(input.peer, input.isSupported);
       case 'LINK_BACKLOGGED':
         return this.#parts.shared.links.busy(input.peer, input.forMs, nowMs);
       case 'PERSISTED':
@@ -675,6 +681,8 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
 /** Whether an input is anything other than a timer, an eviction, a link measurement, a heartbeat response, or a broken connection to a non-member. */
 function isWork(input: RaftInput | TimerInput, { config, peers }: Shared): boolean {
   if (input.type === 'EVICT') return false;
+  // The chunk may be for a follower that is down. One that responds keeps the group active, because it has not caught up.
+  if (input.type === 'SNAPSHOT_READ') return config.quiescesEagerly !== true;
   if (input.type === 'PEER_LOST') return peers.includes(input.peer);
   if (input.type !== 'MESSAGE') return input.type !== 'TIMER' && !input.type.startsWith('LINK_');
   const { type } = input.message;

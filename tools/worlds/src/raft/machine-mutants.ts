@@ -1,6 +1,6 @@
 /** Planted bugs in the machines for storage identity, readmission and quiescence. Each replaces one guard or action. */
 import { Stepper } from '@cluster/core';
-import { decodeMessage, type Rules, thesisRules } from '@cluster/raft/internal';
+import { type Rules, thesisRules } from '@cluster/raft/internal';
 import { identityMachine, quiescenceMachine, readmissionMachine } from '@cluster/raft/machines';
 import { assign } from 'xstate';
 import type { Mutant } from './mutants.ts';
@@ -41,14 +41,15 @@ export const leaderNotWoken: Mutant = {
   isEager: true,
 };
 
-/** No keepalive arrives, so no follower expects any. */
+/** No keepalive with a promise arrives, so no follower expects any. */
 export const keepalivesDropped: Mutant = {
   name: 'quiescence right after a write, without keepalives',
   isEager: true,
   channel: (channel) => ({
     onMessage: (receive) => channel.onMessage(receive),
     send: (to, bytes) => {
-      if ('message' in decodeMessage(bytes, bytes.length)) channel.send(to, bytes);
+      const isPromise = bytes.length === 5 && bytes.subarray(1).some((byte) => byte > 0);
+      if (!isPromise) channel.send(to, bytes);
     },
   }),
 };
