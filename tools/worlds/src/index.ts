@@ -15,6 +15,8 @@ export {
   answerToTheWrongGroup,
   flushAcknowledgedToAll,
   type GroupsMutant,
+  liveNodeRenews,
+  olderPeerIgnored,
   staleBeyondItsBound,
 } from './groups/mutants.ts';
 export { clusterWorld } from './cluster/cluster-world.ts';

@@ -3,8 +3,14 @@ import { bundledWorlds } from './bundled-worlds.ts';
 import { hunt } from './hunt.ts';
 import { describeSeeds } from './seeds.ts';
 
-const { answerToTheWrongGroup, flushAcknowledgedToAll, groupsWorldWith, staleBeyondItsBound } =
-  await bundledWorlds();
+const {
+  answerToTheWrongGroup,
+  flushAcknowledgedToAll,
+  groupsWorldWith,
+  liveNodeRenews,
+  olderPeerIgnored,
+  staleBeyondItsBound,
+} = await bundledWorlds();
 
 await describeSeeds('raft-groups', 1, 25);
 
@@ -18,6 +24,18 @@ describe('planted bugs in what Raft groups share are found', () => {
   test('a response that is delivered to the wrong group', () => {
     expect(hunt(groupsWorldWith(answerToTheWrongGroup), { first: 50, last: 60 })?.invariant).toBe(
       'committed is durable',
+    );
+  });
+
+  test('a live node that counts as a live leader', () => {
+    expect(hunt(groupsWorldWith(liveNodeRenews), { last: 5 })?.invariant).toBe(
+      'a stuck leader on a live node is replaced',
+    );
+  });
+
+  test('keepalives in place of heartbeats for an older node', () => {
+    expect(hunt(groupsWorldWith(olderPeerIgnored), { last: 20 })?.invariant).toBe(
+      'an older node notices a silent leader after a write',
     );
   });
 

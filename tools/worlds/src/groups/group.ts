@@ -1,7 +1,14 @@
 /** One of several groups, with its replicas, clients and checkers. */
 import { type Clock, type ClusterError, Prng } from '@cluster/core';
 import type { NodePorts, Process, World } from '@cluster/sim';
-import type { LogCache, LogStorage, RaftChannel, RaftConfigInput, SnapshotStorage } from '@cluster/raft';
+import type {
+  LogCache,
+  LogStorage,
+  RaftChannel,
+  RaftConfigInput,
+  RaftPorts,
+  SnapshotStorage,
+} from '@cluster/raft';
 import { RaftReplica } from '@cluster/raft/internal';
 import { AppendMachine, type AppendState, emptyState } from '../raft/append-machine.ts';
 import { RaftChecker } from '../raft/checker.ts';
@@ -13,7 +20,7 @@ import { StaleReads } from '../raft/stale-reads.ts';
 import { describeReplica, viewOf } from '../raft/views.ts';
 
 /** What all groups of a node share. */
-export interface Shared {
+export interface Shared extends Pick<RaftPorts, 'electionPacer' | 'keepalives'> {
   /** A clock that stands still in some worlds while the process is paused. */
   readonly clock: Clock;
   readonly channel: RaftChannel;
@@ -25,6 +32,7 @@ export interface Shared {
 }
 
 const staleReadEveryMs = 15;
+const calmPauseMs = 250;
 
 export interface GroupOptions {
   readonly groupId: number;
@@ -32,11 +40,15 @@ export interface GroupOptions {
   readonly nodes: readonly string[];
   readonly policy: Partial<RaftConfigInput>;
   readonly isMachineDurable: boolean;
+  /** Its clients pause for long enough that a shard quiesces between their calls. */
+  readonly isCalm: boolean;
   readonly staleBound: (boundMs: number) => number;
   readonly onFailed: (ports: NodePorts, error: ClusterError) => void;
 }
 
 export class Group {
+  /** This node's replica neither sends nor receives, while the node's other groups do. */
+  stuckNode: string | null = null;
   readonly #world: World;
   readonly #options: GroupOptions;
   readonly #history: History;
@@ -64,6 +76,11 @@ export class Group {
     return this.#checker.leaders;
   }
 
+  /** The latest replica of each node. */
+  get replicas(): ReadonlyMap<string, RaftReplica> {
+    return this.#replicas;
+  }
+
   get acknowledged(): number {
     return this.#history.acknowledged;
   }
@@ -79,6 +96,7 @@ export class Group {
         history: this.#history,
         nextOperation: next,
         sessionsExpire: false,
+        thinkMs: this.#options.isCalm ? calmPauseMs : undefined,
       }),
     );
     return {};
@@ -88,7 +106,8 @@ export class Group {
   readStale(untilMs: number): void {
     const { nodes, staleBound } = this.#options;
     const [replicas, history] = [this.#replicas, this.#history];
-    const options = { nodes, replicas, history, everyMs: staleReadEveryMs, asked: staleBound };
+    const everyMs = this.#options.isCalm ? calmPauseMs : staleReadEveryMs;
+    const options = { nodes, replicas, history, everyMs, asked: staleBound };
     new StaleReads(this.#world, options).begin(untilMs);
   }
 
@@ -100,7 +119,7 @@ export class Group {
     this.#checker.gone(node);
   }
 
-  boot(ports: NodePorts, { clock, channel, storage, logCache, snapshots, afterTurn }: Shared): RaftReplica {
+  boot(ports: NodePorts, { channel, storage, ...shared }: Shared): RaftReplica {
     const { name, seed, tracer } = ports;
     const { groupId, nodes, policy, isMachineDurable, onFailed } = this.#options;
     const state = (isMachineDurable ? this.#states.get(name) : undefined) ?? emptyState();
@@ -110,16 +129,18 @@ export class Group {
     const replica = new RaftReplica(
       { nodeId: name, groupId, voters: [...nodes], ...policy },
       {
-        clock,
+        ...shared,
         wallClock: ports.clock,
-        channel,
+        channel: {
+          ...channel,
+          send: (to, bytes) => this.stuckNode === name || channel.send(to, bytes),
+          onMessage: (receive) =>
+            channel.onMessage((from, bytes) => this.stuckNode === name || receive(from, bytes)),
+        },
         storage: witness.watch(storage),
-        logCache,
-        snapshots,
-        stateMachine: new AppendMachine(name, clock, prng, state, this.#history),
+        stateMachine: new AppendMachine(name, shared.clock, prng, state, this.#history),
         seed: seed + groupId,
         tracer,
-        afterTurn,
       },
     );
     replica.onEvent((event) => {

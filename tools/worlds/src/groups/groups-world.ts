@@ -5,16 +5,28 @@
  * A group must not rely on anything that belongs to another one, e.g. a flush that did not contain its frame, or an
  * answer to another group. So every group has its own checkers, which all run after every event. Faults affect what is
  * shared: the process, the disk and the network.
+ *
+ * The groups quiesce as in a manager: group 0 as the main group, and the others as shards.
  */
 import { type ClusterError, Prng } from '@cluster/core';
-import { groupChannels, LogCache, type RaftConfigInput, SnapshotFiles, WriteAheadLog } from '@cluster/raft';
+import {
+  ElectionPacer,
+  groupChannels,
+  Keepalives,
+  LogCache,
+  type RaftConfigInput,
+  SnapshotFiles,
+  WriteAheadLog,
+} from '@cluster/raft';
 import { nemesis, type NodePorts, type Process, World } from '@cluster/sim';
 import { pass, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';
 import { countedEviction, drawCacheBytes } from '../raft/eviction.ts';
+import { withHints } from '../raft/hints.ts';
 import { suspendingClock } from '../raft/leases.ts';
 import { Group } from './group.ts';
 import type { GroupsMutant } from './mutants.ts';
+import { quiescenceTrial } from './quiescence-trial.ts';
 import { ChannelMeter, FlushMeter } from './sharing.ts';
 
 const sizes = [3, 3, 3, 4, 5];
@@ -29,6 +41,7 @@ const writesAfterCalm = 3;
 const superviseMs = 200;
 const transferEveryMs = 400;
 const lookEveryMs = 50;
+const olderNodeRate = 0.25;
 
 const counted = [
   'elections',
@@ -47,6 +60,10 @@ const counted = [
   'flushesShared',
   'ledApart',
   'ledByOne',
+  'quiescentShards',
+  'stuckLeaders',
+  'eagerRests',
+  'olderNodes',
   'transfers',
   'snapshots',
   'installedFromLeader',
@@ -85,6 +102,10 @@ class GroupsRun {
   readonly #segmentBytes: number;
   /** A pause suspends the whole machine: its clock stands still meanwhile. */
   readonly #suspends: boolean;
+  readonly #quiesces: boolean;
+  /** A node without keepalives, as of release 0.8. */
+  readonly #olderNode: string | undefined;
+  #isCalm = false;
 
   constructor(seed: number, { trace, started }: SeedOptions, mutant: GroupsMutant | undefined) {
     // With slow flushes, writes of other groups have to wait for the next flush.
@@ -98,6 +119,8 @@ class GroupsRun {
     this.#waitsForTurn = prng.chance(0.5);
     this.#segmentBytes = prng.pick([4096, 4096, 65_536]) ?? 4096;
     this.#suspends = prng.chance(0.5);
+    this.#quiesces = mutant === undefined || mutant.quiesces === true;
+    this.#olderNode = Prng.fromSeed(seed, 'older').chance(olderNodeRate) ? this.#nodes[0] : undefined;
     const groupCount = prng.between(2, groupsMax);
     this.#groups = Array.from(
       { length: groupCount },
@@ -106,8 +129,9 @@ class GroupsRun {
           groupId,
           groupCount,
           nodes: this.#nodes,
-          policy: drawPolicy(prng),
+          policy: { ...drawPolicy(prng), quiesce: this.#quiesces },
           isMachineDurable: prng.chance(0.5),
+          isCalm: this.#quiesces && groupId % 2 === 1,
           staleBound: mutant?.staleBound ?? ((boundMs) => boundMs),
           onFailed: (ports, error) => this.#failed(ports, error),
         }),
@@ -142,6 +166,7 @@ class GroupsRun {
   /** Checks what must finally happen in every group after all faults have ended. */
   *#settle(): Scenario {
     const groups = this.#groups;
+    this.#isCalm = true;
     const goals = groups.map((group) => group.acknowledged + writesAfterCalm);
     yield* this.#await('writes go on in every group after the network has healed', () =>
       groups.every((group, i) => group.acknowledged >= (goals[i] ?? 0)),
@@ -150,6 +175,7 @@ class GroupsRun {
     yield* pass(1000);
     yield* this.#await('every replica catches up', () => groups.every(({ isCaughtUp }) => isCaughtUp));
     for (const group of groups) group.verify();
+    if (this.#quiesces) yield* quiescenceTrial(this.#world, groups.at(-1) as Group, this.#olderNode);
     yield* pass(0);
   }
 
@@ -175,6 +201,11 @@ class GroupsRun {
     world.after(lookEveryMs, () => {
       const leaders = this.#groups.flatMap((group) => group.leaders.slice(0, 1));
       if (leaders.length > 1) world.counters.add(new Set(leaders).size > 1 ? 'ledApart' : 'ledByOne');
+      for (const {
+        leaders: [leader = ''],
+        replicas,
+      } of this.#groups.slice(1))
+        if (replicas.get(leader)?.core.isQuiescent === true) world.counters.add('quiescentShards');
       if (world.nowMs < faultsMs) this.#lookAtLeaders();
     });
   }
@@ -206,7 +237,24 @@ class GroupsRun {
     const storage = mutant?.storage?.(watched) ?? watched;
     const snapshots = new SnapshotFiles({ disk, directory: 'snapshots' });
     const meter = new ChannelMeter(counters);
-    const shared = groupChannels(meter.below(ports.messages('raft')), { clock });
+    const wire = meter.below(ports.messages('raft'));
+    const hints = Prng.fromSeed(ports.seed, 'hints');
+    const channel = this.#quiesces
+      ? withHints(
+          wire,
+          clock,
+          hints,
+          this.#nodes,
+          () => counters.add('lossesHinted'),
+          () => this.#isCalm,
+        )
+      : wire;
+    const keepalives = this.#quiesces && name !== this.#olderNode ? new Keepalives(channel, { clock }) : null;
+    const shardPorts = keepalives && {
+      keepalives: mutant?.keepalives?.(keepalives) ?? keepalives,
+      electionPacer: new ElectionPacer(),
+    };
+    const shared = groupChannels(keepalives?.channel ?? channel, { clock });
     const channelOf = mutant?.channels?.(shared) ?? shared;
     const replicas = this.#groups.map((group, groupId) =>
       group.boot(ports, {
@@ -216,6 +264,7 @@ class GroupsRun {
         logCache,
         snapshots,
         afterTurn,
+        ...(groupId > 0 && shardPorts),
       }),
     );
     return {

@@ -1,11 +1,15 @@
 /** Planted bugs in what groups share: the log and the channel. The checkers have to find each of them. */
 import type { Done } from '@cluster/core';
-import type { LogStorage, RaftChannel } from '@cluster/raft';
+import type { KeepalivePort, LogStorage, RaftChannel } from '@cluster/raft';
 import { decodeMessage, encodeMessage, type Envelope } from '@cluster/raft/internal';
 
 /** Changes what the groups of a node share. Without any change, the world has no bug. */
 export interface GroupsMutant {
   readonly name: string;
+  /** The bug is in quiescence. Other bugs are planted in a world without it. */
+  readonly quiesces?: true;
+  /** Replaces the keepalives that a node's shards use. */
+  readonly keepalives?: (keepalives: KeepalivePort) => KeepalivePort;
   readonly storage?: (storage: LogStorage) => LogStorage;
   /** Replaces the bound of stale reads that is sent to a replica, in ms. */
   readonly staleBound?: (boundMs: number) => number;
@@ -67,4 +71,40 @@ export const answerToTheWrongGroup: GroupsMutant = {
 export const staleBeyondItsBound: GroupsMutant = {
   name: 'a stale read beyond its bound',
   staleBound: (boundMs) => boundMs * 10,
+};
+
+/** The renewal of one group's quiescence counts for all groups that the same node leads. */
+export const liveNodeRenews: GroupsMutant = {
+  name: 'a live node that counts as a live leader',
+  quiesces: true,
+  channels: (channelOf) => {
+    const renewals = new Map<number, { readonly from: string; readonly repeat: () => void }>();
+    return (groupId) => {
+      const channel = channelOf(groupId);
+      return {
+        ...channel,
+        onMessage: (receive) =>
+          channel.onMessage((from, bytes) => {
+            const decoded = decodeMessage(bytes, bytes.length);
+            renewals.delete(groupId);
+            if ('message' in decoded && decoded.message.type === 'rest') {
+              for (const renewal of renewals.values()) if (renewal.from === from) renewal.repeat();
+              renewals.set(groupId, { from, repeat: () => receive(from, bytes) });
+            }
+            receive(from, bytes);
+          }),
+      };
+    };
+  },
+};
+
+/** A shard quiesces right after a write, although a member does not watch the keepalives. */
+export const olderPeerIgnored: GroupsMutant = {
+  name: 'keepalives in place of heartbeats for an older node',
+  quiesces: true,
+  keepalives: (keepalives) => ({
+    add: (user) => keepalives.add(user),
+    promise: (to, forMs) => keepalives.promise(to, forMs),
+    isSupportedBy: () => true,
+  }),
 };

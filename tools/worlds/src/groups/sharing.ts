@@ -27,7 +27,7 @@ export class ChannelMeter {
 
   above(groupId: number, channel: RaftChannel): RaftChannel {
     return {
-      onMessage: (receive) => channel.onMessage(receive),
+      ...channel,
       send: (to, bytes) => {
         if (isHeartbeat(bytes)) {
           const groups = this.#held.get(to);

@@ -88,7 +88,7 @@ export const settle: Action = async (fleet, workload) => {
   fleet.note('the cluster has settled');
 };
 
-/** The end of a run: every caller reads every shard, the moves have stopped, and the replicas are equal. */
+/** The end of a run: every caller reads every shard, the moves have stopped, and the replicas are equal and quiescent. */
 export const finish: Action = async (fleet, workload) => {
   const { groups, observer, world } = fleet;
   await fleet.operator.expectClientsServed();
@@ -121,6 +121,11 @@ export const finish: Action = async (fleet, workload) => {
         fleet.votersOf(group).map((host) => JSON.stringify(listsAt(fleet, host, group))),
       );
       return contents.size === 1 ? null : `group ${group} has ${[...contents].join(' and ')}`;
+    });
+  for (const group of groups)
+    await fleet.expect(invariants.quiesces, () => {
+      const active = observer.activeVoters(group);
+      return active.length === 0 ? null : `group ${group} is active at ${active.join()}`;
     });
   for (const { call, name } of observer.history === 'single' ? fleet.hosts : []) {
     const health = await call((manager) => manager.healthCheck());

@@ -40,7 +40,7 @@ export function drawMix(prng: Prng): Mix {
     hasService: caller === 'client',
     flushes: prng.chance(0.5),
     isAged: prng.chance(0.6),
-    // Only groups with fast heartbeats quiesce, which makes a seed more expensive.
+    // Shards quiesce with either value. The main group needs fast heartbeats, which make a seed more expensive.
     heartbeatMs: prng.chance(0.05) ? 100 : 400,
     workloads: (['locks', 'sessions'] as const).filter(() => prng.chance(0.2)),
     thinkMs: 4000,

@@ -193,6 +193,12 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     breaks: [invariants.lastCopyKept],
     plan: during('rollOutEmptyVolumes'),
   },
+  slowShardsStayActive: {
+    name: 'quiescence: slow heartbeats switch it off for shards',
+    patches: patch('replication/raft-groups.ts', 'shardHeartbeatMsMax: 500', 'shardHeartbeatMsMax: 100'),
+    breaks: [invariants.quiesces],
+    plan: during('grow', { nodes: 3, heartbeatMs: 400 }),
+  },
   descentAssumed: {
     name: 'descent: a replica trusts any history with its log ID and a higher index',
     patches: [

@@ -126,6 +126,12 @@ export class Observer {
       .map(({ raft }) => raft.status());
   }
 
+  /** The voters of a group whose replicas send or expect heartbeats. */
+  activeVoters(group: number): string[] {
+    const replicas = this.#replicasOf(group);
+    return this.votersOf(group).filter((id) => replicas.get(id)?.raft.replica.core.isQuiescent !== true);
+  }
+
   /** The last index that a node's running replica has applied; 0 if it has none. */
   appliedAt(node: string, group: number): number {
     return this.running(group).find(({ nodeId }) => nodeId === node)?.appliedIndex ?? 0;

@@ -154,6 +154,8 @@ export interface ClientOptions {
   readonly nextOperation: () => number;
   /** There are fewer sessions than clients, so some sessions are closed while clients use them. */
   readonly sessionsExpire: boolean;
+  /** The mean pause between two operations, if it is not the usual one. */
+  readonly thinkMs?: number | undefined;
 }
 
 export class Client {
@@ -165,6 +167,7 @@ export class Client {
   readonly #history: History;
   readonly #nextOperation: () => number;
   readonly #sessionsExpire: boolean;
+  readonly #thinkMs: number;
   readonly #prng: Prng;
   /** The register, and what is done with it. */
   readonly #registerPrng: Prng;
@@ -189,6 +192,7 @@ export class Client {
     this.#world = world;
     this.#ports = ports;
     this.#sessionsExpire = sessionsExpire;
+    this.#thinkMs = options.thinkMs ?? thinkMs;
     this.#requests = requests;
     this.#servers = servers;
     this.#history = history;
@@ -287,7 +291,7 @@ export class Client {
       if (this.#call !== null) this.#history.registers.wroteNothing(this.#call);
     }
     const attempt = ++this.#attempt;
-    this.#ports.clock.setTimer(this.#prng.exponential(thinkMs), () => {
+    this.#ports.clock.setTimer(this.#prng.exponential(this.#thinkMs), () => {
       if (attempt === this.#attempt) this.#unanswered();
     });
   }
@@ -312,7 +316,7 @@ export class Client {
   #next(): void {
     if (this.#halted) return;
     const attempt = ++this.#attempt;
-    this.#ports.clock.setTimer(this.#prng.exponential(thinkMs), () => {
+    this.#ports.clock.setTimer(this.#prng.exponential(this.#thinkMs), () => {
       if (attempt !== this.#attempt) return;
       if (this.#prng.chance(barrierRate)) {
         this.#ask = { type: 'barrier', behind: this.#history.acknowledgedIndex };
