@@ -116,6 +116,7 @@ export class HealthReporter {
       nodeId: context.nodeId,
       readiness: () => this.#readiness(node),
       nodes: () => node.members.count,
+      shards: node.replicas.ids.length - 1,
       isHeld: () => context.readinessHolds().length > 0,
       isMember: () => lifecycle.state === 'starting' || lifecycle.state.startsWith('running'),
     });

@@ -10,6 +10,8 @@ import type { MembershipPort } from '../membership/ports.ts';
 
 /** A node that has recovered should get its share of the queries soon. An idle one should rarely wake up. */
 const pollMs = { announced: 250, changing: 1000, settled: 30_000 };
+/** A check scans every shard, and a node that is starting hundreds of them has no CPU time to spare. */
+const pollMsPerShard = 4;
 /** Some checks fail only a few seconds after their cause, such as the loss of the leader. */
 const changingMs = 5000;
 /** Shorter failures, as during a start or a leader election, would be over before gossip has spread them. */
@@ -31,6 +33,8 @@ export interface ReadinessAnnouncerOptions {
   readonly readiness: () => Readiness;
   /** The number of live nodes. */
   readonly nodes: () => number;
+  /** The number of shards. Default: 0. */
+  readonly shards?: number;
   /** Whether the application holds readiness back, which is announced without delay. */
   readonly isHeld: () => boolean;
   /** False once the node leaves or fails: gossip may then have stopped. */
@@ -82,7 +86,8 @@ export class ReadinessAnnouncer {
   #schedule(pace: keyof typeof pollMs): void {
     this.#isSettled = pace === 'settled';
     this.#timer?.cancel();
-    this.#timer = this.#options.clock.setTimer(pollMs[pace], () => this.refresh());
+    const { clock, shards = 0 } = this.#options;
+    this.#timer = clock.setTimer(Math.max(pollMs[pace], pollMsPerShard * shards), () => this.refresh());
   }
 
   #announce(isUnready: boolean): void {

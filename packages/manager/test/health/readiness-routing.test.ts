@@ -37,6 +37,24 @@ it('a node announces a hold immediately, and a failed check only if it lasts', a
   expect(tags).toEqual(['1']);
 });
 
+it('an unready node with 250 shards checks its readiness once a second', async () => {
+  const clock = new ManualClock();
+  let checks = 0;
+  new ReadinessAnnouncer({
+    clock,
+    logger: silentLogger,
+    membership: { setTag: () => undefined },
+    nodeId: 'a',
+    readiness: () => (checks++, 'unready'),
+    nodes: () => 3,
+    shards: 250,
+    isHeld: () => false,
+    isMember: () => true,
+  }).refresh();
+  await clock.advance(10_000);
+  expect(checks).toBe(11);
+});
+
 it.each([
   [5, 3000, 4500],
   [100, 30_000, 62_000],

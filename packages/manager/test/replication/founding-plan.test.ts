@@ -81,3 +81,8 @@ test('foundings are read as they were recorded', () => {
   ]);
   expect(decodeFoundings(encodeFoundings(foundings))).toEqual(foundings);
 });
+
+test('the same annotations are decoded only once', () => {
+  const annotations = encodeFoundings(new Map([[3, { generation: 1, founders: voters, log: null }]]));
+  expect(decodeFoundings(annotations)).toBe(decodeFoundings(annotations));
+});

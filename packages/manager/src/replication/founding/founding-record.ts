@@ -39,8 +39,14 @@ export const withFoundings = (
     ...[...(annotations ?? [])].filter(([name]) => !name.startsWith('group/')),
   ]);
 
+/** Annotations are immutable. While hundreds of shards are founded, every readiness check and survey reads the same ones. */
+const decoded = new WeakMap<ReadonlyMap<string, number>, Foundings>();
+
 export function decodeFoundings(annotations: ReadonlyMap<string, number> = new Map()): Foundings {
+  const known = decoded.get(annotations);
+  if (known !== undefined) return known;
   const foundings = new Map<number, Founding>();
+  decoded.set(annotations, foundings);
   for (const [name, generation] of annotations) {
     if (!/^group\/\d+$/.test(name)) continue;
     const [log, prefix] = [annotations.get(`${name}/log`), `${name}/founder/`];
