@@ -77,6 +77,29 @@ describe('a replica with a log cache', () => {
     expect([linesOf(lagging), linesOf('d')]).toEqual([linesOf(leader.name), linesOf(leader.name)]);
   });
 
+  it('commits while a read for a lagging follower is in flight', () => {
+    const { group, leader, reads, write, lag } = setUp();
+    lag();
+    reads.through = () => () => undefined;
+    group.clock.advance(2000);
+    write(5);
+    expect([reads.count, leader.ledger.lines.length, group.leader]).toEqual([1, 35, leader]);
+  });
+
+  it('evicts the backlog of a slow state machine, and applies all of it later', () => {
+    const { group, leader, lagging, write, linesOf } = setUp();
+    const { ledger, replica } = group.node(lagging);
+    ledger.isSlow = true;
+    write(60);
+    group.clock.advance(100);
+    const { log } = replica.core;
+    expect([ledger.held, ledger.lines.length, log.lastIndex]).toEqual([1, 0, leader.replica.core.lastIndex]);
+    expect(log.lastIndex - log.evictedIndex).toBeLessThan(5);
+    ledger.isSlow = false;
+    ledger.release();
+    expect(linesOf(lagging)).toEqual(linesOf(leader.name));
+  });
+
   it('restarts without its commands, and reads those that it has to apply', () => {
     const { group, leader, lagging, write, restart, linesOf } = setUp();
     write(30);

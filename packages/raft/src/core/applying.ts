@@ -23,7 +23,7 @@ interface Batch {
   readonly lastIndex: number;
   readonly firstIndex: number;
   readonly plan: readonly Planned[];
-  /** Present if the entries were read back, because the log does not have them in memory. */
+  /** Present if the log has evicted the entries. */
   readonly entries?: readonly Entry[];
 }
 
@@ -101,6 +101,26 @@ export class Applying {
       return true;
     out.emit(effect);
     return false;
+  }
+
+  /**
+   * The commands up to this index may leave memory. They are durable and applied, or else committed with a backlog of more than one
+   * batch: a follower may receive entries much faster than it applies them.
+   */
+  get evictableIndex(): number {
+    const { commitIndex, durability, log, config } = this.#shared;
+    const limit = Math.min(commitIndex, durability.index);
+    if (limit <= this.appliedIndex) return limit;
+    const backlogBytes = log.bytesAfter(this.appliedIndex) - log.bytesAfter(limit);
+    return backlogBytes > config.applyBytesMax ? limit : this.appliedIndex;
+  }
+
+  /** Evicts up to `evictableIndex`. The batch in flight keeps its entries. */
+  evict(): void {
+    const [{ log }, batch, index] = [this.#shared, this.#batch, this.evictableIndex];
+    if (batch !== null && batch.firstIndex > log.evictedIndex && batch.firstIndex <= index)
+      this.#batch = { ...batch, entries: log.slice(batch.firstIndex, batch.lastIndex, Infinity) };
+    log.evict(index);
   }
 
   /** The open sessions after the last batch. Only valid while no batch is in flight. */

@@ -115,7 +115,7 @@ export type RaftInput =
   | { readonly type: 'ABANDON'; readonly ref: number }
   /** All `persist` effects up to this sequence are on the disk. */
   | { readonly type: 'PERSISTED'; readonly sequence: number }
-  /** Drop the commands that are durable and applied from memory. */
+  /** Drop the commands up to `Applying.evictableIndex` from memory. */
   | { readonly type: 'EVICT' }
   /** The result of `readEntries`. With an `error`, there are no entries. */
   | {

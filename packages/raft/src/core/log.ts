@@ -138,7 +138,7 @@ export class RaftLog implements LogView {
     return index <= this.evictedIndex ? 0 : this.#bytesUpTo(index) - this.#bytesUpTo(this.evictedIndex);
   }
 
-  /** Drops the commands up to this index from memory. They must be durable and applied. */
+  /** Drops the commands up to this index from memory. They must be durable and committed. */
   evict(index: number): void {
     const count = index - this.evictedIndex;
     if (count <= 0) return;

@@ -108,10 +108,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   }
   /** The size of the entries that `EVICT` would drop from memory. */
   get evictableBytes(): number {
-    return this.#parts.shared.log.evictableBytes(this.#evictableIndex);
-  }
-  get #evictableIndex(): number {
-    return Math.min(this.appliedIndex, this.durableIndex);
+    return this.#parts.shared.log.evictableBytes(this.#parts.applying.evictableIndex);
   }
   /** The latest members in this node's log. */
   get configuration(): Configuration {
@@ -325,7 +322,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       case 'APPLIED':
         return this.#applied(input.results, nowMs, out);
       case 'EVICT':
-        return this.#parts.shared.log.evict(this.#evictableIndex);
+        return this.#parts.applying.evict();
       case 'ENTRIES_READ':
         return this.#entriesRead(input, nowMs, out);
       case 'TIMER':

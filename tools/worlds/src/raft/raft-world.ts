@@ -463,6 +463,8 @@ class RaftRun {
         ...(this.#sessionsExpire ? { sessionsMax: clientCount - 1 } : {}),
         quiesce: true,
         ...this.#policy,
+        // A backlog of several batches is evicted before it is applied.
+        ...(this.#cacheBytes !== undefined && { applyBytesMax: 1024 }),
       },
       {
         clock,
