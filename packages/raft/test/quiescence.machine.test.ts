@@ -30,7 +30,7 @@ it.each<[string, QuiescenceEvent, string, number]>([
   ['quiescent', { type: 'LEAVING' }, 'quiescent: wakePeers', 4],
   ['renewing', slow, 'requesting: repeatRequest', 4],
   ['renewing', { type: 'LEAVING' }, 'renewing: wakePeers', 4],
-  ['following', { type: 'LEADER_DOUBTED' }, 'active: expectHeartbeats, wakeLeader', 4],
+  ['following', { type: 'LEADER_SUSPECTED' }, 'active: expectHeartbeats, wakeLeader', 4],
   ['requesting', { type: 'ACTIVITY' }, 'active:', 4],
   ['requesting', { type: 'STEPPED_DOWN' }, 'active:', 4],
   ['quiescent', due(0), 'renewing: sendRequest, awaitRenewal', 4],

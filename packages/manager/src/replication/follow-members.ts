@@ -70,9 +70,8 @@ class MemberFollower {
   /** Created by the first step, so a group that never changes leaves nothing in the trace. */
   #machine: { core: MachineCore<typeof moveMachine>; driver: Driver<MoveEvent, Effect> } | null = null;
   #attempt: Attempt | null = null;
-  /** Null while a request is in flight, and while another node leads. */
+  /** Null while a request is in flight. */
   #timer: TimerHandle | null = null;
-  #awaitsLeadership = false;
   #retries = 0;
   #nextTransferMs = -Infinity;
   #isCancelled = false;
@@ -87,10 +86,6 @@ class MemberFollower {
     options.shard?.onAccepted(wake);
     // The main log would keep the listener, and with it every replica that this node has ever hosted.
     if (options.shard?.isPlaced !== true) main.onEvent(({ type }) => type === 'MembersChanged' && wake());
-    log.onEvent((change) => {
-      if (this.#awaitsLeadership && change.type === 'LeaderChanged' && change.leaderId === options.nodeId)
-        this.#checkRoutinely();
-    });
     this.#checkRoutinely();
   }
 
@@ -107,11 +102,10 @@ class MemberFollower {
 
   #checkAfter(ms: number): void {
     this.#timer?.cancel();
-    this.#awaitsLeadership = false;
     if (!this.#isCancelled) this.#timer = this.#options.clock.setTimer(ms, () => this.#check());
   }
 
-  /** All groups that a node leads are checked at the same time, so an idle process wakes up once for them. */
+  /** All groups of a node are checked at the same time, so an idle process wakes up once for them. */
   #checkRoutinely(): void {
     // A timer may fire a little early.
     const nowMs = this.#options.clock.nowMs() + soonMs;
@@ -125,9 +119,7 @@ class MemberFollower {
     if (next === 'undecided') return this.#checkAfter(soonMs);
     if (next === null) {
       if (this.#state !== 'settled') this.#dispatch({ type: 'SETTLED' });
-      if (status.role === 'leader') this.#checkRoutinely();
-      else this.#awaitsLeadership = true;
-      return;
+      return this.#checkRoutinely();
     }
     const { kind, nodeId } = next.step;
     this.#attempt = next;

@@ -51,7 +51,7 @@ export type QuiescenceEvent =
   /** A peer has sent any other message. */
   | { readonly type: 'PEER_ACTIVE' }
   /** An eager follower has heard from a third node, which the leader may not hear, or the keepalives of its leader have stopped. */
-  | { readonly type: 'LEADER_DOUBTED' }
+  | { readonly type: 'LEADER_SUSPECTED' }
   /** An eager leader steps down or stops. Its node's keepalives would not reveal that. */
   | { readonly type: 'LEAVING' }
   /** A proposal or a read waits at this follower, or the follower must stay active from now on. */
@@ -157,7 +157,7 @@ export const quiescenceMachine = setup({
       on: {
         REQUESTED: { guard: 'isAcceptable', actions: acknowledge },
         PEER_ACTIVE: { target: 'active', actions: 'expectHeartbeats' },
-        LEADER_DOUBTED: { target: 'active', actions: ['expectHeartbeats', 'wakeLeader'] },
+        LEADER_SUSPECTED: { target: 'active', actions: ['expectHeartbeats', 'wakeLeader'] },
         LEADER_NEEDED: { target: 'active', actions: ['expectHeartbeats', 'wakePeers'] },
         LEADER_LOST: 'active',
       },

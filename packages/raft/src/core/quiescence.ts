@@ -165,7 +165,7 @@ export class Quiescence {
     }
     if (!this.isFollowing || type === 'rest') return;
     const leaderKnows = !this.#isEager || from === this.#shared.leaderId;
-    this.interrupt(leaderKnows ? 'PEER_ACTIVE' : 'LEADER_DOUBTED', nowMs, out);
+    this.interrupt(leaderKnows ? 'PEER_ACTIVE' : 'LEADER_SUSPECTED', nowMs, out);
   }
 
   supportsKeepalives(peer: string): boolean {
@@ -186,7 +186,7 @@ export class Quiescence {
     if (peer !== this.#shared.leaderId) return;
     this.peerLost(peer);
     if (this.isFollowing && nowMs - silentMs > this.#activityMs + this.#periodMs) return;
-    this.interrupt('LEADER_DOUBTED', nowMs, out);
+    this.interrupt('LEADER_SUSPECTED', nowMs, out);
     this.#timers.resumeElection(silentMs, nowMs, out);
   }
 
@@ -199,7 +199,7 @@ export class Quiescence {
   interrupt(
     type: Extract<
       QuiescenceEvent['type'],
-      'ACTIVITY' | 'STEPPED_DOWN' | 'PEER_ACTIVE' | 'LEADER_DOUBTED' | 'LEADER_NEEDED' | 'LEADER_LOST'
+      'ACTIVITY' | 'STEPPED_DOWN' | 'PEER_ACTIVE' | 'LEADER_SUSPECTED' | 'LEADER_NEEDED' | 'LEADER_LOST'
     >,
     nowMs: number,
     out: Out,
