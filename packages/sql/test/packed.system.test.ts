@@ -158,7 +158,6 @@ it('a SQL string has the same results on every run, although later runs take the
       CREATE TABLE named (name TEXT PRIMARY KEY) WITHOUT ROWID;
       CREATE TABLE strict (a UNIQUE ON CONFLICT ROLLBACK); CREATE TABLE failing (a UNIQUE ON CONFLICT FAIL);
       CREATE TABLE watched (a); CREATE TRIGGER seen AFTER INSERT ON watched BEGIN INSERT INTO named VALUES (new.a); END;
-      CREATE TABLE pairs (id INTEGER PRIMARY KEY, a NOT NULL CHECK (a <> 3));
       CREATE VIRTUAL TABLE texts USING fts5 (text)`;
     const texts = [
       'INSERT INTO keys (a) VALUES (?1)',
@@ -167,11 +166,6 @@ it('a SQL string has the same results on every run, although later runs take the
       'INSERT INTO keys (id, a) VALUES (?1, -?1) ON CONFLICT (id) DO UPDATE SET a = a - 1',
       'INSERT INTO keys (id) VALUES (?1)',
       'INSERT INTO keys (id) VALUES (9223372036854775806 + (?1 = 5))',
-      'REPLACE INTO pairs VALUES (?1 / 2, nullif(?1, 5))',
-      'REPLACE INTO pairs VALUES (9223372036854775806 + (?1 = 5), ?1)',
-      'REPLACE INTO pairs VALUES (?1, 0), (1, ?1)',
-      'INSERT INTO pairs VALUES (?1, 0) ON CONFLICT DO UPDATE SET a = a + 1',
-      'REPLACE INTO numbered VALUES (?1, ?1 + 1)',
       'INSERT INTO numbered (key) VALUES (?1)',
       'INSERT INTO named VALUES (?1)',
       'INSERT INTO strict VALUES (?1 / 2)',
@@ -190,7 +184,7 @@ it('a SQL string has the same results on every run, although later runs take the
     const results = known.apply(entries(() => '')).results.map(readResult);
     expect(results).toEqual(always.apply(entries((at) => ` -- ${at}`)).results.map(readResult));
     expect(new Set(results.map(({ ok }) => ok))).toEqual(new Set([true, false]));
-    for (const table of ['keys', 'pairs', 'numbered', 'named', 'strict', 'failing', 'watched', 'texts'])
+    for (const table of ['keys', 'numbered', 'named', 'strict', 'failing', 'watched', 'texts'])
       expect(known.run(`SELECT * FROM ${table}`)).toEqual(always.run(`SELECT * FROM ${table}`));
     known.run('DROP TABLE strict');
     expect(known.run('INSERT INTO strict VALUES (?1 / 2)', [1])).toEqual({

@@ -189,18 +189,13 @@ const changesTable = /^(Idx)?(Insert|Delete)$/;
 const writesRow = /^(Close|IdxInsert|Insert|Le|MakeRecord|NewRowid|NotNull|OpenWrite)$/;
 /** Flag of an `Insert`: its rowid is the one that `last_insert_rowid()` returns. */
 const isLastRow = 0x20;
-/** The flags of a `Delete` that only calls the preupdate hook. `REPLACE` has one where the new row simply overwrites the old one. */
-const isNoop = 0x40;
-
-const changesRow = ({ opcode, p2 }: Operation): boolean =>
-  changesTable.test(opcode) && !(opcode === 'Delete' && p2 === isNoop);
 
 /**
- * Whether a statement inserts or overwrites one row or nothing, without triggers, and can fail only before it has changed anything.
+ * Whether a statement inserts one row or nothing, without triggers, and can fail only before it has changed anything.
  * @param program see {@link isProportional}
  */
 export function insertsAtOnce(program: readonly Operation[]): boolean {
-  const first = program.findIndex(changesRow);
+  const first = program.findIndex(({ opcode }) => changesTable.test(opcode));
   const end = program.findIndex(({ opcode }, at) => at > first && opcode === 'Halt');
   const work = program.slice(first, end);
   return (
