@@ -1,6 +1,6 @@
 /** A consistent copy of a running replica's log, as a stream of bytes. */
 import { toPromise } from '@cluster/core';
-import type { LogView } from '../core/log.ts';
+import type { EvictingLogView } from '../core/log.ts';
 import type { Entry, SnapshotMeta } from '../core/types.ts';
 import type { ByteSource, StoredSnapshot } from '../ports.ts';
 import { entryEvicted } from '../errors.ts';
@@ -31,7 +31,7 @@ export interface HeldState {
 /** A log that is never compacted. Its applied entries do not change, so they are read lazily. */
 export function heldLog(
   head: HeldState['head'],
-  log: LogView,
+  log: EvictingLogView,
   readEvicted: (from: number, to: number) => Promise<readonly Entry[]>,
 ): HeldState {
   function* eachEntry(from = 1, to = head.index): Generator<Entry> {

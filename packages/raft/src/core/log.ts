@@ -21,6 +21,10 @@ export interface LogView {
   termAt(index: number): number | undefined;
   /** Undefined for an index outside the log, and for an evicted command. */
   entryAt(index: number): Entry | undefined;
+}
+
+/** What a reader of evicted commands needs too. */
+export interface EvictingLogView extends LogView {
   /** The commands up to this index are only in the storage. The base if none is evicted. */
   readonly evictedIndex: number;
   /** The last index of a slice from `from` to at most `to`, of at most `bytesMax`, but of at least one entry. */
@@ -42,7 +46,7 @@ const recentEntries = 8;
 /** A log that gets no entry for this long releases its spare memory. */
 const idleMs = 10_000;
 
-export class RaftLog implements LogView {
+export class RaftLog implements EvictingLogView {
   #base = fromTheStart;
   #evicted = new EvictedEntries(0);
   // The number of entries after the evicted ones. The two arrays may be longer. They keep their size, because regrowing after each snapshot would create much garbage.

@@ -17,7 +17,7 @@ import {
 } from '@cluster/core';
 import { epochsIn, epochsMax, type Lineage } from './epochs.ts';
 import type { Configuration } from './configuration.ts';
-import type { LogView } from './log.ts';
+import type { EvictingLogView } from './log.ts';
 import { type RoleEvent, roleMachine } from './role.machine.ts';
 import { Parts, type PartsCheckpoint } from './parts.ts';
 import { type Rules, thesisRules } from './rules.ts';
@@ -103,7 +103,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   sendingTo(peer: string): SnapshotProgress | null {
     return this.#parts.sending.progress(peer);
   }
-  get log(): LogView {
+  get log(): EvictingLogView {
     return this.#parts.shared.log;
   }
   /** The size of the entries that `EVICT` would drop from memory. */

@@ -90,6 +90,6 @@ export type WalConfigInput = {
   growthBytes?: WalConfigInputValues['growthBytes'];
   /** The maximum size of a group commit. A single larger write is still accepted. Default `4194304` bytes, 4096 to 536870912. */
   groupBytesMax?: WalConfigInputValues['groupBytesMax'];
-  /** The memory for the applied entries of all groups in this log. */
+  /** The memory for the applied entries of all groups in this log. Further entries are evicted, and read from the disk when needed. Default: no limit; for the shards of a manager, 32 MiB together. It does not affect compaction. With it, use `Raft.readApplied()` in place of `Raft.applied()`. */
   cacheBytes?: WalConfigInputValues['cacheBytes'];
 };
