@@ -2,14 +2,16 @@
  * Limits the elections that the groups of a node run concurrently. Hundreds of them at once, at startup or after a host's death, slow
  * each other down until they time out and start again. The pacer only makes election timers late, which Raft always allows.
  *
- * Groups that have just lost their leader have their own limit, so that groups without a quorum, which retry forever, never delay a
- * failover.
+ * Groups that have just lost their leader have their own slots, and hold them only briefly. So neither a slow link nor groups without
+ * a quorum delay a failover by a whole election.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 import type { RaftCore } from './core/raft-core.ts';
 
 /** An election takes two round trips and two flushes, which concurrent ones share. */
 const concurrentMax = 16;
+/** Limits the rate at which failovers start. One that times out queues with the retries. */
+const failoverSlotMs = 5;
 
 /** The election timer of one replica. */
 export interface PacedTimer extends Pick<Clock, 'setTimer'> {
@@ -55,11 +57,13 @@ export class ElectionPacer {
   readonly #failovers = new Slots();
   readonly #retries = new Slots();
 
-  /** A timer that fires only with a slot. The replica keeps the slot until its election has ended or timed out. */
+  /** A timer that fires only with a slot. A retry keeps its slot until the election has ended or timed out. */
   timerOf(core: Pick<RaftCore, 'leaderId' | 'role'>, clock: Pick<Clock, 'setTimer'>): PacedTimer {
     let held: Slots | null = null;
+    let expiry: TimerHandle | undefined;
     const release = (): void => {
       const slots = held;
+      expiry?.cancel();
       held = null;
       slots?.release();
     };
@@ -70,6 +74,7 @@ export class ElectionPacer {
       let slots = this.#retries;
       const granted = (): void => {
         held = slots;
+        if (slots === this.#failovers) expiry = clock.setTimer(failoverSlotMs, release);
         fire();
         roleChanged();
       };

@@ -227,6 +227,21 @@ describe('an eager group', () => {
     expect(group.leaders.map(({ name }) => name)).toEqual(elected);
   });
 
+  it('keeps the keepalives of an idle group with slow heartbeats, and so its failover time', () => {
+    const timings = { heartbeatMs: 200, electionTimeoutMinMs: 1000, electionTimeoutMaxMs: 1001 };
+    const { group, leader } = settled(timings);
+    group.pass(2000);
+    const untilMs = leader.core.keepalivesUntilMs;
+    group.pass(5000);
+    expect([leader.core.isQuiescent, leader.core.keepalivesUntilMs - untilMs]).toEqual([true, 5000]);
+    group.nodes.delete('a');
+    group.pass(1000);
+    expect(group.leaders).toEqual([]);
+    for (const node of group.nodes.values()) node.input({ type: 'LINK_SILENT', peer: 'a', silentMs: 1000 });
+    group.pass(30);
+    expect(group.leaders).toHaveLength(1);
+  });
+
   it('replaces a failed leader on a live node after an election timeout', () => {
     const { group, leader } = settled();
     leader.propose('x');

@@ -54,3 +54,12 @@ it('does not let groups without a quorum delay a failover', async () => {
   await clock.advance(250);
   expect(campaigned(replicas)).toBe(16);
 });
+
+it('starts 16 failovers every 5 ms, although none has ended', async () => {
+  const { add, clock } = setUp();
+  const replicas = add(40, 'a');
+  await clock.advance(255);
+  expect(campaigned(replicas)).toBe(32);
+  await clock.advance(5);
+  expect(campaigned(replicas)).toBe(40);
+});

@@ -70,6 +70,8 @@ const periodHeartbeats = 20;
 const eagerPeriodMsMax = 1000;
 /** What the manager of 0.8 requests at most. */
 const formerQuiescentMsMax = 2100;
+/** With slower heartbeats, the shards of 0.8 never quiesced. They keep their failover time, because their keepalives never end. */
+const formerHeartbeatMsMax = 100;
 
 type Timings = Pick<CoreConfig, 'heartbeatMs' | 'quiescesEagerly'>;
 
@@ -129,7 +131,12 @@ export class Quiescence {
   /** A group that is not eager would have sent heartbeats for a period, and its followers time out after that. */
   get keepalivesUntilMs(): number {
     if (!this.#isEager) return -Infinity;
-    return this.#activityMs + this.#periodMs + this.#shared.config.electionTimeoutMinMs;
+    const sinceMs = this.#alwaysKeepsAlive ? this.#requestedMs : this.#activityMs;
+    return sinceMs + this.#periodMs + this.#shared.config.electionTimeoutMinMs;
+  }
+
+  get #alwaysKeepsAlive(): boolean {
+    return this.#shared.config.heartbeatMs > formerHeartbeatMsMax;
   }
 
   /** Whether this node follows and expects no heartbeats. */
@@ -185,7 +192,8 @@ export class Quiescence {
   peerSilent(peer: string, silentMs: number, nowMs: number, out: Out): void {
     if (peer !== this.#shared.leaderId) return;
     this.peerLost(peer);
-    if (this.isFollowing && nowMs - silentMs > this.#activityMs + this.#periodMs) return;
+    const wasIdle = this.isFollowing && nowMs - silentMs > this.#activityMs + this.#periodMs;
+    if (wasIdle && !this.#alwaysKeepsAlive) return;
     this.interrupt('LEADER_SUSPECTED', nowMs, out);
     this.#timers.resumeElection(silentMs, nowMs, out);
   }
