@@ -23,9 +23,10 @@ export function mostlyOnLearners({ groups, observer, prng }: Fleet): number {
   return prng.shuffle([...groups]).toSorted((a, b) => shared(a) - shared(b))[0] as number;
 }
 
-/** Starts new machines until so many hosts run. */
+/** Starts new machines until so many hosts run. All are added first, because a host joins those that exist when it starts. */
 export function provide(fleet: Fleet, hosts: number): void {
-  while (fleet.hosts.length < Math.min(hostsMax, hosts)) fleet.add({}).start();
+  const length = Math.min(hostsMax, hosts) - fleet.hosts.length;
+  for (const machine of Array.from({ length }, () => fleet.add({}))) machine.start();
 }
 
 /** Retries `removeNode()` until it succeeds. */
