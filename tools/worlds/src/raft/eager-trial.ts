@@ -7,6 +7,7 @@ import type { RaftCore, RaftReplica } from '@cluster/raft/internal';
 import { pass, type Scenario, until } from '../scenario.ts';
 
 const settleMs = 3000;
+const writesMax = 3;
 /** Much less than the idle period of any other group. */
 const quiescesWithinMs = 200;
 /** A follower is unreachable after the longest election timeout. */
@@ -20,10 +21,17 @@ export function* eagerTrial(world: World, replicas: ReadonlyMap<string, RaftRepl
   const cores = [...replicas.values()].map(({ core }) => core);
   const nameOf = ({ config }: RaftCore): string => config.nodeId;
   const othersThan = (core: RaftCore): string[] => cores.filter((one) => one !== core).map(nameOf);
-  const quiesce = function* (leader: RaftCore, withinMs: number): Scenario {
-    let isApplied = false;
-    replicas.get(nameOf(leader))?.barrier(({ ok }) => (isApplied = ok));
-    yield* until(() => isApplied, settleMs);
+  const quiesce = function* (leader: RaftCore, withinMs: number, unreachable?: RaftCore): Scenario {
+    const isDurable = (core: RaftCore): boolean =>
+      core === unreachable || core.durableIndex >= leader.lastIndex;
+    // A disk may stall for seconds, and the group has not settled until then. The trial needs a write without a stall.
+    for (let attempt = 0; attempt < writesMax; attempt++) {
+      let isApplied = false;
+      const startMs = world.nowMs;
+      replicas.get(nameOf(leader))?.barrier(({ ok }) => (isApplied = ok));
+      yield* until(() => isApplied && cores.every(isDurable), settleMs);
+      if (world.nowMs - startMs < quiescesWithinMs) break;
+    }
     if (!(yield* until(() => leader.isQuiescent, withinMs)))
       world.fail('a settled shard quiesces', `${nameOf(leader)}, not within ${withinMs} ms of a write`);
   };
@@ -35,7 +43,7 @@ export function* eagerTrial(world: World, replicas: ReadonlyMap<string, RaftRepl
   const term = leader.currentTerm;
 
   world.partition([[nameOf(follower)], othersThan(follower)]);
-  yield* quiesce(leader, unreachableMs + quiescesWithinMs);
+  yield* quiesce(leader, unreachableMs + quiescesWithinMs, follower);
   // The follower now campaigns among the others, and the leader does not hear it.
   world.heal();
   world.cut(nameOf(follower), nameOf(leader));
