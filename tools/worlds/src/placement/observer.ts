@@ -64,6 +64,8 @@ export class Observer {
   readonly #current = new Map<number, Generation>();
   /** As `group/log ID`. */
   readonly #superseded = new Set<string>();
+  /** The replicas that were opened during a recovery and have not shown their log ID yet, as `group/node`. */
+  readonly #recovering = new Set<string>();
   readonly #replaceable = new Set<number>();
   readonly #overwritten = new Set<number>();
   /** The latest replica, by group and node. */
@@ -202,6 +204,7 @@ export class Observer {
     const { groupId: group, nodeId: node } = raft.status();
     const replica = { raft, process: this.#fleet.machines.get(node)?.process ?? null, isOpen: true };
     this.#refresh(group);
+    if (this.#replaceable.has(group)) this.#recovering.add(`${group}/${node}`);
     this.#replicasOf(group).set(node, replica);
     raft.onEvent((event) => {
       if (event.type === 'SnapshotInstalled') this.#step('snapshotInstalled', node, group);
@@ -241,8 +244,12 @@ export class Observer {
     const { groups, world } = this.#fleet;
     if (log === null || this.#superseded.has(`${group}/${log}`)) return;
     let generation = this.#current.get(group);
+    const replica = `${group}/${nodeId}`;
     if (generation?.log !== log) {
       if (committed === null) return;
+      // Its recovery crashed before the first commit, and the operator has repeated it elsewhere.
+      if (this.#recovering.delete(replica) && generation !== undefined && !this.#replaceable.has(group))
+        return void this.#superseded.add(`${group}/${log}`);
       if (generation !== undefined) {
         if (this.#overwritten.has(group)) this.#checkStopped(group, generation);
         else if (!this.#replaceable.delete(group) && groups.includes(group))
@@ -262,6 +269,7 @@ export class Observer {
       this.#current.set(group, generation);
       this.#fleet.note(`group ${group}: log ID ${log}, voters ${committed.configuration.voters.join()}`);
     }
+    this.#recovering.delete(replica);
     generation.applied.set(nodeId, Math.max(appliedIndex, generation.applied.get(nodeId) ?? 0));
     if (committed === null || committed.index <= generation.index) return;
     const before = generation.configuration;
