@@ -17,6 +17,9 @@ const kinds = ['append', 'append', 'append', 'read', 'staleRead', 'transfer', 't
 
 type Kind = (typeof kinds)[number] | 'lockedAppend';
 
+/** Only placed shards wait. With `replicas: 'all'`, a read fails on a node that has just joined, and a transaction on one that is removed. */
+const unplacedCodes = new Set(['MANAGER_NO_ENDPOINT', 'MANAGER_TRANSACTION_REFUSED']);
+
 /** The caller of an operation. */
 type Caller = Pick<Process<unknown>, 'isStopping' | 'name'>;
 
@@ -267,7 +270,8 @@ export class Workload {
           (other) =>
             other !== write && other.endedMs >= beganMs && other.groups.some((one) => groups.includes(one)),
         );
-      if (this.#fleet.wasCalmSince(beganMs) && !caller.isStopping && !isConflict)
+      const isUnplaced = this.#fleet.replicas === 'all' && unplacedCodes.has(String(codeOf(error)));
+      if (this.#fleet.wasCalmSince(beganMs) && !caller.isStopping && !isConflict && !isUnplaced)
         world.fail(invariants.callsSucceed, `${what.trim()}: ${errorText(error)}`);
       throw error;
     } finally {
