@@ -25,7 +25,8 @@ export function addCallerFrames<E>(error: E, own?: abstract new (...args: never[
   try {
     if (!ClusterError.is(error) && !(own !== undefined && error instanceof own)) return error;
     const { stack } = error;
-    if (typeof stack !== 'string') return error;
+    // In newer versions of V8, `stack` is an accessor, which freezing does not disable.
+    if (typeof stack !== 'string' || Object.isFrozen(error)) return error;
     // Not only the frames marked `async`: source map support often drops that word.
     const [, ...captured] = new Error('caller').stack?.match(/^ {4}at (?!.*node:internal\/).*/gm) ?? [];
     // A frame may be there already: from an inner call, or with another column if the call failed immediately.
@@ -36,7 +37,7 @@ export function addCallerFrames<E>(error: E, own?: abstract new (...args: never[
     const [origin, ...callers] = stack.split(heading);
     error.stack = [origin, ...callers.slice(1 - callersMax), frames.join('\n')].join(heading);
   } catch {
-    // The error is frozen, or `Error.prepareStackTrace` returns no string. The caller still needs the error.
+    // The stack is read-only, or `Error.prepareStackTrace` returns no string. The caller still needs the error.
   }
   return error;
 }
