@@ -1,5 +1,5 @@
 import { realpathSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { devNull, tmpdir } from 'node:os';
 import { afterEach, expect, it } from 'vitest';
 import { Supervisor } from '../src/index.ts';
 
@@ -36,9 +36,10 @@ it('exchanges messages and passes on lines of output', async () => {
 
 it('gives isolated children only PATH, a home and their own variables', async () => {
   const directory = realpathSync(tmpdir());
-  const isolated = Supervisor.isolated(directory, { WORD: 'own' });
+  // A Node from conda does not start if its default OpenSSL configuration is unreadable.
+  const isolated = Supervisor.isolated(directory, { OPENSSL_CONF: devNull });
   const command = [process.execPath, '-p', '[process.cwd(), ...Object.keys(process.env).sort()].join()'];
-  const expected = `${directory},HOME,PATH,WORD\n`;
+  const expected = `${directory},HOME,OPENSSL_CONF,PATH\n`;
   expect(await isolated.run(...command)).toBe(expected);
   const child = isolated.start('printer', command);
   await expect.poll(() => child.output, { timeout: 60_000 }).toBe(expected);
