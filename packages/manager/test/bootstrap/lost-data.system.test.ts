@@ -101,6 +101,7 @@ it('wiped voters of a list keep waiting after the gateway has stopped, and the l
   await cluster.start('c');
   await cluster.world.pass(20_000);
   expect((await cluster.failing('c'))['quorum']).toContain('cluster recover');
+  expect(await cluster.query('a', 'SET key 2', 2000)).not.toBe('ok');
 });
 
 it('the wiped first voter of a grown cluster names `join` before a restore', async () => {

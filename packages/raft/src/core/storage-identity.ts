@@ -676,6 +676,9 @@ export class StorageIdentity {
   }
 
   #record(from: string, atMs: number, label: Label | null, nameless: number): void {
+    // The grace period must not pass while this node is cut off. Wiped voters that reconnect together would elect one of themselves.
+    const isLate = this.#nowMs - this.#startedMs > this.#config.electionTimeoutMaxMs;
+    if (this.#heard.size === 0 && isLate && this.#isFresh()) this.#startedMs = this.#nowMs;
     const heard = this.#heard.get(from);
     if (heard !== undefined) {
       heard.atMs = atMs;
