@@ -178,6 +178,7 @@ export class RaftReplica {
       rests: mayQuiesce,
       ...(mayQuiesce && ports.keepalives && { quiescesEagerly: true }),
       asksForAll: true,
+      restartsGracePeriod: true,
       awaitsFormerLeader: true,
       backsOff: adaptsTimeouts,
     };

@@ -70,6 +70,8 @@ export interface CoreConfig {
   readonly awaitsFormerLeader?: boolean;
   /** Election timeouts grow while elections keep failing. Not in older traces either. */
   readonly backsOff?: boolean;
+  /** The grace period of an empty voter restarts at a late first contact. Not in older traces either. */
+  readonly restartsGracePeriod?: boolean;
 }
 
 /** A split vote is ordinary, so the backoff begins after this many terms without a leader. */
