@@ -297,6 +297,18 @@ describe('bootstrap', () => {
     );
   });
 
+  it('starts the grace period for a missing voter at the first contact', () => {
+    const group = new TestGroup(three);
+    valueOf(proposeAndWait(group, group.electLeader().name, 'kept'));
+    for (const name of three) group.network.cut(name);
+    for (const name of ['a', 'b']) group.replace(name, new MemoryLogStorage());
+    group.clock.advance(20_000);
+    for (const name of ['a', 'b']) group.network.mend(name);
+    const { electionTimeoutMaxMs } = group.node('a').replica.config;
+    group.clock.advance(5 * electionTimeoutMaxMs);
+    expect(['a', 'b'].map((name) => group.node(name).replica.status().lastIndex)).toEqual([0, 0]);
+  });
+
   it('does not support a node configured with different voters, and reports it', () => {
     const group = new TestGroup(three);
     group.replace('c', new MemoryLogStorage(), ['b', 'c', 'd']);
