@@ -30,7 +30,8 @@ export interface CountedShards {
   readonly count: number;
   /**
    * Creates the database of one shard, such as `({ dir }) => sqlite({ dir })`. It is called for every shard, and again after a replica has
-   * closed. Return a new database each time, which keeps all its files in `dir`, and creates none before `stateMachine.restore()`.
+   * closed. Return a new database each time, which creates no files before `stateMachine.restore()`. Only data in `dir` is deleted with
+   * a replica.
    */
   readonly open: (shard: ShardPlace) => Database | PromiseLike<Database>;
   /**
