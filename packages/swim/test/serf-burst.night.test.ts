@@ -5,9 +5,9 @@ import { type Agent, skipsSerf, startAgent, startOurs, stopAll } from './serf-ag
 
 afterAll(stopAll);
 
-/** An agent logs each user event that it delivers. */
+/** An agent logs each user event that it delivers. It writes the line break separately, so another message may come before that. */
 const deliveredAt = ({ log }: Agent, name: string): number =>
-  log.join('').split(`Received event: user-event: ${name}\n`).length - 1;
+  log.join('').split(`Received event: user-event: ${name}`).length - 1;
 
 describe.skipIf(skipsSerf)('a pool with Serf', () => {
   it('a burst of 1,000 events reaches it, and it merges identical events with one Lamport time', async () => {
