@@ -458,6 +458,51 @@ describe('a transaction', () => {
   });
 });
 
+// A participant that finds no lock acknowledges a commit without applying it.
+describe('the lock of a prepared transaction stays visible', () => {
+  const prepare = (replica: StoredReplica): Promise<unknown> =>
+    settled(
+      replica.apply(
+        replica.database.transactions.encode({
+          kind: 'prepare',
+          id: 'transfer',
+          statements: [],
+          timeoutMs: 5000,
+        }),
+      ),
+    );
+  const holderOf = ({ database }: StoredReplica): string | undefined => database.transactions.holder()?.id;
+
+  it.each<[string, (replica: StoredReplica) => Promise<unknown> | undefined]>([
+    ['a sample', ({ database }) => database.checksums.sample?.('')],
+    ['a flush', (replica) => replica.flush()],
+    ['a snapshot', (replica) => replica.take()],
+  ])('after %s has moved the writer to another thread', async (_call, call) => {
+    const [a, b] = await shards(2);
+    await prepare(b);
+    await getStuck(a);
+    expect(await tookMs(Promise.resolve(call(b)))).toBeLessThan(150);
+    expect(holderOf(b)).toBe('transfer');
+  });
+
+  it('while the replica is corrupt', async () => {
+    const replica = await open('shard');
+    await prepare(replica);
+    replica.database.checksums.markCorrupt('it has diverged');
+    expect(holderOf(replica)).toBe('transfer');
+  });
+
+  it('while the replica installs a snapshot', async () => {
+    const [a, b] = await shards(2);
+    for (const replica of [a, b]) await prepare(replica);
+    const image = imageOf(await settled(a.take().then(bytesOf)));
+    const seen = new Set<string | undefined>();
+    durationOf = () => (seen.add(holderOf(b)), 0);
+    await settled(b.install(a.index, image));
+    expect([...seen]).toEqual(['transfer']);
+  });
+});
+
 it('a crash fails only the shard whose call was running', async () => {
   const [a, b, c] = (await shards(3)) as [StoredReplica, StoredReplica, StoredReplica];
   for (const shard of [b, c]) await settled(insert(shard));

@@ -259,7 +259,7 @@ export class SqliteDatabase implements Database {
       version: this.#version,
       writer: this.#writer,
       dryRuns: this.#dryRuns,
-      holder: () => this.#open?.writer.holder ?? null,
+      holder: () => this.#files.holder,
       lockOutcomes: () => this.#lockOutcomes,
     });
   }

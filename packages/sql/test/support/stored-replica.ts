@@ -37,13 +37,16 @@ export class StoredReplica {
   }
 
   async write(sql: string, params: readonly SqlValue[] = []): Promise<unknown> {
-    const command = this.database.encodeWrite(sql, params);
+    return this.database.decodeResult(await this.apply(this.database.encodeWrite(sql, params)));
+  }
+
+  async apply(command: Uint8Array): Promise<Uint8Array> {
     const entries = [{ index: ++this.index, term: 1, command, session: null }];
     const batch = { entries, sessions: [], lastIndex: this.index };
     const [result] = await toPromise<readonly Uint8Array[]>((done) =>
       this.database.stateMachine.apply(batch, done),
     );
-    return this.database.decodeResult(result as Uint8Array);
+    return result as Uint8Array;
   }
 
   async rows(sql: string): Promise<unknown> {

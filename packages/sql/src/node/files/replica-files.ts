@@ -9,7 +9,7 @@ import type { FolderLock } from '@cluster/core/node';
 import { Corruption } from '../integrity/corruption.ts';
 import type { ApplyOptions } from '../apply/worker/engine.ts';
 import { MainDescriptor } from './main-descriptor.ts';
-import type { Reply, WriterCalls } from '../threads/messages.ts';
+import type { HolderMark, Reply, WriterCalls } from '../threads/messages.ts';
 import { ReadDispatch } from '../reads/read-dispatch.ts';
 import { type ScrubCounters, Scrubber } from '../integrity/scrubber.ts';
 import { finishInstall, removeSnapshotFiles } from '../snapshots/snapshot-install.ts';
@@ -47,6 +47,7 @@ export class ReplicaFiles {
   #locking: Promise<FolderLock> | null = null;
   #opening: Promise<Open> | null = null;
   #open: Open | null = null;
+  #holderAtClose: HolderMark = null;
   /** Of the last attempt to open the database. */
   #main: MainDescriptor | null = null;
 
@@ -58,6 +59,14 @@ export class ReplicaFiles {
   /** Null while the files are closed or corrupt. */
   get open(): Open | null {
     return this.corruption.error === null ? this.#open : null;
+  }
+
+  /**
+   * The transaction that held the database lock after the last applied entry, also while the files are closed or corrupt. A participant that
+   * finds the lock free acknowledges a commit without applying it.
+   */
+  get holder(): HolderMark {
+    return this.#open === null ? this.#holderAtClose : this.#open.writer.holder;
   }
 
   get isLocked(): boolean {
@@ -179,6 +188,7 @@ export class ReplicaFiles {
     this.#opening = null;
     const open = await opening?.catch(() => null);
     if (open === undefined || open === null) return;
+    this.#holderAtClose = open.writer.holder;
     this.#open = null;
     this.#options.onClosing();
     open.scrubber.stop();

@@ -119,7 +119,7 @@ export type Reply = {
   /** A reader has met an error that a corrupt file may have caused. */
   readonly isSuspect?: boolean;
 } & (
-  | { readonly ok: true; readonly value: unknown; readonly holder: HolderMark }
+  | { readonly ok: true; readonly value: unknown; readonly holder: HolderMark | undefined }
   | { readonly ok: false; readonly error: string; readonly isCorrupt?: boolean }
 );
 

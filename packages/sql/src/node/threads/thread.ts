@@ -46,7 +46,7 @@ export class Thread<C extends Calls> {
     port.on('exit', () => this.#fail('its worker thread has exited'));
   }
 
-  /** The transaction that holds the database lock, as of the last response. */
+  /** The transaction that holds the database lock, as of the last response that knew it. */
   get holder(): HolderMark {
     return this.#holder;
   }
@@ -99,7 +99,7 @@ export class Thread<C extends Calls> {
     const done = this.#pending.get(reply.id);
     this.#pending.delete(reply.id);
     if (this.#pending.size === 0) this.#port.unref();
-    if (reply.ok) this.#holder = reply.holder;
+    if (reply.ok && reply.holder !== undefined) this.#holder = reply.holder;
     if (error !== null) done?.({ ok: false, error });
     else done?.(reply.ok ? { ok: true, value: reply.value } : { ok: false, error: failed(reply.error) });
   }

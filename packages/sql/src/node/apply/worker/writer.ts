@@ -47,8 +47,9 @@ export class Writer implements WriterCalls {
     this.#applying = applying;
   }
 
-  get holder(): HolderMark {
-    const holder = this.#open?.engine.holder ?? null;
+  /** Undefined while the database is not open here, as after a move. Null would mean that the lock is free. */
+  get holder(): HolderMark | undefined {
+    const holder = this.#open?.engine.holder;
     return holder && { id: holder.id, timeoutMs: holder.timeoutMs };
   }
 
