@@ -44,6 +44,7 @@ export class Keepalives implements KeepalivePort {
   readonly #given = new Map<string, Promised>();
   readonly #received = new Map<string, Promised>();
   readonly #supporting = new Set<string>();
+  /** When each peer was last probed, oldest first. */
   readonly #probedMs = new Map<string, number>();
 
   constructor(channel: RaftChannel, ports: Pick<RaftPorts, 'clock' | 'logger' | 'stalls'>) {
@@ -111,6 +112,11 @@ export class Keepalives implements KeepalivePort {
   #probe(to: string): void {
     const nowMs = this.#clock.nowMs();
     if (nowMs < (this.#probedMs.get(to) ?? -Infinity) + probeEveryMs) return;
+    // Raft keeps sending to a lost peer until it is removed, so no later loss deletes its entry. An expired entry delays no probe.
+    for (const [peer, probedMs] of this.#probedMs) {
+      if (nowMs < probedMs + probeEveryMs) break;
+      this.#probedMs.delete(peer);
+    }
     this.#probedMs.set(to, nowMs);
     this.#transmit(to, Uint8Array.of(probeMark));
   }

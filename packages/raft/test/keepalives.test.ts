@@ -1,5 +1,5 @@
 import { ManualClock } from '@cluster/sim/testing';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { groupChannels, Keepalives, type RaftChannel } from '../src/index.ts';
 
 /** The nodes `a` and `b`, with a link from the first to the second. */
@@ -115,4 +115,25 @@ it('probes a peer once a second until it responds, and again after its connectio
   receivers.delete('b');
   lose('b');
   expect(await send(100)).toEqual([5, false]);
+});
+
+it('forgets the probes of departed peers, and probes one that returns', async () => {
+  const { a, clock, link } = setUp();
+  link.isUp = false;
+  const isProbed = (peer: string): boolean => {
+    link.frames = [];
+    a.channel.send(peer, new Uint8Array(2));
+    return link.frames.some(([mark]) => mark === 0xc1);
+  };
+  // The table is private, and an expired entry has no visible effect.
+  const set = vi.spyOn(Map.prototype, 'set');
+  isProbed('node-0');
+  const table = set.mock.contexts[set.mock.calls.findIndex(([key]) => key === 'node-0')];
+  set.mockRestore();
+  for (let node = 1; node <= 20; node++) {
+    await clock.advance(600);
+    isProbed(`node-${node}`);
+  }
+  expect([...(table as Map<string, number>).keys()]).toEqual(['node-19', 'node-20']);
+  expect(['node-0', 'node-19', 'node-0'].map(isProbed)).toEqual([true, false, false]);
 });
