@@ -297,3 +297,45 @@ describe('an eager leader whose snapshot is for a follower that went down', () =
     expect(leader.core.sendingTo('b')).toBeNull();
   });
 });
+
+describe('an eager group whose members are replaced', () => {
+  /** `b` stays down. Five other nodes join in turn, do not support keepalives, go down and are removed. */
+  function aged(): { group: BenchCluster; leader: Bench } {
+    const { group, leader } = settled();
+    const report = (peer: string): void => {
+      group.nodes.delete(peer);
+      for (const node of group.nodes.values()) {
+        node.input({ type: 'LINK_KEEPALIVES', peer, isSupported: false });
+        node.lose(peer);
+      }
+    };
+    report('b');
+    for (const name of ['d', 'e', 'f', 'g', 'h']) {
+      group.join(name, eager);
+      leader.change({ [name]: 'learner' });
+      group.pass(200);
+      report(name);
+      leader.change({ [name]: 'removed' });
+      group.pass(200);
+    }
+    return { group, leader };
+  }
+
+  it.each(['lost', 'older'] as const)('keeps members and the last removed node in `%s`', (set) => {
+    const { group } = aged();
+    for (const name of ['a', 'c'])
+      expect(group.node(name).core.saved().parts.resting?.eager?.[set]).toEqual(['b', 'h']);
+  });
+
+  it('catches up a forgotten node that is added again, and quiesces with it', () => {
+    const { group, leader } = aged();
+    const returned = group.join('d', eager);
+    leader.change({ d: 'learner' });
+    group.pass(2000);
+    expect([returned.core.appliedIndex, returned.core.isQuiescent, leader.core.isQuiescent]).toEqual([
+      leader.core.lastIndex,
+      true,
+      true,
+    ]);
+  });
+});

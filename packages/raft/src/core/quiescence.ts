@@ -181,11 +181,20 @@ export class Quiescence {
 
   noteSupport(peer: string, supportsKeepalives: boolean): void {
     if (supportsKeepalives) this.#older.delete(peer);
-    else this.#older.add(peer);
+    else this.#addAndPrune(this.#older, peer);
   }
 
   peerLost(peer: string): void {
-    if (this.#isEager && this.#shared.peers.includes(peer)) this.#lost.add(peer);
+    if (this.#isEager && this.#shared.peers.includes(peer)) this.#addAndPrune(this.#lost, peer);
+  }
+
+  /**
+   * A removed member sends nothing that would delete its entry, so each addition drops those of non-members. One that is added again
+   * starts as any new member does: the replica reports its keepalive support before its first message.
+   */
+  #addAndPrune(ids: Set<string>, peer: string): void {
+    for (const id of ids) if (!this.#shared.peers.includes(id)) ids.delete(id);
+    ids.add(peer);
   }
 
   /** The keepalives of a peer have stopped. A group that has been idle for a period waits for its renewal, as any other does. */
