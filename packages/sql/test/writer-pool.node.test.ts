@@ -353,6 +353,20 @@ describe('during an endless write', () => {
     await expect(settled(b.flush())).rejects.toMatchObject(isCorrupt);
   });
 
+  it('the new writer stays intact when a rolled-back transaction resets a checkpointed WAL', async () => {
+    const [a, b] = await shards(2);
+    await settled(b.write('INSERT INTO t VALUES (zeroblob(17000000))'));
+    await getStuck(a);
+    const transactions = b.database.transactions as Required<DatabaseTransactions>;
+    // It exceeds the page cache, so SQLite writes it to the WAL.
+    const statement = transactions.accept({ sql: 'INSERT INTO t VALUES (zeroblob(8000000))', params: [] });
+    await settled(toPromise((done) => transactions.rehearse([statement], done)));
+    await settled(b.flush());
+    await settled(insert(b));
+    await settled(b.flush());
+    expect([await count(b), await afterKill(b)]).toEqual([2, 2]);
+  });
+
   it('a neighbour moves and flushes while a dry run has the write lock of its file', async () => {
     const [a, b] = await shards(2);
     await settled(insert(b));

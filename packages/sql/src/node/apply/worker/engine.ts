@@ -164,7 +164,8 @@ export class SqlEngine {
     checkRules(this.#rules);
     this.#divergence = new DivergenceCheck(this.#connection, this.#applied, state?.blockSums);
     if (state === undefined && this.#rules > unversioned) this.#connection.database.exec(refuseOlderReleases);
-    this.wal.committed(this.#applied);
+    if (state === undefined) this.wal.committed(this.#applied);
+    else this.wal.inherited(this.#applied);
   }
 
   get state(): EngineState {

@@ -52,6 +52,16 @@ export class WalFile {
     this.#checksums?.committed({ frames: this.#frames, appliedIndex });
   }
 
+  /**
+   * To be called instead of `committed` by a writer that continues the work of another thread. The stored checksums include a WAL that is
+   * fully checkpointed. It must not be read again, because any transaction may reset it, even one that is rolled back.
+   */
+  inherited(appliedIndex: number): void {
+    const { frames, copied } = this.#readProgress();
+    if (copied < frames) this.committed(appliedIndex);
+    else this.#frames = this.#framesAtCheckpoint = frames;
+  }
+
   /** Runs a checkpoint if one is due. To be called outside a transaction. */
   shorten(): void {
     const nowMs = this.#clock.nowMs();
