@@ -40,14 +40,14 @@ export async function buildPage(modules: readonly string[] = []): Promise<string
     '<link rel="icon" href="data:,">',
     `<style>${page.css}</style>`,
     '<div id="page"></div>',
-    embedJson(
-      'charts',
-      charts.map((chart) => ({ chart, definition: definitions.get(chart.id) })),
-    ),
     pageDataMarker,
     `<script>${page.js}</script>`,
     `<script type="text/plain" id="simulator">${simulator.js}</script>`,
     `<script type="text/plain" id="layout">${elkNotice}${escapeScript(readFileSync(elkWorkerPath(), 'utf8'))}</script>`,
+    embedJson(
+      'charts',
+      charts.map((chart) => ({ chart, definition: definitions.get(chart.id) })),
+    ),
     embedJson('sources', machineSources(root, charts)),
     '</html>',
     '',

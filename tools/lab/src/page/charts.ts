@@ -9,7 +9,8 @@ import {
   outlineOfDefinition,
 } from '@cluster/diagrams/browser';
 import type { DisplayNames } from '@cluster/lab';
-import { builtInCharts } from './embedded.ts';
+import { embeddedCharts } from './embedded.ts';
+import type { BuiltInChart } from './run/source-names.ts';
 import { parsed } from './simulator.ts';
 
 /** A chart, or why there is none (yet). */
@@ -19,6 +20,8 @@ export type Charted =
 
 const known = new WeakMap<MachineDefinition, Signal<Charted>>();
 let elk: Promise<Elk> | null = null;
+const builtInCharts = signal<ReadonlyMap<string, BuiltInChart> | null>(null);
+void parsed().then(() => (builtInCharts.value = embeddedCharts()));
 
 /** @param recorded the machine's definition in the run. Traces of 0.3 and earlier have none: then the page's own is used. */
 export function chartOf(
@@ -26,7 +29,8 @@ export function chartOf(
   recorded: MachineDefinition | undefined,
   names: DisplayNames,
 ): Charted {
-  const builtIn = builtInCharts.get(machine);
+  if (builtInCharts.value === null) return { chart: null, why: 'Loading its statechart…' };
+  const builtIn = builtInCharts.value.get(machine);
   const definition = recorded ?? builtIn?.definition;
   if (definition === undefined)
     return {

@@ -3,12 +3,10 @@ import type { Breakpoint } from '@cluster/lab';
 import type { BuiltInChart, MachineSources } from './run/source-names.ts';
 
 const embedded = (id: string): unknown => JSON.parse(document.querySelector(id)?.textContent ?? 'null');
-const list = (embedded('#charts') ?? []) as readonly BuiltInChart[];
 
-/** By machine ID, as in traces. */
-export const builtInCharts: ReadonlyMap<string, BuiltInChart> = new Map(
-  list.map((one) => [one.chart.id, one]),
-);
+/** By machine ID, as in traces. They come after the script of the page, so call this once the document is parsed. */
+export const embeddedCharts = (): ReadonlyMap<string, BuiltInChart> =>
+  new Map(((embedded('#charts') ?? []) as readonly BuiltInChart[]).map((one) => [one.chart.id, one]));
 
 export const options = (embedded('#options') ?? {}) as {
   readonly live?: readonly string[];
