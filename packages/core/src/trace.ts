@@ -241,104 +241,117 @@ const broken = (line: number, why: string, cause?: unknown): ClusterError =>
     cause,
   });
 
-const header = z.object({
-  kind: z.literal('header'),
-  format: z.literal(traceFormat),
-  version: z.literal(readableVersions),
-  versions: z.record(z.string(), z.string()),
-  config: z.record(z.string(), z.unknown()),
-  seed: z.number().optional(),
-  note: z.string().optional(),
-  broke: z
-    .object({
-      invariant: z.string(),
-      says: z.string(),
-      nodes: z.array(z.string()),
-      subject: z.object({ kind: z.string(), id: z.union([z.string(), z.number()]) }).optional(),
-      seq: z.int().nonnegative(),
-      t: z.number(),
-    })
-    .optional(),
-  run: z.record(z.string(), z.unknown()).optional(),
-});
+interface TraceSchemas {
+  readonly header: z.ZodType;
+  readonly record: z.ZodType;
+}
 
-const place = { seq: z.int().nonnegative(), t: z.number(), node: z.string(), core: z.string() };
-const id = z.int().nonnegative();
-const view = z.record(z.string(), z.unknown()).optional();
-const typed = z.looseObject({ type: z.string() });
-const machineStep = z.object({
-  machine: z.string(),
-  instance: z.string(),
-  event: z.unknown(),
-  from: z.string(),
-  to: z.string(),
-  taken: z.array(z.string()),
-  context: z.record(z.string(), z.unknown()),
-  actions: z.array(z.unknown()),
-});
+let builtSchemas: TraceSchemas | null = null;
+/** Built on first use, because most processes never read a trace, and would keep them in their heap. */
+const schemas = (): TraceSchemas => (builtSchemas ??= buildSchemas());
 
-const names = z.array(z.string());
-const stateDefinition: z.ZodType = z.object({
-  key: z.string(),
-  type: z.enum(['atomic', 'compound', 'parallel', 'final', 'history']),
-  description: z.string(),
-  initial: z.string().optional(),
-  entry: names,
-  exit: names,
-  transitions: z.array(
-    z.object({
-      name: z.string(),
-      event: z.string(),
-      guard: z.string().optional(),
-      targets: names,
-      actions: names,
-    }),
-  ),
-  states: z.array(z.lazy(() => stateDefinition)),
-});
+function buildSchemas(): TraceSchemas {
+  const header = z.object({
+    kind: z.literal('header'),
+    format: z.literal(traceFormat),
+    version: z.literal(readableVersions),
+    versions: z.record(z.string(), z.string()),
+    config: z.record(z.string(), z.unknown()),
+    seed: z.number().optional(),
+    note: z.string().optional(),
+    broke: z
+      .object({
+        invariant: z.string(),
+        says: z.string(),
+        nodes: z.array(z.string()),
+        subject: z.object({ kind: z.string(), id: z.union([z.string(), z.number()]) }).optional(),
+        seq: z.int().nonnegative(),
+        t: z.number(),
+      })
+      .optional(),
+    run: z.record(z.string(), z.unknown()).optional(),
+  });
 
-const record = z.discriminatedUnion('kind', [
-  z.object({
-    kind: z.literal('step'),
-    ...place,
-    at: z.number().optional(),
-    input: typed,
-    cause: id.nullable(),
-    message: id.optional(),
-    machines: z.array(machineStep),
-    effects: z.array(typed),
-    view,
-    definitions: z.array(z.object({ id: z.string(), root: stateDefinition })).optional(),
-    repeats: id.optional(),
-  }),
-  z.object({
-    kind: z.literal('checkpoint'),
-    ...place,
-    state: z.instanceof(Uint8Array),
-    begins: z.boolean(),
-    timers: z.array(z.object({ timer: z.string(), dueMs: z.number() })),
-    view,
-  }),
-  z.object({
-    kind: z.literal('message'),
-    ...place,
-    core: z.literal(networkCore),
-    cause: id.nullable(),
-    id,
+  const place = { seq: z.int().nonnegative(), t: z.number(), node: z.string(), core: z.string() };
+  const id = z.int().nonnegative();
+  const view = z.record(z.string(), z.unknown()).optional();
+  const typed = z.looseObject({ type: z.string() });
+  const machineStep = z.object({
+    machine: z.string(),
+    instance: z.string(),
+    event: z.unknown(),
+    from: z.string(),
     to: z.string(),
-    via: z.enum(['datagram', 'message', 'stream']),
-    bytes: z.number(),
-    about: z.string().optional(),
-  }),
-  z.object({
-    kind: z.literal('fate'),
-    ...place,
-    core: z.literal(networkCore),
-    message: id,
-    fate: z.enum(['delivered', 'lost', 'duplicated', 'cutOff', 'refused']),
-    why: z.string().optional(),
-  }),
-]);
+    taken: z.array(z.string()),
+    context: z.record(z.string(), z.unknown()),
+    actions: z.array(z.unknown()),
+  });
+
+  const names = z.array(z.string());
+  const stateDefinition: z.ZodType = z.object({
+    key: z.string(),
+    type: z.enum(['atomic', 'compound', 'parallel', 'final', 'history']),
+    description: z.string(),
+    initial: z.string().optional(),
+    entry: names,
+    exit: names,
+    transitions: z.array(
+      z.object({
+        name: z.string(),
+        event: z.string(),
+        guard: z.string().optional(),
+        targets: names,
+        actions: names,
+      }),
+    ),
+    states: z.array(z.lazy(() => stateDefinition)),
+  });
+
+  const record = z.discriminatedUnion('kind', [
+    z.object({
+      kind: z.literal('step'),
+      ...place,
+      at: z.number().optional(),
+      input: typed,
+      cause: id.nullable(),
+      message: id.optional(),
+      machines: z.array(machineStep),
+      effects: z.array(typed),
+      view,
+      definitions: z.array(z.object({ id: z.string(), root: stateDefinition })).optional(),
+      repeats: id.optional(),
+    }),
+    z.object({
+      kind: z.literal('checkpoint'),
+      ...place,
+      state: z.instanceof(Uint8Array),
+      begins: z.boolean(),
+      timers: z.array(z.object({ timer: z.string(), dueMs: z.number() })),
+      view,
+    }),
+    z.object({
+      kind: z.literal('message'),
+      ...place,
+      core: z.literal(networkCore),
+      cause: id.nullable(),
+      id,
+      to: z.string(),
+      via: z.enum(['datagram', 'message', 'stream']),
+      bytes: z.number(),
+      about: z.string().optional(),
+    }),
+    z.object({
+      kind: z.literal('fate'),
+      ...place,
+      core: z.literal(networkCore),
+      message: id,
+      fate: z.enum(['delivered', 'lost', 'duplicated', 'cutOff', 'refused']),
+      why: z.string().optional(),
+    }),
+  ]);
+
+  return { header, record };
+}
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -437,7 +450,7 @@ export function decodeTraceHeader(text: string): TraceHeader {
       1,
       `a newer version wrote it in format ${version}, and this version reads up to ${traceVersion}`,
     );
-  return read(header, value, 1) as TraceHeader;
+  return read(schemas().header, value, 1) as TraceHeader;
 }
 
 /**
@@ -449,7 +462,7 @@ export function decodeTraceStart(text: string): {
   readonly event: TraceEvent | null;
 } {
   const value = parse(text, 1);
-  return record.safeParse(value).success
+  return schemas().record.safeParse(value).success
     ? { header: traceHeader(), event: decodeTraceRecord(text, 1) }
     : { header: decodeTraceHeader(text), event: null };
 }
@@ -457,7 +470,7 @@ export function decodeTraceStart(text: string): {
 /** Reads a line after the header. @param line its number, for the error. @throws ClusterError `TRACE_UNREADABLE` naming the line. */
 export function decodeTraceRecord(text: string, line: number): TraceEvent {
   const value = parse(text, line);
-  return (isValidRecord(value) ? value : read(record, value, line)) as TraceEvent;
+  return (isValidRecord(value) ? value : read(schemas().record, value, line)) as TraceEvent;
 }
 
 /**
