@@ -18,6 +18,8 @@ export interface BundleOptions<Name extends string> {
   /** Modules whose exports replace the globals of the same names. */
   readonly inject?: readonly string[];
   readonly plugins?: readonly Plugin[];
+  /** Shortens identifiers, because each thread keeps its source in its heap. Stack traces keep the names of functions and classes. */
+  readonly minifiesIdentifiers?: boolean;
 }
 
 export interface OtherCheckout {
@@ -64,6 +66,7 @@ export async function bundle<Name extends string>({
   packagesOf,
   inject = [],
   plugins = [],
+  minifiesIdentifiers = false,
 }: BundleOptions<Name>): Promise<Readonly<Record<Name, string>>> {
   await build({
     entryPoints: programs,
@@ -79,6 +82,8 @@ export async function bundle<Name extends string>({
     minifySyntax: true,
     // The engine keeps the source in its heap, with two bytes a character if a comment has one beyond Latin-1.
     minifyWhitespace: true,
+    minifyIdentifiers: minifiesIdentifiers,
+    keepNames: minifiesIdentifiers,
     lineLimit: 160,
     logLevel: 'error',
     external: Object.values(outside),
