@@ -149,10 +149,12 @@ describe('the leaders of the shards', () => {
       .catch(() => undefined);
     for (const at of voters.keys()) {
       await cluster.until('the hook is called', () => restarted.length > at);
+      // The coordinator is last. The others may balance as soon as it has left, because the restart then waits to be resumed.
+      expect(cluster.transfers).toBe(0);
       await cluster.restart(restarted[at] as string);
       stops[at]?.();
     }
-    expect(cluster.transfers).toBe(0);
+    expect(restarted.at(-1)).toBe('n1');
     expect(await cluster.spreadAfter(25_000)).toEqual([0, 3, 3]);
     await cluster.world.settle(cluster.at('n1').rollingRestart({ restart, soakMs: 0 }));
     expect(await cluster.spreadAfter(25_000)).toEqual([2, 2, 2]);
