@@ -24,6 +24,8 @@ export interface JoinOptions {
   readonly signal: AbortSignal | undefined;
   /** Called after each round of the seeds, whether or not one has answered. */
   readonly onRound?: (() => void) | undefined;
+  /** False once the node has stopped or failed. Retries would then only keep its process alive until the timeout. */
+  readonly isOpen?: () => boolean;
 }
 
 /** Resolves to the number of seeds that answered. */
@@ -66,7 +68,7 @@ async function contactSeeds(options: JoinOptions, deadline: Deadline): Promise<C
       options.onRound?.();
     }
     if (signal?.aborted !== true && failure.retry === 'useless') throw failure;
-    if (deadline.leftMs <= retryMs) throw joinFailed(seeds, failure);
+    if (deadline.leftMs <= retryMs || options.isOpen?.() === false) throw joinFailed(seeds, failure);
     // A seed that was slow to fail is overloaded, and the nodes that it failed must not return together.
     const tookMs = clock.nowMs() - startedMs;
     await deadline.sleep(Math.max(retryMs, Math.min(jitter(tookMs / 8), deadline.leftMs / 4)));
@@ -103,7 +105,7 @@ async function connectToOne(options: JoinOptions, deadline: Deadline, patienceMs
     if (failures === null) return;
     const failure = mostUseful(failures);
     if (isRefusal(failure)) throw failure;
-    if (deadline.leftMs <= retryMs) throw joinFailed(seeds, failure);
+    if (deadline.leftMs <= retryMs || options.isOpen?.() === false) throw joinFailed(seeds, failure);
     await deadline.sleep(retryMs);
     deadline.check('MANAGER_JOIN_FAILED', failure);
   }

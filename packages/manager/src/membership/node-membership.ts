@@ -129,7 +129,7 @@ export class NodeMembership {
 
   /** Joins the gossip pool. Resolves to the number of seeds that answered, once the cluster knows the current address of this node. */
   async join(request: JoinRequest, onRound?: () => void): Promise<number> {
-    const { context, membership, messenger } = this.#options;
+    const { context, isOpen, membership, messenger } = this.#options;
     const { joinTimeoutMs: timeoutMs, joinRetryMs: retryMs, voters: replicas = [] } = context.config;
     const answered = await join({
       clock: context.clock,
@@ -139,6 +139,7 @@ export class NodeMembership {
       timeoutMs,
       retryMs,
       onRound,
+      isOpen,
       ...request,
     });
     await this.#introductions.settled();
