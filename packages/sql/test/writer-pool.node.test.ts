@@ -367,6 +367,20 @@ describe('during an endless write', () => {
     expect([await count(b), await afterKill(b)]).toEqual([2, 2]);
   });
 
+  it('the new writer reads the frames that another program has checkpointed', async () => {
+    const [a, b] = await shards(2);
+    await settled(b.flush());
+    for (let row = 0; row < 3; row++) await settled(insert(b, 'x'.repeat(5000)));
+    const other = new DatabaseFile(b.path);
+    other.exec('PRAGMA wal_checkpoint(PASSIVE)');
+    other.close();
+    await getStuck(a);
+    const image = await settled(b.take().then(bytesOf));
+    const c = await open('shard-2');
+    await settled(c.install(b.index, imageOf(image)));
+    expect([await count(c), await afterKill(b)]).toEqual([3, 3]);
+  });
+
   it('a neighbour moves and flushes while a dry run has the write lock of its file', async () => {
     const [a, b] = await shards(2);
     await settled(insert(b));

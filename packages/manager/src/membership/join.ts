@@ -24,7 +24,7 @@ export interface JoinOptions {
   readonly signal: AbortSignal | undefined;
   /** Called after each round of the seeds, whether or not one has answered. */
   readonly onRound?: (() => void) | undefined;
-  /** False once the node has stopped or failed. Retries would then only keep its process alive until the timeout. */
+  /** False once the node leaves, stops or fails. Retries would then only keep its process alive until the timeout. */
   readonly isOpen?: () => boolean;
 }
 

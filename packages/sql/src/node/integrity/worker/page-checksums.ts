@@ -93,6 +93,11 @@ export class PageChecksums {
     return this.#known.pageBytes;
   }
 
+  /** Of the last commit that they include. */
+  get appliedIndex(): number {
+    return this.#known.version.appliedIndex;
+  }
+
   committed(commit: Commit): void {
     this.#commit = commit;
   }

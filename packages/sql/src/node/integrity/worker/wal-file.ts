@@ -53,12 +53,13 @@ export class WalFile {
   }
 
   /**
-   * To be called instead of `committed` by a writer that continues the work of another thread. The stored checksums include a WAL that is
-   * fully checkpointed. It must not be read again, because any transaction may reset it, even one that is rolled back.
+   * To be called instead of `committed` by a writer that continues the work of another thread. A WAL that is fully checkpointed must not
+   * be read again, because any transaction may reset it, even one that is rolled back. The stored checksums include it, unless another
+   * program has run the checkpoint.
    */
   inherited(appliedIndex: number): void {
     const { frames, copied } = this.#readProgress();
-    if (copied < frames) this.committed(appliedIndex);
+    if (copied < frames || this.#checksums?.appliedIndex !== appliedIndex) this.committed(appliedIndex);
     else this.#frames = this.#framesAtCheckpoint = frames;
   }
 
