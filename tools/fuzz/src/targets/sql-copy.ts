@@ -1,7 +1,7 @@
 /** Replicas of the database. All apply the same log. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { closeSync, openSync, renameSync, rmSync } from 'node:fs';
+import { closeSync, copyFileSync, existsSync, openSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { packPlain, toPromise } from '@cluster/core';
 import type { QueryRows } from '@cluster/manager';
@@ -38,7 +38,7 @@ export function digestOf(path: string, { Reader }: SqlVersion = today): string {
 
 /** A replica that applies the log in batches, restarts, and restores from another replica's snapshot. */
 export class Copy {
-  readonly path: string;
+  path: string;
   readonly results: string[] = [];
   /** Whether it applies nothing for now. */
   isHeld = false;
@@ -96,8 +96,20 @@ export class Copy {
 
   restart(version = this.#version): void {
     this.close();
+    if (version !== this.#version) this.#moveFiles();
     this.#version = version;
     this.#engine = new version.SqlEngine(this.path);
+  }
+
+  /**
+   * A real upgrade starts a new process. In this one, the old SQLite library closes its connection only at a garbage collection. It does not
+   * see the locks of the new library, and deletes the WAL.
+   */
+  #moveFiles(): void {
+    const to = `${this.path}-upgraded`;
+    for (const suffix of ['', '-wal'])
+      if (existsSync(this.path + suffix)) copyFileSync(this.path + suffix, to + suffix);
+    this.path = to;
   }
 
   become(other: { readonly path: string }): void {
