@@ -1,6 +1,7 @@
 // The world `balancer-failover` sweeps strategies, affinity and the share of dead endpoints. These are the situations that it lacks.
+import { packPlain, unpackPlain } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
-import { type BalancerConfigInput, strategyNames } from '../src/index.ts';
+import { type BalancerConfigInput, BalancerCore, parseBalancerConfig, strategyNames } from '../src/index.ts';
 import { distribution, type Workbench, workbench } from './support/bench.ts';
 
 const named = (prefix: string, length: number): string[] => Array.from({ length }, (_, i) => `${prefix}${i}`);
@@ -170,5 +171,82 @@ describe('at the ejection cap', () => {
     await send(bench, 100, isFar);
     const { failed, tried } = await send(bench, 40, isFar);
     expect([failed, new Set(tried.filter(isFar)).size]).toEqual([0, 4]);
+  });
+});
+
+describe('locality-aware, when a location fails most requests without an error streak', () => {
+  const config = { strategy: 'locality-aware', datacenter: 'eu' } as const;
+
+  /** Four of five requests fail, so the endpoint is neither ejected nor marked as failing. */
+  function degrade({ fail, succeed }: Workbench, nodeId: string): void {
+    for (let i = 0; i < 10; i++) {
+      fail(nodeId, 4);
+      succeed(nodeId);
+    }
+  }
+
+  /** The endpoints of concurrent requests. */
+  function concurrent({ balancer }: Workbench, count: number): (string | undefined)[] {
+    const routes = Array.from({ length: count }, () => balancer.pick());
+    for (const route of routes) route?.done({ ok: null });
+    return routes.map((route) => route?.nodeId).toSorted((a = '', b = '') => a.localeCompare(b));
+  }
+
+  it.each([
+    ['fail as often', ['near0', 'far0', 'far1']],
+    ['have had no requests', ['near0']],
+  ])('the last local endpoint shares the traffic with remote ones that %s', (_, degraded) => {
+    const bench = datacenters(3, 2, config);
+    for (const nodeId of ['near1', 'near2']) bench.fail(nodeId, 5);
+    for (const nodeId of degraded) degrade(bench, nodeId);
+    expect(concurrent(bench, 3)).toEqual(['far0', 'far1', 'near0']);
+  });
+
+  it('the traffic returns when it recovers', () => {
+    const bench = datacenters(1, 2, config);
+    degrade(bench, 'near0');
+    distribution(bench.balancer, 60);
+    expect(distribution(bench.balancer, 30)).toEqual({ near0: 30 });
+  });
+
+  it('the traffic stays local if one local endpoint works, or if the remote ones are full', () => {
+    const bench = datacenters(2, 1, config);
+    degrade(bench, 'near0');
+    expect(concurrent(bench, 4)).not.toContain('far0');
+    degrade(bench, 'near1');
+    bench.balancer.report('far0', { utilization: 1 });
+    expect(concurrent(bench, 4)).not.toContain('far0');
+  });
+
+  it('a rack shares with its datacenter only', () => {
+    const bench = workbench([], { ...config, rack: 'r1' });
+    bench.balancer.setEndpoints([
+      { nodeId: 'rack', datacenter: 'eu', rack: 'r1' },
+      { nodeId: 'near', datacenter: 'eu', rack: 'r2' },
+      { nodeId: 'far', datacenter: 'us' },
+    ]);
+    degrade(bench, 'rack');
+    expect(concurrent(bench, 4)).toEqual(['near', 'near', 'rack', 'rack']);
+  });
+
+  it('a checkpoint of 0.8 replays without the spillover', () => {
+    const make = (): BalancerCore => new BalancerCore(parseBalancerConfig(config), 1);
+    const out = { observer: null, emit: () => undefined };
+    const core = make();
+    const endpoints = [
+      { nodeId: 'near', datacenter: 'eu' },
+      { nodeId: 'far', datacenter: 'us' },
+    ];
+    core.handle({ type: 'SET_ENDPOINTS', endpoints }, 0, out);
+    const state = unpackPlain(core.checkpoint()) as { table: { columns: { errorRate: number[] } } };
+    state.table.columns.errorRate[0] = 0.8;
+    const inFlightAfterTwoPicks = (checkpoint: object): number[] => {
+      const restored = make();
+      restored.restore(packPlain(checkpoint));
+      for (let picks = 0; picks < 2; picks++) restored.handle({ type: 'PICK' }, 0, out);
+      return Array.from(restored.endpoints(), ({ inFlight }) => inFlight);
+    };
+    expect(inFlightAfterTwoPicks(state)).toEqual([1, 1]);
+    expect(inFlightAfterTwoPicks({ ...state, spillsOnErrors: undefined })).toEqual([2, 0]);
   });
 });

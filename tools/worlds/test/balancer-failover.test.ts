@@ -7,6 +7,11 @@ const { failoverInvariants, failoverMutants, failoverWorldWith } = await bundled
 
 await describeSeeds('balancer-failover', 1, 150);
 
+// One local endpoint is left in service, and panic mode does not hold: no endpoint is marked, or a remote error rate is out of date.
+test.each([447663468, 447689883])('locality-aware spreads errors everywhere in seed %i', (seed) => {
+  expect(hunt(failoverWorldWith({}), { first: seed, last: seed })).toBeNull();
+});
+
 test.each([
   ['deadLookIdle', 'pick'],
   ['retriesUnnoticed', 'retry'],

@@ -34,9 +34,10 @@ import { PickReasons } from './pick-reason.ts';
 import { homeOf } from './rendezvous.ts';
 import { StatementCosts } from './statement-costs.ts';
 import { takeSubset } from './subset.ts';
-import { choose, lowest, SlotList, type PickView, rate } from './strategy.ts';
+import { choose, lowest, SlotList, type PickView, rate, type Strategy } from './strategy.ts';
 import { adaptive, derive } from './strategies/adaptive.ts';
 import { panicStrategy, strategies } from './strategies/index.ts';
+import { localityAwareIgnoringErrors } from './strategies/locality-aware.ts';
 
 type Out = Sink<BalancerEffect>;
 type Input<T extends BalancerInput['type']> = Extract<BalancerInput, { type: T }>;
@@ -69,6 +70,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   readonly #learning = new Learning();
   readonly #view: { -readonly [K in keyof PickView]: PickView[K] };
   #strategy: StrategyName;
+  /** False after restoring a checkpoint of 0.8 or earlier, so that those traces replay as they ran. */
+  #spillsOnErrors = true;
   #picks = 0;
   #turns = 0;
   #expiryArmed = false;
@@ -354,7 +357,13 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       return choose(panicStrategy(this.#strategy), this.#table, this.#among, this.#view);
     return this.#strategy === 'adaptive' && this.#costs.knows(this.#statement)
       ? this.#chooseByCosts(this.#among)
-      : choose(strategies[this.#strategy], this.#table, this.#among, this.#view);
+      : choose(this.#usualStrategy(), this.#table, this.#among, this.#view);
+  }
+
+  #usualStrategy(): Strategy {
+    return this.#strategy === 'locality-aware' && !this.#spillsOnErrors
+      ? localityAwareIgnoringErrors
+      : strategies[this.#strategy];
   }
 
   /** What a pick would choose now, and why. */
@@ -371,7 +380,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
         nodes: [],
       };
     const isPanic = this.#reason === 'panic';
-    const strategy = isPanic ? panicStrategy(this.#strategy) : strategies[this.#strategy];
+    const strategy = isPanic ? panicStrategy(this.#strategy) : this.#usualStrategy();
     const costs = rate(strategy, this.#table, this.#among, this.#view);
     // Ties go to the first: a random draw would change the next picks.
     const lowestNow = (): number => list[lowest(costs, count, { below: () => 1 })] as number;
@@ -902,6 +911,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       routes: this.#routes.checkpoint(),
       costs: this.#costs.checkpoint(),
       trial: this.#learning.checkpoint(),
+      spillsOnErrors: this.#spillsOnErrors,
     };
     return packPlain(state);
   }
@@ -920,6 +930,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#routes.restore(state.routes);
     if (state.costs !== undefined) this.#costs.restore(state.costs);
     if (state.trial !== undefined) this.#learning.restore(state.trial);
+    this.#spillsOnErrors = state.spillsOnErrors === true;
     this.#refreshModes();
   }
 }
@@ -938,4 +949,5 @@ interface CoreState {
   /** Absent in checkpoints of earlier versions. */
   readonly costs?: ReturnType<StatementCosts['checkpoint']>;
   readonly trial?: LearningCheckpoint;
+  readonly spillsOnErrors?: boolean;
 }

@@ -15,7 +15,7 @@
 import type { BalancerConfig } from '../config.ts';
 import { type EndpointTable, healthyMode, isDrained } from './endpoint-table.ts';
 import { faded, latencyMinMs } from './observations.ts';
-import type { SlotList } from './strategy.ts';
+import type { PickView, SlotList } from './strategy.ts';
 
 /** The weight of the newest response in an error rate, and the rate that counts as none. */
 const errorAlpha = 0.05;
@@ -34,6 +34,19 @@ const timeoutTimesMin = 1.5;
 const responseAlpha = 0.1;
 /** After an outage, an endpoint has this long to recover, plus the longest ejection. Then its sessions move. */
 const recoveryMaxMs = 600_000;
+
+function errorRateOf({ columns }: EndpointTable, slot: number, intervalMs: number, nowMs: number): number {
+  return faded(columns.errorRate[slot] as number, columns.errorAtMs[slot] as number, 0, intervalMs, nowMs);
+}
+
+/** Whether the endpoint's error rate is too high for it to get the traffic of the others, whether or not it is marked as failing. */
+export function mostlyFails(table: EndpointTable, slot: number, { config, nowMs }: PickView): boolean {
+  // The rate only decays, so most calls end at the first comparison.
+  return (
+    (table.columns.errorRate[slot] as number) > panicErrorRate &&
+    errorRateOf(table, slot, config.ejection.intervalMs, nowMs) > panicErrorRate
+  );
+}
 
 /** All its state is in the columns of the table. */
 export class Failover {
@@ -250,8 +263,7 @@ export class Failover {
   }
 
   #errorRate(slot: number, nowMs: number): number {
-    const { errorRate, errorAtMs } = this.#table.columns;
-    return faded(errorRate[slot] as number, errorAtMs[slot] as number, 0, this.#config.intervalMs, nowMs);
+    return errorRateOf(this.#table, slot, this.#config.intervalMs, nowMs);
   }
 
   #unretried(slot: number, nowMs: number): number {
