@@ -31,6 +31,7 @@ import {
   readAnswer,
 } from './store/wire.ts';
 import type { LeaseTimings } from './timings.ts';
+import { Waker } from './waker.ts';
 
 /** Ports and settings of {@link Coordination}. */
 export interface CoordinationOptions {
@@ -88,6 +89,7 @@ export class Coordination {
   readonly fencing: FencingFloor;
   readonly #options: CoordinationOptions;
   readonly #onceExpiry: OnceExpiry;
+  readonly #waker: Waker;
   readonly #stopping = new AbortController();
   #timer: TimerHandle | null = null;
   /** How many heartbeats were relayed through other nodes, which are chosen round-robin. */
@@ -104,6 +106,7 @@ export class Coordination {
     };
     const options = { ...given, logger: guardedLogger(given.logger), onBug };
     this.#options = options;
+    this.#waker = new Waker(options);
     const { clock, logger, nodeId } = options;
     const controlStore = new RestoreGuard(
       options.controlStore,
@@ -171,7 +174,7 @@ export class Coordination {
 
   /** Call when a peer connects, to tell it that coordination is in use. */
   met(node: string): void {
-    if (this.#inUse) this.#wake(node);
+    if (this.#inUse) this.#waker.wake(node);
   }
 
   /**
@@ -238,6 +241,7 @@ export class Coordination {
   stop(): void {
     this.#stopping.abort();
     this.#timer?.cancel();
+    this.#waker.stop();
     this.leases.stop();
     this.#onceExpiry.stop();
     this.fencing.stop();
@@ -299,12 +303,7 @@ export class Coordination {
   #wakeAll(): void {
     if (this.#hasWokenAll) return;
     this.#hasWokenAll = true;
-    for (const node of this.#options.others()) this.#wake(node);
-  }
-
-  #wake(node: string): void {
-    const { ask, timings } = this.#options;
-    ask(node, encodeQuestion({ type: 'wake' }), timings.callMs, () => undefined);
+    for (const node of this.#options.others()) this.#waker.wake(node);
   }
 
   #versionOf(node: string, done: Done<number>): void {

@@ -190,7 +190,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
       }),
   );
   messenger.onPeer(({ up, peer }) => {
-    if (up) coordination.met(peer);
+    if (up && !peer.startsWith('client/')) coordination.met(peer);
   });
   input.isolation.onIsolationChanged(() => coordination.leaderChanged());
   let discarding = Promise.resolve();

@@ -1,0 +1,72 @@
+/**
+ * Tells other nodes that coordination is in use. A node that makes no call of its own reads the control store only after that, so the
+ * message is retried until it is acknowledged: without it, the node would never learn of a revoked certificate.
+ */
+import type { Clock, TimerHandle } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
+import type { Ask } from './store/member-store.ts';
+import { encodeQuestion } from './store/wire.ts';
+import type { LeaseTimings } from './timings.ts';
+
+export interface WakerOptions {
+  readonly clock: Clock;
+  readonly timings: LeaseTimings;
+  readonly ask: Ask;
+  /** Other nodes that are alive. */
+  readonly others: () => readonly string[];
+}
+
+interface Delivery {
+  retries: number;
+  /** The retries in a row at which the node was not alive. */
+  absences: number;
+  timer: TimerHandle | null;
+}
+
+const doublingsMax = 4;
+/** Gossip may lag behind a connection. A node that is away for longer has lost its connections, and is woken at the next one. */
+const absencesMax = 8;
+
+export class Waker {
+  readonly #options: WakerOptions;
+  readonly #pending = new Map<string, Delivery>();
+  #isStopped = false;
+
+  constructor(options: WakerOptions) {
+    this.#options = options;
+  }
+
+  wake(node: string): void {
+    if (this.#isStopped) return;
+    this.#pending.get(node)?.timer?.cancel();
+    const delivery: Delivery = { retries: 0, absences: 0, timer: null };
+    this.#pending.set(node, delivery);
+    this.#send(node, delivery);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const { timer } of this.#pending.values()) timer?.cancel();
+    this.#pending.clear();
+  }
+
+  #send(node: string, delivery: Delivery): void {
+    const { ask, timings } = this.#options;
+    ask(node, encodeQuestion({ type: 'wake' }), timings.callMs, (outcome) => {
+      if (this.#pending.get(node) !== delivery) return;
+      if (outcome.ok || outcome.error.retry === 'useless') this.#pending.delete(node);
+      else this.#retryLater(node, delivery);
+    });
+  }
+
+  #retryLater(node: string, delivery: Delivery): void {
+    const { clock, others, timings } = this.#options;
+    const pauseMs = backoffMs(timings.heartbeatMs, Math.min(delivery.retries++, doublingsMax));
+    delivery.timer = clock.setTimer(pauseMs, () => {
+      delivery.absences = others().includes(node) ? 0 : delivery.absences + 1;
+      if (delivery.absences === 0) this.#send(node, delivery);
+      else if (delivery.absences < absencesMax) this.#retryLater(node, delivery);
+      else this.#pending.delete(node);
+    });
+  }
+}
