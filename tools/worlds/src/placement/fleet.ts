@@ -28,6 +28,8 @@ export class Fleet extends Deployment {
   readonly shortOfSpace = new Set<Machine>();
   /** Its list of `voters` omits it, so it has no Raft log. */
   gateway: Machine | null = null;
+  /** Seeds that have not started yet. A node that lists only itself stays alone if the others form the cluster before it listens. */
+  laterHosts: readonly Machine[] = [];
   /** They stay in every `join` list. A recovered directory remembers no peers, so the first host to start would have no seed. */
   recoveredHosts: readonly Machine[] = [];
   /** Whether a host completes a batch of a shard; null: every host does. */
@@ -93,7 +95,7 @@ export class Fleet extends Deployment {
     const seeds =
       machine === gateway
         ? [...this.machines.values()].filter((one) => one !== gateway)
-        : [...new Set([...this.hosts, ...this.recoveredHosts])];
+        : [...new Set([...this.hosts, ...this.recoveredHosts, ...this.laterHosts])];
     const isPlacing = replicas !== 'all' && machine !== gateway && !this.oldHosts.has(machine);
     return {
       ...options,

@@ -23,10 +23,15 @@ export function mostlyOnLearners({ groups, observer, prng }: Fleet): number {
   return prng.shuffle([...groups]).toSorted((a, b) => shared(a) - shared(b))[0] as number;
 }
 
-/** Starts new machines until so many hosts run. All are added first, because a host joins those that exist when it starts. */
+/** Starts new machines until so many hosts run. A host lists those that have started before it, and the very first one lists all. */
 export function provide(fleet: Fleet, hosts: number): void {
   const length = Math.min(hostsMax, hosts) - fleet.hosts.length;
-  for (const machine of Array.from({ length }, () => fleet.add({}))) machine.start();
+  const added = Array.from({ length }, () => fleet.add({}));
+  for (const machine of added) {
+    fleet.laterHosts = fleet.hosts.length === 0 ? added : [];
+    machine.start();
+  }
+  fleet.laterHosts = [];
 }
 
 /** Retries `removeNode()` until it succeeds. */
