@@ -269,7 +269,7 @@ export class Coordination {
 
   /** Coordination is in use from now on, in the whole cluster. Runs once. */
   #begin(): void {
-    const { clock, timings } = this.#options;
+    const { clock, mayServe, others, timings } = this.#options;
     this.#inUse = true;
     let heartbeats = 0;
     // A node that was woken by another does not notify its peers, because that node notifies all of them.
@@ -278,6 +278,8 @@ export class Coordination {
       if (this.#stopping.signal.aborted) return;
       this.#timer = clock.setTimer(timings.heartbeatMs, tick);
       this.#updateElection();
+      // The node that began may have crashed before it reached all others, and it has skipped those that were suspected.
+      if (heartbeats > 0) this.#waker.cover(mayServe() ? others() : []);
       // Only a read shows that the control store has been replaced. A watch does not.
       if (++heartbeats % heartbeatsPerRead === 0) this.controlStore.read([], () => undefined);
     };

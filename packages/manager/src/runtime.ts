@@ -2,7 +2,7 @@
  * The composition root. It creates what exists for the whole lifetime of a manager, wires the features to the open components at the
  * start, and stops them again. Each feature imports only those below it, and none imports this file.
  */
-import { ClusterError, formatAddress } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
 import { withStandardNames } from '@cluster/core/support';
 import { coordinationSettings } from '@cluster/leases';
 import { ManagerMetrics } from './base/metrics.ts';
@@ -204,7 +204,6 @@ export class Runtime {
             resolve: environment.seedsOf ?? (async () => join),
             joinCluster: (seeds) => this.join({ seeds, signal: undefined }),
             contact: (seeds, signal) => this.#started().components.membership.join(seeds, signal),
-            ownAddress: () => formatAddress(this.#started().components.membership.address),
             knowsVoters: () => this.#started().knownVoters.all().length > 0,
             knowsOthers: () =>
               this.lifecycle.isOpen &&

@@ -11,11 +11,9 @@ export interface SeedSearchOptions {
   readonly join: readonly string[];
   /** Turns the configured entries into addresses. */
   readonly resolve: (join: readonly string[]) => Promise<readonly string[]>;
-  /** Resolves to the number of seeds that answered. */
-  readonly joinCluster: (seeds: readonly string[]) => Promise<number>;
+  readonly joinCluster: (seeds: readonly string[]) => Promise<unknown>;
   /** Like `joinCluster`, for a node that is a member already: one round of gossip, without lifecycle events. */
-  readonly contact: (seeds: readonly string[], signal: AbortSignal) => Promise<number>;
-  readonly ownAddress: () => string;
+  readonly contact: (seeds: readonly string[], signal: AbortSignal) => Promise<unknown>;
   readonly knowsOthers: () => boolean;
   readonly knowsVoters: () => boolean;
   /** An attempt is over. `isAlone`: the only address that answered is that of this node. */
@@ -38,7 +36,7 @@ export class SeedSearch {
     this.#options = options;
   }
 
-  /** What was tried, and why it failed; null once another node is known. */
+  /** What was tried, and why it failed; null once the cluster is found. */
   get problem(): string | null {
     return this.#problem;
   }
@@ -67,49 +65,37 @@ export class SeedSearch {
 
   /** @returns whether the search is over. */
   async #search(): Promise<boolean> {
-    const { join, joinCluster, knowsOthers, knowsVoters, onAttempt, onRefused, resolve } = this.#options;
-    if (knowsOthers()) return this.#searchAsMember();
-    this.#hasAsked = true;
+    const { join, knowsOthers, onAttempt, onRefused } = this.#options;
+    const { signal } = this.#stopping;
     try {
-      const seeds = await resolve(join);
-      const answered = await joinCluster(seeds);
+      await this.#askSeeds();
+      if (signal.aborted) return true;
       this.#problem = knowsOthers() ? null : `only this node answers at ${join.join(', ')}`;
       onAttempt(!knowsOthers());
-      return knowsOthers() && (knowsVoters() || this.#isEnough(seeds, answered));
+      return knowsOthers();
     } catch (error) {
+      if (signal.aborted) return true;
       const failure = asClusterError(error, 'MANAGER_JOIN_FAILED');
       if (failure.code !== 'MANAGER_JOIN_IN_PROGRESS') onAttempt(false);
-      this.#problem = `${join.join(', ')}: ${failure.message}`;
-      if (failure.retry !== 'useless' || this.#stopping.signal.aborted) return false;
+      this.#problem = this.#knowsCluster() ? null : `${join.join(', ')}: ${failure.message}`;
+      if (failure.retry !== 'useless') return this.#knowsCluster();
       onRefused(failure);
       return true;
     }
   }
 
-  /** Seeds that are gone for good are no problem for a node that knows the voters, so it tries them only once. */
-  async #searchAsMember(): Promise<boolean> {
-    const { knowsVoters, onAttempt } = this.#options;
-    const { signal } = this.#stopping;
-    this.#problem = null;
-    const hasReachedSeed = this.#hasAsked && knowsVoters() ? false : await this.#contactSeeds(signal);
+  /** Resolves if a seed has answered, or if there is no need for one. Seeds may be gone for good, so a member of a cluster asks only once. */
+  async #askSeeds(): Promise<void> {
+    const { contact, join, joinCluster, knowsOthers, resolve } = this.#options;
+    if (this.#hasAsked && this.#knowsCluster()) return;
     this.#hasAsked = true;
-    if (signal.aborted) return true;
-    onAttempt(false);
-    return hasReachedSeed || knowsVoters();
+    const isMember = knowsOthers();
+    if (this.#knowsCluster()) this.#problem = null;
+    const seeds = await resolve(join);
+    await (isMember ? contact(seeds, this.#stopping.signal) : joinCluster(seeds));
   }
 
-  async #contactSeeds(signal: AbortSignal): Promise<boolean> {
-    const { contact, join, resolve } = this.#options;
-    try {
-      const seeds = await resolve(join);
-      return !signal.aborted && this.#isEnough(seeds, await contact(seeds, signal));
-    } catch {
-      return false;
-    }
-  }
-
-  /** Whether a seed other than this node has answered, or there is none. */
-  #isEnough(seeds: readonly string[], answered: number): boolean {
-    return answered >= Math.min(seeds.length, seeds.includes(this.#options.ownAddress()) ? 2 : 1);
+  #knowsCluster(): boolean {
+    return this.#options.knowsOthers() && this.#options.knowsVoters();
   }
 }
