@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { buildCluster } from '../src/cluster/build.ts';
+import type { Procedure } from '../src/cluster/procedures.ts';
 
 const { drawBasicPlan, runCluster } = await buildCluster();
 
@@ -17,6 +18,20 @@ test.each([
 ])("the README's form keeps every invariant in seed %i", async (seed, incident) => {
   const { world } = await runCluster(seed);
   expect([world.broke, world.counters.get(incident)]).toEqual([null, 1]);
+});
+
+test('a reset of the control store completes although a voter has left for good', async () => {
+  const retireVoter: Procedure = async ({ deployment }) => deployment.members[0]?.shutDown();
+  const { world } = await runCluster(612, false, {
+    ...drawBasicPlan(612),
+    form: 'listed',
+    nodes: 3,
+    voters: 3,
+    leaveQuorumWaitMs: 0,
+    workloads: ['statements', 'locks'],
+    rounds: [{ actions: [retireVoter, 'resetControlStore'], test: null }],
+  });
+  expect([world.broke, world.counters.get('replaceLostVoter')]).toEqual([null, 1]);
 });
 
 test('a seed runs the same way each time', async () => {

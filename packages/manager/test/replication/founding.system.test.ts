@@ -58,6 +58,46 @@ test('a reset of a grown cluster founds one control store, once every voter has 
   expect(await runs(cluster, 'monday')).toEqual([true, false, false]);
 });
 
+/** n1 has left, the other voters have reset the control store, and the spare n4 has become a voter since. */
+async function resetWithoutVoter() {
+  const cluster = new SimulatedCluster(...names, 'n4');
+  const config = { voters: { expect: 3, replaceAfterMs: 10_000 }, join: cluster.seeds(...names) };
+  await cluster.startAll(names, config);
+  await cluster.untilReady(...names);
+  await cluster.start('n4', config);
+  expect(await once(cluster, 'n1', 'monday')).toBe(true);
+  await cluster.leave('n1');
+  stopAndDeleteControlStore(cluster, 'n2', 'n3');
+  for (const name of ['n2', 'n3']) await cluster.start(name);
+  await cluster.until('n4 is a voter', () => cluster.voters('n2').includes('n4'));
+  // n1 may have the last replica, so no timeout removes it.
+  await cluster.world.pass(30_000);
+  expect(cluster.voters('n2')).toBe('n1,n2,n3,n4');
+  expect((await cluster.failing('n2'))['records']).toContain('not founded until n1 can report');
+  return { cluster, config };
+}
+
+test('a reset waits for a voter that has left, until a node with its ID starts on an empty directory', async () => {
+  const { cluster, config } = await resetWithoutVoter();
+  cluster.wipe('n1');
+  await cluster.start('n1', { ...config, bootstrap: 'never' });
+  await cluster.untilReady(...names, 'n4');
+  expect(await runs(cluster, 'monday')).toEqual([true, false, false]);
+  await cluster.until('three voters remain', () => cluster.voters('n2').split(',').length === 3);
+});
+
+test('a voter that has missed a reset keeps its replica, and the health check asks for another reset', async () => {
+  const { cluster } = await resetWithoutVoter();
+  await cluster.start('n1');
+  expect(await once(cluster, 'n2', 'monday')).toBe('MANAGER_LEASE_TIMEOUT');
+  expect((await cluster.failing('n2'))['records']).toContain('reset the control store');
+
+  stopAndDeleteControlStore(cluster, ...names, 'n4');
+  for (const name of [...names, 'n4']) await cluster.start(name);
+  await cluster.untilReady(...names, 'n4');
+  expect(await runs(cluster, 'monday')).toEqual([true, false, false]);
+});
+
 test('the first voter does not found a second control store when only its replica is deleted', async () => {
   const cluster = await grown();
   expect(await once(cluster, 'n1', 'monday')).toBe(true);

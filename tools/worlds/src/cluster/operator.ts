@@ -128,6 +128,13 @@ export class Operator {
     return this.deployment.members.filter(({ name }) => nodes.some(({ id, votes }) => votes && id === name));
   }
 
+  /** The voters that have been stopped for good, but not replaced yet. */
+  lostVotersIn({ nodes }: ClusterStatus): readonly Machine[] {
+    return [...this.deployment.machines.values()].filter(
+      ({ isEnabled, name }) => !isEnabled && nodes.some(({ id, votes }) => votes && id === name),
+    );
+  }
+
   /** Waits until the status shows every running node as ready, and tolerance of so many failures. Null if that does not happen soon. */
   whenReady(tolerated = 0): Promise<ClusterStatus | null> {
     return this.until(15_000, async () => {

@@ -64,6 +64,34 @@ const enableCoordination: Procedure = async (operator) => {
   deployment.coordination = 'used';
 };
 
+/**
+ * The reset waits for a voter that is gone for good. Once the health check names it, a node with its ID starts on an empty disk.
+ * The other voters may be ready meanwhile, so only a read of the control store shows that the reset is complete.
+ */
+async function replaceLostVoters(
+  operator: Operator,
+  voters: readonly Machine[],
+  lost: readonly Machine[],
+): Promise<void> {
+  operator.deployment.world.perform({ type: 'calm' });
+  await operator.expect(invariants.recovers, 90_000, async () => {
+    const voter = pick(operator.prng, voters);
+    if ((await voter.call((manager) => manager.leases.holder('job'), 3000)).ok) return null;
+    const report = await voter.call((manager) => manager.healthCheck());
+    const detail = report.ok
+      ? report.value.checks.find(({ name }) => name === 'records')?.detail
+      : report.error;
+    const named = /control store is not founded until (.*?) can report/.exec(detail ?? '')?.[1]?.split(', ');
+    for (const machine of lost.filter(({ isEnabled, name }) => !isEnabled && named?.includes(name))) {
+      operator.did('replaceLostVoter', machine.name);
+      machine.wipe();
+      operator.start(machine);
+    }
+    await operator.repair();
+    return `the control store does not respond after its reset, and ${voter.name} says: ${detail}`;
+  });
+}
+
 const resetControlStore: Procedure = async (operator) => {
   const { clients, deployment } = operator;
   if (deployment.coordination === 'off') return;
@@ -82,6 +110,7 @@ const resetControlStore: Procedure = async (operator) => {
     );
   const status = await operator.whenReady();
   const voters = status === null ? [] : operator.votersIn(status);
+  const lost = status === null ? [] : operator.lostVotersIn(status);
   const bystander = deployment.members.find((machine) => !voters.includes(machine))?.process;
   if (deployment.workloads.includes('locks'))
     await bystander?.call(() => clients.locks.hold(bystander, 5000));
@@ -97,7 +126,9 @@ const resetControlStore: Procedure = async (operator) => {
   }
   clients.isActive = true;
   await startApart(operator, voters);
-  if (voters.length === deployment.members.length || !deployment.workloads.includes('distributed')) return;
+  const haveAllStopped = voters.length === deployment.members.length;
+  if (lost.length > 0) await replaceLostVoters(operator, voters, lost);
+  if (haveAllStopped || !deployment.workloads.includes('distributed')) return;
   // Until its lease ends, a node that has kept running prepares transactions that only the old store could decide.
   await operator.settle();
   deployment.disturb();
