@@ -20,8 +20,12 @@ test.each([
   expect([world.broke, world.counters.get(incident)]).toEqual([null, 1]);
 });
 
+const retireVoter: Procedure = async (operator) => {
+  const status = await operator.whenReady(1);
+  if (status !== null) await operator.votersIn(status)[0]?.shutDown();
+};
+
 test('a reset of the control store completes although a voter has left for good', async () => {
-  const retireVoter: Procedure = async ({ deployment }) => deployment.members[0]?.shutDown();
   const { world } = await runCluster(612, false, {
     ...drawBasicPlan(612),
     form: 'listed',
@@ -32,6 +36,20 @@ test('a reset of the control store completes although a voter has left for good'
     rounds: [{ actions: [retireVoter, 'resetControlStore'], test: null }],
   });
   expect([world.broke, world.counters.get('replaceLostVoter')]).toEqual([null, 1]);
+});
+
+test('an empty cluster is bootstrapped although a voter of the old one has left for good', async () => {
+  const { world } = await runCluster(612, false, {
+    ...drawBasicPlan(612),
+    form: 'expect',
+    nodes: 3,
+    voters: 3,
+    replaceAfterMs: 60_000,
+    leaveQuorumWaitMs: 0,
+    workloads: ['statements'],
+    rounds: [{ actions: [retireVoter, 'bootstrapAgain'], test: null }],
+  });
+  expect([world.broke, world.counters.get('bootstrapAgain')]).toEqual([null, 1]);
 });
 
 test('a seed runs the same way each time', async () => {

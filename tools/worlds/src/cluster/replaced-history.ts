@@ -139,7 +139,10 @@ const bootstrapAgain: Procedure = async (operator) => {
   const pool = await openPool(operator);
   const status = await operator.whenReady();
   if (status === null) return;
-  const [replicas, voters] = [replicasIn(operator, status), operator.votersIn(status)];
+  const [running, lost] = [operator.votersIn(status), operator.lostVotersIn(status)];
+  // A bootstrap needs all expected voters, so those that have left start again too.
+  const voters = [...running, ...lost];
+  const replicas = [...replicasIn(operator, status), ...lost];
   await clients.dropPositions();
   operator.did('bootstrapAgain', namesOf(voters).join());
   deployment.expectsErrors = true;
@@ -150,7 +153,11 @@ const bootstrapAgain: Procedure = async (operator) => {
   for (const machine of replicas) machine.wipe();
   await operator.wait(leaseTtlMs);
   if (deployment.hasAutopilot || voters.length === 1)
-    for (const voter of voters) await reconfigure(operator, 'remove', voter);
+    for (const voter of running) await reconfigure(operator, 'remove', voter);
+  // A spare that has never met such a voter does not wait for it, and rejects its removal.
+  for (const { name } of lost)
+    for (const spare of deployment.members)
+      await spare.call((manager) => manager.removeNode(name, { timeoutMs: 1000 }));
   // The spares would also wait for the voters of any other cluster that they have met.
   const strangers = namesOf([...deployment.machines.values()].filter(({ isStranger }) => isStranger));
   const remaining = new Set(strangers);
