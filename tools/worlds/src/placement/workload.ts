@@ -270,7 +270,13 @@ export class Workload {
           (other) =>
             other !== write && other.endedMs >= beganMs && other.groups.some((one) => groups.includes(one)),
         );
-      const isUnplaced = this.#fleet.replicas === 'all' && unplacedCodes.has(String(codeOf(error)));
+      // Only a placed shard forwards `read()` and `barrier()`. Otherwise they need a local replica.
+      const lacksReplica =
+        kind === 'staleRead' &&
+        codeOf(error) === 'MANAGER_NOT_VOTER' &&
+        groups.some((group) => !this.#fleet.observer.votersOf(group).includes(caller.name));
+      const isUnplaced =
+        this.#fleet.replicas === 'all' && (lacksReplica || unplacedCodes.has(String(codeOf(error))));
       if (this.#fleet.wasCalmSince(beganMs) && !caller.isStopping && !isConflict && !isUnplaced)
         world.fail(invariants.callsSucceed, `${what.trim()}: ${errorText(error)}`);
       throw error;
