@@ -30,8 +30,12 @@ const absencesMax = 8;
 /** A node without coordination refuses every time. Releases before 0.5 also do so while they start. */
 const refusalsMax = 8;
 
-const isRefusal = ({ code, remoteCode = code }: ClusterError & { readonly remoteCode?: string }): boolean =>
-  remoteCode === 'TRANSPORT_UNKNOWN_TYPE' || remoteCode === 'MANAGER_MESSAGE_REFUSED';
+const isRefusal = ({
+  code,
+  remoteCode = code,
+  retry,
+}: ClusterError & { readonly remoteCode?: string }): boolean =>
+  retry === 'useless' || remoteCode === 'TRANSPORT_UNKNOWN_TYPE' || remoteCode === 'MANAGER_MESSAGE_REFUSED';
 
 export class Waker {
   readonly #options: WakerOptions;

@@ -36,7 +36,7 @@ export class SeedSearch {
     this.#options = options;
   }
 
-  /** What was tried, and why it failed; null once the cluster is found. */
+  /** What was tried, and why it failed; null once another node is known, unless a seed has refused this one. */
   get problem(): string | null {
     return this.#problem;
   }
@@ -67,6 +67,7 @@ export class SeedSearch {
   async #search(): Promise<boolean> {
     const { join, knowsOthers, onAttempt, onRefused } = this.#options;
     const { signal } = this.#stopping;
+    const wasInCluster = this.#knowsCluster();
     try {
       await this.#askSeeds();
       if (signal.aborted) return true;
@@ -77,8 +78,9 @@ export class SeedSearch {
       if (signal.aborted) return true;
       const failure = asClusterError(error, 'MANAGER_JOIN_FAILED');
       if (failure.code !== 'MANAGER_JOIN_IN_PROGRESS') onAttempt(false);
-      this.#problem = this.#knowsCluster() ? null : `${join.join(', ')}: ${failure.message}`;
-      if (failure.retry !== 'useless') return this.#knowsCluster();
+      const isRefused = failure.retry === 'useless' && !wasInCluster;
+      this.#problem = knowsOthers() && !isRefused ? null : `${join.join(', ')}: ${failure.message}`;
+      if (!isRefused) return this.#knowsCluster();
       onRefused(failure);
       return true;
     }
@@ -87,10 +89,10 @@ export class SeedSearch {
   /** Resolves if a seed has answered, or if there is no need for one. Seeds may be gone for good, so a member of a cluster asks only once. */
   async #askSeeds(): Promise<void> {
     const { contact, join, joinCluster, knowsOthers, resolve } = this.#options;
+    const isMember = knowsOthers();
+    if (isMember) this.#problem = null;
     if (this.#hasAsked && this.#knowsCluster()) return;
     this.#hasAsked = true;
-    const isMember = knowsOthers();
-    if (this.#knowsCluster()) this.#problem = null;
     const seeds = await resolve(join);
     await (isMember ? contact(seeds, this.#stopping.signal) : joinCluster(seeds));
   }

@@ -23,7 +23,7 @@ it('a node that a new node contacts during its start still joins its own seeds',
 
 it('nodes that each list the one before them form a cluster, although the first starts last', async () => {
   const cluster = new SimulatedCluster('a', 'b', 'c');
-  await cluster.start('b', { voters, join: cluster.seeds('a') });
+  await cluster.start('b', { voters, join: cluster.seeds('a', 'b') });
   await cluster.start('c', { voters, join: cluster.seeds('b') });
   await cluster.world.pass(60_000);
   await cluster.start('a', { voters });
