@@ -48,6 +48,7 @@ import { watchStatelessVoters } from './coordination/stateless-voters.ts';
 import { decodeClaim } from './bootstrap/log-claim.ts';
 import { openLocalLogs } from './bootstrap/open-local-logs.ts';
 import { replaceableQuorum } from './bootstrap/replaceable-quorum.ts';
+import { ownMembers } from './bootstrap/own-members.ts';
 import { acknowledgedBytes, MeasuredPaths, pathProber, trainOver } from './health/paths.ts';
 import { openQuorum } from './quorum/open-quorum.ts';
 import { applicationChannels } from './replication/application-channel-adapter.ts';
@@ -296,7 +297,7 @@ async function openNode(
       if (change.type === 'Overflow') directory.learnAll(membership.members());
       else directory.learn(change);
     });
-    announceAddresses(transport, membership, clock);
+    announceAddresses(transport, membership, clock, (alive) => ownMembers(nodeId, alive));
     throwIfAborted(signal);
 
     // The Raft groups run before the balancer exists.

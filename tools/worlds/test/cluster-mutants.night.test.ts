@@ -1,4 +1,4 @@
-// Two regression seeds are replayed, and each search begins at the same seed.
+// Regression seeds are replayed, and each search begins at the same seed.
 // @module-tag fixed-seeds
 import { expect, test } from 'vitest';
 import { buildCluster } from '../src/cluster/build.ts';
@@ -15,6 +15,11 @@ test('seed 30342: a node that discards its log does not use the provisional cont
 
 test('seed 41299: calls back off while the Raft logs of all voters have failed', async () => {
   expect((await fixed.runCluster(41_299)).world.broke).toBeNull();
+});
+
+test('seed 447661132: a client does not write to a staging cluster that has joined its own', async () => {
+  const { world } = await fixed.runCluster(447_661_132);
+  expect([world.broke, world.counters.get('restoreStaging')]).toEqual([null, 1]);
 });
 
 test.each(Object.entries(clusterMutants))(

@@ -1,23 +1,23 @@
 /** Connects both ends of the address announcements to the transport. */
 import type { Clock } from '@cluster/core';
 import type { Transport } from '@cluster/transport';
-import type { MembershipPort } from './ports.ts';
+import type { MembershipPort, MemberView } from './ports.ts';
 import { AddressAnnouncer, AddressFollower } from './node-addresses.ts';
 import { tagNames } from './node-info.ts';
 import { controlTypeIds } from '../messaging/control-messages.ts';
 import type { MemberDirectory } from './directory.ts';
 
-/** At a node. */
+/** At a node. @param select picks the members of this node's cluster from the live ones. */
 export function announceAddresses(
   transport: Pick<Transport, 'handle' | 'onEvent' | 'post'>,
   membership: Pick<MembershipPort, 'members' | 'onEvent'>,
   clock: Clock,
+  select: (alive: readonly MemberView[]) => readonly MemberView[],
 ): void {
   const addresses = (): ReadonlyMap<string, string> =>
     new Map(
-      membership
-        .members()
-        .filter(({ state, tags }) => state === 'Alive' && tags[tagNames.transport] !== undefined)
+      select(membership.members().filter(({ state }) => state === 'Alive'))
+        .filter(({ tags }) => tags[tagNames.transport] !== undefined)
         .map(({ id, tags }) => [id, tags[tagNames.transport] ?? '']),
     );
   const announcer = new AddressAnnouncer({
