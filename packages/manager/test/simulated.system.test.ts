@@ -52,6 +52,19 @@ it('a simulated node holds quorum while it is on the majority side', async () =>
   expect(held()).toEqual([true, true, false]);
 });
 
+it('a removed voter is ready as a gateway, without the partition quorum, while it reaches the voters', async () => {
+  const { world, managers } = await cluster({ quorum: {} });
+  const [first, , removed] = managers;
+  await world.pass(2000);
+  await world.settle(first.removeNode('n3'));
+  await world.pass(9000);
+  expect(removed.quorum?.holdsQuorum).toBe(false);
+  expect(await world.settle(removed.healthCheck())).toMatchObject({ ready: true });
+  world.partition([['n1', 'n2'], ['n3']]);
+  await world.pass(20_000);
+  expect(await world.settle(removed.healthCheck())).toMatchObject({ ready: false });
+});
+
 it('datacenter names are enough for sessions to follow their callers, and for gossip to wait longer', async () => {
   // Few heartbeats, so that a minute passes quickly.
   const raft = { heartbeatMs: 400, electionTimeoutMinMs: 1200, electionTimeoutMaxMs: 2000 };

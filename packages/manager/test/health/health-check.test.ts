@@ -111,6 +111,17 @@ it.each([
   expect(assess({ log: { ...log, status: { ...status, standing } }, quorum })).toMatchObject({ ready });
 });
 
+it.each([
+  ['a gateway', ['n2', 'n3', 'n4'], 'joining', true],
+  ['a gateway that has stood down', ['n2', 'n3', 'n4'], 'downed', false],
+  ['a voter without a replica', ['n1', 'n2', 'n3'], 'joining', false],
+  ['a node that knows no voters', [], 'joining', false],
+] as const)('readiness without the partition quorum: %s', (_, voters, partition, ready) => {
+  const quorum = { holdsQuorum: false, partition, missing: [] };
+  expect(assess({ log: null, needsLog: false, voters }).ready).toBe(true);
+  expect(assess({ log: null, needsLog: false, voters, quorum }).ready).toBe(ready);
+});
+
 describe('a node is ready', () => {
   it('when nothing blocks its work', () => {
     expect(assess()).toMatchObject({ status: 'healthy', ready: true, reasons: [], nodeId: 'n1' });

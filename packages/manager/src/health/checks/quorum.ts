@@ -76,12 +76,14 @@ export function isolationChecks({ isConnected, log, members, nodeId, voters }: Q
   return failure('quorum', detail, false);
 }
 
-export function partitionChecks({ log, quorum }: QuorumInput): HealthCheck[] {
+export function partitionChecks({ log, nodeId, quorum, voters }: QuorumInput): HealthCheck[] {
   if (quorum === null) return [];
   const { holdsQuorum, partition, missing } = quorum;
   const absent = missing.length === 0 ? '' : `, without ${missing.join(', ')}`;
   const detail = `${holdsQuorum ? 'holds quorum' : 'does not hold quorum'} (${partition}${absent})`;
-  // A learner is not on the roster, so it never holds quorum.
-  const isRequired = log?.status.standing !== 'learner' || partition !== 'joining';
+  // Learners and gateways are not on the roster, so they never hold quorum.
+  const isGateway = log === null && voters.length > 0 && !voters.includes(nodeId);
+  const isNonVoter = isGateway || log?.status.standing === 'learner';
+  const isRequired = !isNonVoter || partition !== 'joining';
   return [{ name: 'partition', ok: holdsQuorum, detail, isRequired }];
 }
