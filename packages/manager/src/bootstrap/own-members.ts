@@ -20,9 +20,9 @@ export function ownMembers<M extends Member>(nodeId: string, alive: readonly M[]
   if (own.type === 'fenced') return alive;
   const working = logIdOf(own) === null ? alive.map(claimOf).filter(({ type }) => type === 'kept') : [own];
   const logIds = new Set(working.flatMap((claim) => logIdOf(claim) ?? []));
-  if (logIds.size === 0) return alive;
-  // A gateway that sees two clusters names the voters of neither. It forwards the calls to its own.
-  const logId = logIds.size === 1 ? [...logIds][0] : undefined;
+  // Gossip does not tell a gateway which of two working clusters is its own, and a client forgets the nodes that are left out.
+  if (logIds.size !== 1) return alive;
+  const [logId] = logIds;
   return alive.filter((member) => {
     const claim = claimOf(member);
     return (

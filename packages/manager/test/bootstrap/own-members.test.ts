@@ -24,7 +24,7 @@ it.each([
   ['all nodes while the cluster forms', { a: 'd', b: 'd', c: 'o' }, 'a,b,c'],
   ['all nodes when it is fenced', { a: 'f2', b: 'd1', c: 'f2' }, 'a,b,c'],
   ['the working cluster as a gateway', { a: 'n', b: 'd1', c: 'f2' }, 'a,b'],
-  ['neither of two working clusters as a gateway', { a: 'n', b: 'd1', c: 'd2', d: 'n' }, 'a,d'],
+  ['both of two working clusters as a gateway', { a: 'n', b: 'd1', c: 'd2', d: 'n' }, 'a,b,c,d'],
 ])('a node announces %s', (_what, claims, expected) => {
   expect(announced(claims)).toBe(expected);
 });
