@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { stat } from 'node:fs/promises';
 import { request } from 'node:http';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { ClusterNetworkManager } from '../../src/node.ts';
 import { startNode, TestCluster } from '../test-cluster.ts';
 
@@ -47,6 +47,8 @@ describe('the admin HTTP server', () => {
       admin: { bind: '127.0.0.1:0' },
     });
     port = node.adminAddress?.port ?? 0;
+    // start() does not wait for the first leader election.
+    await vi.waitUntil(async () => (await node.healthCheck()).ready, { timeout: 120_000 });
   });
   afterAll(() => cluster.stop());
 
