@@ -4,11 +4,16 @@
  */
 export { brokenConstraint } from '@cluster/core';
 export { applyTransactionEntry, participant, transactionRefused } from '@cluster/transactions';
-export { ClusterError, type ClusterErrorCode } from './cluster-error.ts';
-export { managerConfigSchema, parseManagerConfig } from './config.ts';
-export { managerError, managerErrors } from './errors.ts';
-export { eventText } from './events/event-text.ts';
-export { ClusterMetadata } from './membership/cluster-metadata.ts';
-export { clientKinds, clusterMessageSchema, messageKinds, messageSchemas } from './messaging/messages.ts';
-export type * from './public-types.ts';
+export { ClusterError, type ClusterErrorCode } from './base/cluster-error.ts';
+export { managerConfigSchema, parseManagerConfig } from './base/config.ts';
+export { managerError, managerErrors } from './base/errors.ts';
+export { eventText } from './operations/events/event-text.ts';
+export { ClusterMetadata } from './network/membership/cluster-metadata.ts';
+export {
+  clientKinds,
+  clusterMessageSchema,
+  messageKinds,
+  messageSchemas,
+} from './network/messaging/messages.ts';
+export type * from './wiring/public-types.ts';
 export * from './legacy/deprecated.ts';

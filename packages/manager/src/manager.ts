@@ -24,59 +24,59 @@ import {
   withNumbers,
   withRowsAs,
 } from '@cluster/transactions/database';
-import { calls, certificateName } from './arguments.ts';
+import { calls, certificateName } from './network/arguments.ts';
 import type { AllMetrics } from './base/metrics.ts';
-import type { ChangeOptions } from './changes/change-feed.ts';
-import { isWildcard, splitAddress } from './config.ts';
-import { queryDeadline } from './context.ts';
-import { LeaseAccess } from './coordination/lease-access.ts';
-import type { RevocationsComponent } from './coordination/ports.ts';
-import { attachDatabases } from './database-hosts.ts';
-import type { Environment } from './environment.ts';
-import { controlStoreMissing, managerError } from './errors.ts';
-import { allMetrics, type HealthSummary } from './health/all-metrics.ts';
-import type { ClusterStatus } from './health/cluster-status.ts';
-import type { HealthReport } from './health/health-check.ts';
-import type { Survival } from './health/survival.ts';
-import type { Lifecycle } from './lifecycle/lifecycle.ts';
-import { ClusterMetadata } from './membership/cluster-metadata.ts';
-import { tagNames } from './membership/node-info.ts';
+import type { ChangeOptions } from './data/changes/change-feed.ts';
+import { isWildcard, splitAddress } from './base/config.ts';
+import { queryDeadline } from './base/context.ts';
+import { LeaseAccess } from './replication/coordination/lease-access.ts';
+import type { RevocationsComponent } from './replication/coordination/ports.ts';
+import { attachDatabases } from './wiring/database-hosts.ts';
+import type { Environment } from './wiring/environment.ts';
+import { controlStoreMissing, managerError } from './base/errors.ts';
+import { allMetrics, type HealthSummary } from './operations/health/all-metrics.ts';
+import type { ClusterStatus } from './operations/health/cluster-status.ts';
+import type { HealthReport } from './operations/health/health-check.ts';
+import type { Survival } from './operations/health/survival.ts';
+import type { Lifecycle } from './operations/lifecycle/lifecycle.ts';
+import { ClusterMetadata } from './network/membership/cluster-metadata.ts';
+import { tagNames } from './network/membership/node-info.ts';
 import {
   type BroadcastOutcome,
   type MessageHandler,
   noOptions,
   type SendMessageOptions,
-} from './messaging/dispatcher.ts';
-import type { ClusterMessage, ClusterMessageInput, MessageKind } from './messaging/messages.ts';
-import { openEnvelope } from './messaging/query-envelope.ts';
+} from './network/messaging/dispatcher.ts';
+import type { ClusterMessage, ClusterMessageInput, MessageKind } from './network/messaging/messages.ts';
+import { openEnvelope } from './network/messaging/query-envelope.ts';
 import type {
   ProposeOptions,
   ProposeResult,
   QueryOptions,
   ReadOptions,
   RouteOptions,
-} from './queries/options.ts';
-import type { Route } from './queries/ports.ts';
-import { notForBroadcast, SiblingOptions } from './sibling-options.ts';
-import type { SqlStreams } from './transactions/sql-streams.ts';
-import { endingPromptly } from './queries/reads/row-iterator.ts';
-import type { RowsOptions } from './queries/reads/row-streams.ts';
+} from './data/queries/options.ts';
+import type { Route } from './data/queries/ports.ts';
+import { notForBroadcast, SiblingOptions } from './base/sibling-options.ts';
+import type { SqlStreams } from './data/transactions/sql-streams.ts';
+import { endingPromptly } from './data/queries/reads/row-iterator.ts';
+import type { RowsOptions } from './data/queries/reads/row-streams.ts';
 import { ShardResolver, unknownShard } from './replication/shard-resolver.ts';
-import type { QuorumView } from './quorum/ports.ts';
+import type { QuorumView } from './replication/quorum/ports.ts';
 import type { RaftChannel } from './replication/application-channel-adapter.ts';
-import type { ShardRecoveryOptions, ShardRecoveryPlan } from './shard-recovery/recovery-plan.ts';
-import type { BackupOptions } from './backup/backup.ts';
+import type { ShardRecoveryOptions, ShardRecoveryPlan } from './recovery/shard-recovery/recovery-plan.ts';
+import type { BackupOptions } from './recovery/backup/backup.ts';
 import type { ShardInfo } from './replication/catalogue/catalogue.ts';
 import { mainGroup } from './replication/durable-state.ts';
-import type { Leadership } from './leadership/leadership.ts';
-import { checkRestartOptions, type RollingRestartOptions } from './restart/service.ts';
-import { Runtime } from './runtime.ts';
-import type { NodeSessions } from './sessions/node-sessions.ts';
-import { SessionAccess } from './sessions/session-access.ts';
-import { CallSpans } from './tracing/call-spans.ts';
-import { RejectedCalls } from './tracing/rejected-calls.ts';
-import { statementSpan, withNodeId } from './tracing/statement-span.ts';
-import { callSpan, inSpan, type Span, type SpanAttributes, type Tracing } from './tracing/tracing.ts';
+import type { Leadership } from './replication/leadership/leadership.ts';
+import { checkRestartOptions, type RollingRestartOptions } from './operations/restart/service.ts';
+import { Runtime } from './wiring/runtime.ts';
+import type { NodeSessions } from './data/sessions/node-sessions.ts';
+import { SessionAccess } from './data/sessions/session-access.ts';
+import { CallSpans } from './network/tracing/call-spans.ts';
+import { RejectedCalls } from './network/tracing/rejected-calls.ts';
+import { statementSpan, withNodeId } from './network/tracing/statement-span.ts';
+import { callSpan, inSpan, type Span, type SpanAttributes, type Tracing } from './network/tracing/tracing.ts';
 import type {
   ClusterEvent,
   LifecycleState,
@@ -84,7 +84,7 @@ import type {
   PathMatrix,
   Priority,
   RoutingStrategy,
-} from './types.ts';
+} from './base/types.ts';
 
 /** The frequent calls record their errors themselves, at no cost when they succeed. The last three are only parts of other calls. */
 const unwatched = ['query', 'read', 'rows', 'propose', 'sendMessage', 'forClient', 'forShard', 'assertOpen'];

@@ -1,5 +1,5 @@
 /** @packageDocumentation The manager on Node: `ClusterNetworkManager.create()`, `ClusterClient.connect()`. */
-export { ClusterError, type ClusterErrorCode } from './cluster-error.ts';
+export { ClusterError, type ClusterErrorCode } from './base/cluster-error.ts';
 export { askRunning, queryRunning, restartRunning, type RestartCalls } from './node/admin-client.ts';
 export { ClusterClient, type ConnectOptions } from './node/connect.ts';
 export {
@@ -8,7 +8,7 @@ export {
   type CreatePorts,
   type SimpleCreateOptions,
 } from './node/create.ts';
-export type { BackupOptions } from './backup/backup.ts';
+export type { BackupOptions } from './recovery/backup/backup.ts';
 export { backupOfRunning, type RunningBackupOptions, writeBackupFile } from './node/backup-file.ts';
 export { engineDatabase, type EngineDatabaseOptions, type QueryEngine } from './node/engine-database.ts';
 export type { EngineRequest, EngineResult } from './node/engine-codec.ts';
@@ -29,5 +29,5 @@ export {
   type SettingsSources,
 } from './node/gathered-settings.ts';
 export { completeAddress } from './node/short-addresses.ts';
-export type { ClusterMetadata } from './membership/cluster-metadata.ts';
-export type * from './public-types.ts';
+export type { ClusterMetadata } from './network/membership/cluster-metadata.ts';
+export type * from './wiring/public-types.ts';

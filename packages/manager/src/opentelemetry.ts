@@ -8,9 +8,9 @@ import {
   SpanStatusCode,
   trace,
 } from '@opentelemetry/api';
-import type { Tracing } from './tracing/tracing.ts';
+import type { Tracing } from './network/tracing/tracing.ts';
 
-export type { Span, SpanAttributes, Tracing } from './tracing/tracing.ts';
+export type { Span, SpanAttributes, Tracing } from './network/tracing/tracing.ts';
 
 /** What the spans contain. */
 export interface OpenTelemetryOptions {

@@ -20,10 +20,10 @@ import type { AsyncContext } from '@cluster/sessions';
 import { diskIncarnations, diskKeys, diskPeers, Swim } from '@cluster/swim';
 import type { StateMachine } from '@cluster/transactions';
 import { Transport } from '@cluster/transport';
-import type { NodePorts } from './node-ports.ts';
-import { composeNode } from './open-node.ts';
-import { checkSections } from './config-sections.ts';
-import { SimulatedStreams } from './messaging/simulated-streams.ts';
+import type { NodePorts } from './wiring/node-ports.ts';
+import { composeNode } from './wiring/open-node.ts';
+import { checkSections } from './wiring/config-sections.ts';
+import { SimulatedStreams } from './network/messaging/simulated-streams.ts';
 import {
   checkDatabases,
   type DatabasesInput,
@@ -34,11 +34,11 @@ import {
   type ShardsSetting,
 } from './replication/databases.ts';
 import { inMemoryDirectory } from './replication/open-in-memory.ts';
-import { parseManagerConfig } from './config.ts';
+import { parseManagerConfig } from './base/config.ts';
 import type { ManagerConfigInput } from './generated/options.ts';
 import { PortableManager } from './manager.ts';
-import type { Tracing } from './tracing/tracing.ts';
-import type { ReplicaMap } from './types.ts';
+import type { Tracing } from './network/tracing/tracing.ts';
+import type { ReplicaMap } from './base/types.ts';
 
 /** The ports of a process in a simulated world: `NodePorts` of `@cluster/sim`. */
 export interface SimulatedPorts {

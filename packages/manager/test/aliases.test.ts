@@ -1,8 +1,8 @@
 import { describeConfig, silentLogger } from '@cluster/core';
 import { coordinationSettings } from '@cluster/leases';
 import { describe, expect, it } from 'vitest';
-import { checkSections } from '../src/config-sections.ts';
-import { type ManagerConfig, managerConfigSchema, parseManagerConfig } from '../src/config.ts';
+import { checkSections } from '../src/wiring/config-sections.ts';
+import { type ManagerConfig, managerConfigSchema, parseManagerConfig } from '../src/base/config.ts';
 import type { ManagerConfigInput } from '../src/generated/options.ts';
 import { settings } from '../src/node/gathered-settings.ts';
 

@@ -3,8 +3,8 @@ import { type Clock, type ClusterError, type Done, silentLogger } from '@cluster
 import { complete } from '@cluster/core/support';
 import { decode, encode, failure } from '@cluster/sim/testing';
 import type { Database, SessionMark, SqlValue, StateMachine } from '@cluster/transactions';
-import type { BalancerComponent, PickRequest } from '../src/queries/ports.ts';
-import type { ByteHandler, MessengerComponent } from '../src/messaging/ports.ts';
+import type { BalancerComponent, PickRequest } from '../src/data/queries/ports.ts';
+import type { ByteHandler, MessengerComponent } from '../src/network/messaging/ports.ts';
 import type {
   Committed,
   CompleteLog,
@@ -19,9 +19,9 @@ import type {
   MemberView,
   MetadataComponent,
   MetadataView,
-} from '../src/membership/ports.ts';
+} from '../src/network/membership/ports.ts';
 import { completeStatus } from '../src/replication/complete-status.ts';
-import type { PathsComponent } from '../src/health/ports.ts';
+import type { PathsComponent } from '../src/operations/health/ports.ts';
 import {
   LeadershipTransfers,
   type LeadershipTransfersOptions,

@@ -2,16 +2,16 @@
 import { onAbort } from '@cluster/core/support';
 import { failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
-import type { MessengerComponent } from '../src/messaging/ports.ts';
+import type { MessengerComponent } from '../src/network/messaging/ports.ts';
 import { BurstLimiter } from '../src/base/burst-limiter.ts';
-import { completeMembership } from '../src/complete-components.ts';
-import { ConnectPacer } from '../src/health/connect-pacer.ts';
-import { Growth } from '../src/health/growth.ts';
-import { connectDelayMs, datagramsAmong, nodesToMeasure } from '../src/health/measured-peers.ts';
-import { surveyPace } from '../src/health/survey-pace.ts';
-import { join } from '../src/membership/join.ts';
-import { MessageCodec } from '../src/messaging/codec.ts';
-import { Dispatcher } from '../src/messaging/dispatcher.ts';
+import { completeMembership } from '../src/wiring/complete-components.ts';
+import { ConnectPacer } from '../src/operations/health/connect-pacer.ts';
+import { Growth } from '../src/operations/health/growth.ts';
+import { connectDelayMs, datagramsAmong, nodesToMeasure } from '../src/operations/health/measured-peers.ts';
+import { surveyPace } from '../src/operations/health/survey-pace.ts';
+import { join } from '../src/network/membership/join.ts';
+import { MessageCodec } from '../src/network/messaging/codec.ts';
+import { Dispatcher } from '../src/network/messaging/dispatcher.ts';
 import { FakeMembership, FakeMessenger, member } from './fakes.ts';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${100 + i}`);

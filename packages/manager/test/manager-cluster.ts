@@ -7,16 +7,19 @@ import { MetricsRegistry, noRecording, RingRecorder, silentLogger, Tracer } from
 import { type ControlStore, type EtcdStore, MemoryStore, type News } from '@cluster/leases';
 import { CountingClock, failure } from '@cluster/sim/testing';
 import type { Participant } from '@cluster/transactions';
-import { completeMembership } from '../src/complete-components.ts';
-import { openCoordination, type OpenCoordinationInput } from '../src/coordination/open-coordination.ts';
+import { completeMembership } from '../src/wiring/complete-components.ts';
+import {
+  openCoordination,
+  type OpenCoordinationInput,
+} from '../src/replication/coordination/open-coordination.ts';
 import type { CompleteLog } from '../src/replication/ports.ts';
-import type { MemberView } from '../src/membership/ports.ts';
-import type { SendOptions } from '../src/messaging/ports.ts';
-import { parseManagerConfig } from '../src/config.ts';
-import { managerError } from '../src/errors.ts';
+import type { MemberView } from '../src/network/membership/ports.ts';
+import type { SendOptions } from '../src/network/messaging/ports.ts';
+import { parseManagerConfig } from '../src/base/config.ts';
+import { managerError } from '../src/base/errors.ts';
 import type { ManagerConfigInput } from '../src/generated/options.ts';
 import { PortableManager } from '../src/manager.ts';
-import type { ClusterEvent } from '../src/types.ts';
+import type { ClusterEvent } from '../src/base/types.ts';
 import { FakeBalancer, FakeMembership, FakeMessenger, FakePaths, member } from './fakes.ts';
 
 interface Message {

@@ -2,18 +2,18 @@ import { type ClusterError, describeConfig, MetricsRegistry, silentLogger } from
 import { decode, encode, failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import { afterEach, describe, expect, it } from 'vitest';
 import { PortableClient } from '../src/client/client.ts';
-import type { ByteHandler } from '../src/messaging/ports.ts';
-import type { Components } from '../src/components.ts';
-import type { Demand, PickRequest } from '../src/queries/ports.ts';
-import type { MemberView } from '../src/membership/ports.ts';
-import { managerConfigSchema, parseManagerConfig } from '../src/config.ts';
+import type { ByteHandler } from '../src/network/messaging/ports.ts';
+import type { Components } from '../src/wiring/components.ts';
+import type { Demand, PickRequest } from '../src/data/queries/ports.ts';
+import type { MemberView } from '../src/network/membership/ports.ts';
+import { managerConfigSchema, parseManagerConfig } from '../src/base/config.ts';
 import type { ManagerConfigInput } from '../src/generated/options.ts';
 import type { NodeInfo, RoutingChange } from '../src/index.ts';
 import { PortableManager } from '../src/manager.ts';
-import { MessageCodec } from '../src/messaging/codec.ts';
-import { Dispatcher } from '../src/messaging/dispatcher.ts';
-import { controlMessages, controlTypeIds } from '../src/messaging/control-messages.ts';
-import { type ClusterMessageInput, messageTypeIds } from '../src/messaging/messages.ts';
+import { MessageCodec } from '../src/network/messaging/codec.ts';
+import { Dispatcher } from '../src/network/messaging/dispatcher.ts';
+import { controlMessages, controlTypeIds } from '../src/network/messaging/control-messages.ts';
+import { type ClusterMessageInput, messageTypeIds } from '../src/network/messaging/messages.ts';
 import {
   FakeBalancer,
   FakeDatabase,

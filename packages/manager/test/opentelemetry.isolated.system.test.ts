@@ -11,7 +11,7 @@ import { KvDatabase } from '@cluster/transactions/testing';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { ClusterNetworkManager } from '../src/node.ts';
 import { openTelemetry } from '../src/opentelemetry.ts';
-import { statementSpan } from '../src/tracing/statement-span.ts';
+import { statementSpan } from '../src/network/tracing/statement-span.ts';
 
 const exporter = new InMemorySpanExporter();
 const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });

@@ -6,7 +6,7 @@ import { KvDatabase } from '@cluster/transactions/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterEvent } from '../src/index.ts';
 import type { ClusterClient, ClusterNetworkManager } from '../src/node.ts';
-import type { RestartProgress } from '../src/types.ts';
+import type { RestartProgress } from '../src/base/types.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const ids = ['a', 'b', 'c'];

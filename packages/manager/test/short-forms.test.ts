@@ -4,7 +4,7 @@ import { KvDatabase } from '@cluster/transactions/testing';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { PortableManager } from '../src/manager.ts';
 import { simulatedManager } from '../src/simulated.ts';
-import type { NodeInfo } from '../src/types.ts';
+import type { NodeInfo } from '../src/base/types.ts';
 
 let world: World;
 let a: PortableManager, b: PortableManager, c: PortableManager;

@@ -2,11 +2,11 @@
 import { MetricsRegistry } from '@cluster/core';
 import { Transport } from '@cluster/transport';
 import { PortableClient } from '../src/client/client.ts';
-import { MemberDirectory } from '../src/membership/directory.ts';
-import type { MessengerComponent } from '../src/messaging/ports.ts';
-import { SimulatedStreams } from '../src/messaging/simulated-streams.ts';
-import { messengerComponent } from '../src/messaging/transport-adapter.ts';
-import { codecHashes } from '../src/open-node.ts';
+import { MemberDirectory } from '../src/network/membership/directory.ts';
+import type { MessengerComponent } from '../src/network/messaging/ports.ts';
+import { SimulatedStreams } from '../src/network/messaging/simulated-streams.ts';
+import { messengerComponent } from '../src/network/messaging/transport-adapter.ts';
+import { codecHashes } from '../src/wiring/open-node.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 
 class Client extends PortableClient {

@@ -9,7 +9,7 @@ import { describe, expect, test } from 'vitest';
 import { ClusterClient, ClusterNetworkManager } from '../src/node.ts';
 import { FakeMessenger } from './fakes.ts';
 import { ManagerCluster } from './manager-cluster.ts';
-import { samplePlan } from './shard-recovery/sample-plan.ts';
+import { samplePlan } from './recovery/shard-recovery/sample-plan.ts';
 
 type Call<T> = (target: T, options: { readonly signal: AbortSignal }) => unknown;
 /** A call, and one with a wrong argument, if it takes any. */

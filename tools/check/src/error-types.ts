@@ -33,7 +33,9 @@ export const errorTypes: GeneratedFolder = {
 };
 
 async function codesOf(root: string, name: string): Promise<readonly string[]> {
-  const files = ['error-codes.ts', 'errors.ts'].map((one) => join(root, 'packages', name, 'src', one));
+  const files = ['error-codes.ts', 'errors.ts', 'base/errors.ts'].map((one) =>
+    join(root, 'packages', name, 'src', one),
+  );
   const list = files.find((one) => existsSync(one)) as string;
   const module = (await import(pathToFileURL(list).href)) as Readonly<Record<string, object>>;
   return Object.keys(module[`${name}Errors`] as object);

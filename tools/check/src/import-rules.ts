@@ -72,22 +72,22 @@ const isSource = (place: Place): boolean => place.path.startsWith('src/');
 const inNodeBinding = (place: Place): boolean => /^src\/node(\.ts$|\/)/.test(place.path);
 /** Files of the manager that bind a protocol package, besides `*-adapter.ts`, `open-*.ts` and `node/`. */
 const managerAdapters = new Set([
-  'config-sections.ts',
-  'coordination/control-store-group.ts',
-  'health/paths.ts',
-  'health/relays.ts',
-  'membership/announce-addresses.ts',
-  'membership/directory.ts',
-  'messaging/loopback.ts',
-  'messaging/record-codec.ts',
-  'messaging/simulated-streams.ts',
-  'node-ports.ts',
-  'quorum/agreed-roster.ts',
-  'quorum/lease-state-machine.ts',
+  'network/membership/announce-addresses.ts',
+  'network/membership/directory.ts',
+  'network/messaging/loopback.ts',
+  'network/messaging/record-codec.ts',
+  'network/messaging/simulated-streams.ts',
+  'operations/health/paths.ts',
+  'operations/health/relays.ts',
+  'replication/coordination/control-store-group.ts',
   'replication/disk-problems.ts',
+  'replication/quorum/agreed-roster.ts',
+  'replication/quorum/lease-state-machine.ts',
   'replication/raft-channel.ts',
   'replication/raft-groups.ts',
   'simulated.ts',
+  'wiring/config-sections.ts',
+  'wiring/node-ports.ts',
 ]);
 /** Whether a file of the manager may import the five protocol packages. The others use ports. */
 const joinsSiblings = ({ path }: Place): boolean =>

@@ -1,43 +1,35 @@
 /** The features of the manager, lowest first. A feature imports only those before it, so no import points back up. */
 const layers: readonly (readonly string[])[] = [
-  [
-    'base/',
-    'generated/',
-    'cluster-error.ts',
-    'config.ts',
-    'context.ts',
-    'deadline.ts',
-    'defaults.ts',
-    'errors.ts',
-    'types.ts',
-  ],
-  ['messaging/'],
-  ['arguments.ts', 'sibling-options.ts', 'tracing/'],
-  ['membership/'],
+  ['base/', 'generated/'],
+  ['network/messaging/'],
+  ['network/arguments.ts', 'network/tracing/'],
+  ['network/membership/'],
   ['replication/'],
-  ['leadership/'],
-  ['divergence/'],
-  ['backup/'],
-  ['coordination/'],
-  ['shard-recovery/'],
-  ['quorum/'],
-  ['bootstrap/'],
-  ['removals/'],
-  ['placement/', 'reconfiguration/', 'voters/'],
-  ['changes/'],
-  ['queries/'],
-  ['transactions/'],
-  ['sessions/'],
-  ['restart/'],
-  ['leave/'],
-  ['lifecycle/'],
-  ['events/'],
-  ['health/'],
+  ['replication/leadership/'],
+  ['replication/divergence/'],
+  ['replication/coordination/'],
+  ['replication/quorum/'],
+  ['recovery/backup/'],
+  ['recovery/shard-recovery/'],
+  ['topology/bootstrap/'],
+  ['topology/removals/'],
+  ['topology/placement/', 'topology/reconfiguration/', 'topology/voters/'],
+  ['data/changes/'],
+  ['data/queries/'],
+  ['data/transactions/'],
+  ['data/sessions/'],
+  ['operations/restart/'],
+  ['operations/leave/'],
+  ['operations/lifecycle/'],
+  ['operations/events/'],
+  ['operations/health/'],
   ['client/'],
+  ['wiring/'],
 ];
 
-/** The composition root, the facade and the entry points are above all features. @param path relative to `src/`. */
+/** The facade and the entry points are above all features. @param path relative to `src/`. */
 export function managerLayerOf(path: string): number {
-  const layer = layers.findIndex((names) => names.some((name) => path.startsWith(name)));
+  // The last match, because a feature inside another's directory is above that one.
+  const layer = layers.findLastIndex((names) => names.some((name) => path.startsWith(name)));
   return layer < 0 ? layers.length : layer;
 }

@@ -24,10 +24,13 @@ interface Setting {
 }
 
 const file = 'options.ts';
+const configFiles = ['src/config.ts', 'src/base/config.ts'];
 
 export function optionTypes(root: string): readonly GeneratedFolder[] {
   return workspacePackages(root)
-    .filter(({ kind, folder }) => kind === 'packages' && existsSync(join(folder, 'src/config.ts')))
+    .filter(
+      ({ kind, folder }) => kind === 'packages' && configFiles.some((path) => existsSync(join(folder, path))),
+    )
     .map(({ name, folder }) => ({
       folder: `packages/${name}/src/generated`,
       extension: file,

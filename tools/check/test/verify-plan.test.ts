@@ -4,8 +4,8 @@ import { changedPackages, planVerify, verifyCpuSeconds } from '../src/verify-pla
 const tenth = verifyCpuSeconds / 10;
 const costs: Readonly<Record<string, number>> = {
   'packages/raft/test/election.test.ts': 1,
-  'packages/manager/test/placement/plan.test.ts': 2,
-  'packages/manager/test/placement/planner.system.test.ts': 3 * tenth,
+  'packages/manager/test/topology/placement/plan.test.ts': 2,
+  'packages/manager/test/topology/placement/planner.system.test.ts': 3 * tenth,
   'packages/manager/test/sessions.system.test.ts': 1,
   'packages/manager/test/many.night.test.ts': 6 * tenth,
   'packages/sql/test/values.test.ts': 1,
@@ -20,12 +20,12 @@ const plan = (files: string[], affected: string[]) =>
 describe('verify', () => {
   it('runs the fast tests of a package and its dependants, then the cheapest system tests of the feature', () => {
     const affected = ['packages/manager', 'packages/sql', 'tools/e2e', 'tools/worlds'];
-    expect(plan(['packages/manager/src/placement/deletion/deletions.ts'], affected)).toEqual({
+    expect(plan(['packages/manager/src/topology/placement/deletion/deletions.ts'], affected)).toEqual({
       files: [
-        'packages/manager/test/placement/plan.test.ts',
+        'packages/manager/test/topology/placement/plan.test.ts',
         'packages/sql/test/values.test.ts',
         'tools/worlds/test/placement-seeds.system.test.ts',
-        'packages/manager/test/placement/planner.system.test.ts',
+        'packages/manager/test/topology/placement/planner.system.test.ts',
         'packages/manager/test/sessions.system.test.ts',
       ],
       shifted: [],

@@ -4,8 +4,8 @@
  */
 import type { Clock } from '@cluster/core';
 import { FairQueue, onAbort, Shares } from '@cluster/core/support';
-import type { Deadline } from '../deadline.ts';
-import type { ManagerErrorCode } from '../errors.ts';
+import type { Deadline } from './deadline.ts';
+import type { ManagerErrorCode } from './errors.ts';
 
 export class WaitQueue<T> {
   readonly #clock: Clock;

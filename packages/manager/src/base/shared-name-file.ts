@@ -4,7 +4,7 @@
  * under which 0.8 finds it after a downgrade.
  */
 import { type Disk, plainEqual, toPromise } from '@cluster/core';
-import { codeOf } from '../errors.ts';
+import { codeOf } from './errors.ts';
 import { readStateFile, replaceStateFile, reservedPrefix } from './state-file.ts';
 
 /** More than any of our files has. */

@@ -1,9 +1,9 @@
 /** A client's copy of the shard catalogue. */
-import type { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
-import { controlMessages } from '../messaging/control-messages.ts';
-import { tryControl } from '../messaging/peer-support.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
+import type { Deadline } from '../base/deadline.ts';
+import { managerError } from '../base/errors.ts';
+import { controlMessages } from '../network/messaging/control-messages.ts';
+import { tryControl } from '../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../network/messaging/ports.ts';
 import type { Catalogue, CatalogueSource } from '../replication/catalogue/catalogue.ts';
 
 const pauseMs = 100;

@@ -1,12 +1,12 @@
 /** A client's path to one database: its default one, or that of a Raft group. Leaders, client sessions and log indexes are per group. */
 import type { Clock } from '@cluster/core';
-import { requestControl } from '../messaging/control.ts';
-import { controlMessages } from '../messaging/control-messages.ts';
-import { inGroup, requestQuery } from '../messaging/group-calls.ts';
-import { tryControl } from '../messaging/peer-support.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
-import type { OwnWrites, OwnWritesByGroup, ReadNeeds } from '../queries/own-writes.ts';
-import { type RemotePort, RemoteQueries } from '../queries/writes/remote.ts';
+import { requestControl } from '../network/messaging/control.ts';
+import { controlMessages } from '../network/messaging/control-messages.ts';
+import { inGroup, requestQuery } from '../network/messaging/group-calls.ts';
+import { tryControl } from '../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../network/messaging/ports.ts';
+import type { OwnWrites, OwnWritesByGroup, ReadNeeds } from '../data/queries/own-writes.ts';
+import { type RemotePort, RemoteQueries } from '../data/queries/writes/remote.ts';
 import { Failover } from '../replication/failover.ts';
 import { remoteRelease } from '../replication/proposals/result-release.ts';
 import type { ClientReads, ReadPath } from './client-reads.ts';

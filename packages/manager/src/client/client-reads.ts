@@ -3,15 +3,15 @@ import { type Clock, ClusterError, type Logger, MetricsRegistry } from '@cluster
 import type { QueryResult } from '@cluster/transactions';
 import { ManagerMetrics, type MetricValues } from '../base/metrics.ts';
 import { type Permits, SharedSemaphore } from '../base/semaphore.ts';
-import type { Deadline } from '../deadline.ts';
-import { type BalancerSettings, clientBalancer } from '../queries/balancer-adapter.ts';
-import { databaseError } from '../queries/database-error.ts';
-import type { BalancerPort } from '../queries/ports.ts';
-import { type ReadRequest, ReadRouter } from '../queries/reads/read-router.ts';
-import type { RemotePort } from '../queries/writes/remote.ts';
-import { ReplicaChoice, type RouteRequest } from '../queries/reads/replica-choice.ts';
-import { RetryBudget } from '../queries/reads/retry-budget.ts';
-import { type Classifier, classifyStatement } from '../queries/statement.ts';
+import type { Deadline } from '../base/deadline.ts';
+import { type BalancerSettings, clientBalancer } from '../data/queries/balancer-adapter.ts';
+import { databaseError } from '../data/queries/database-error.ts';
+import type { BalancerPort } from '../data/queries/ports.ts';
+import { type ReadRequest, ReadRouter } from '../data/queries/reads/read-router.ts';
+import type { RemotePort } from '../data/queries/writes/remote.ts';
+import { ReplicaChoice, type RouteRequest } from '../data/queries/reads/replica-choice.ts';
+import { RetryBudget } from '../data/queries/reads/retry-budget.ts';
+import { type Classifier, classifyStatement } from '../data/queries/statement.ts';
 import type { ClientTargets } from './client-targets.ts';
 import { ClusterView, type ClusterViewOptions } from './cluster-view.ts';
 

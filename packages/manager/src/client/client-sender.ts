@@ -15,10 +15,10 @@ import {
   type SessionRequest,
   slotOf,
 } from '@cluster/sessions';
-import type { SendOptions } from '../messaging/ports.ts';
-import { Deadline } from '../deadline.ts';
-import { asClusterError, managerError, stoppedMeanwhile } from '../errors.ts';
-import { typeOf } from '../messaging/message-type.ts';
+import type { SendOptions } from '../network/messaging/ports.ts';
+import { Deadline } from '../base/deadline.ts';
+import { asClusterError, managerError, stoppedMeanwhile } from '../base/errors.ts';
+import { typeOf } from '../network/messaging/message-type.ts';
 import { Semaphore } from '../base/semaphore.ts';
 
 export interface ClientSenderOptions {

@@ -3,9 +3,9 @@
  * the node that gets a call forwards it.
  */
 import type { Clock } from '@cluster/core';
-import { controlMessages } from '../messaging/control-messages.ts';
-import { tryControl } from '../messaging/peer-support.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
+import { controlMessages } from '../network/messaging/control-messages.ts';
+import { tryControl } from '../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../network/messaging/ports.ts';
 import type { Targets } from '../replication/failover.ts';
 import type { ClusterView } from './cluster-view.ts';
 

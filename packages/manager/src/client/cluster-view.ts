@@ -5,10 +5,10 @@
  * and refreshes the topology. An idle client sends nothing.
  */
 import type { Clock } from '@cluster/core';
-import { controlMessages } from '../messaging/control-messages.ts';
-import { orThrow, tryControl } from '../messaging/peer-support.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
-import type { BalancerPort, Endpoint } from '../queries/ports.ts';
+import { controlMessages } from '../network/messaging/control-messages.ts';
+import { orThrow, tryControl } from '../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../network/messaging/ports.ts';
+import type { BalancerPort, Endpoint } from '../data/queries/ports.ts';
 
 const probeEveryMs = 1000;
 const topologyEveryMs = 5000;

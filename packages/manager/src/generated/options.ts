@@ -1,6 +1,6 @@
 /** Generated from the schemas of the settings by `pnpm diagrams`. */
 import type * as z from 'zod';
-import type { managerConfigSchema } from '../config.ts';
+import type { managerConfigSchema } from '../base/config.ts';
 
 type ManagerConfigInputValues = z.input<typeof managerConfigSchema>;
 

@@ -14,7 +14,7 @@ export {
   type LeftBehind,
   NodeReplacement,
   type NodeReplacementOptions,
-} from '../sessions/node-replacement.ts';
+} from '../data/sessions/node-replacement.ts';
 
 /** @deprecated Use `sessionReconcilers`. */
 export const sessionDuties = (

@@ -7,9 +7,9 @@ import { describeError } from '@cluster/core';
 import { failureOf } from '@cluster/core/support';
 import type { Database, SqlValue } from '@cluster/transactions';
 import * as z from 'zod';
-import { asClusterError, managerError } from '../errors.ts';
+import { asClusterError, managerError } from '../base/errors.ts';
 import type { PortableManager } from '../manager.ts';
-import { premisesOf } from '../shard-recovery/recovery-plan.ts';
+import { premisesOf } from '../recovery/shard-recovery/recovery-plan.ts';
 import type { TraceService } from './traces/trace-service.ts';
 
 export type AdminCommand = (request: IncomingMessage, response: ServerResponse) => Promise<void>;

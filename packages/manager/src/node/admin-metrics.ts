@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 import { type Metrics, MetricsRegistry } from '@cluster/core';
-import { healthCheckNames } from '../health/checks/check.ts';
+import { healthCheckNames } from '../operations/health/checks/check.ts';
 import type { PortableManager } from '../manager.ts';
 
 /** The part of a manager that its metrics come from. */

@@ -17,8 +17,8 @@ import {
 } from '@cluster/core';
 import { HttpConnections, listenOptions, requestTarget } from '@cluster/core/node';
 import { failureOf } from '@cluster/core/support';
-import { isLoopback } from '../config.ts';
-import { asClusterError, managerError } from '../errors.ts';
+import { isLoopback } from '../base/config.ts';
+import { asClusterError, managerError } from '../base/errors.ts';
 import type { PortableManager } from '../manager.ts';
 import { adminCommands, traceCommand } from './admin-commands.ts';
 import { metricsText } from './admin-metrics.ts';

@@ -11,9 +11,9 @@ import { ClusterError, describeError, toPromise } from '@cluster/core';
 import { fileDisk, renameDurably } from '@cluster/core/node';
 import { formatDuration, throwIfAborted } from '@cluster/core/support';
 import { type BackupLog, verifyBackup } from '@cluster/raft/node';
-import { asClusterError, managerError } from '../errors.ts';
-import type { BackupRequest } from '../backup/backup.ts';
-import { partialBackupSchema } from '../messaging/backup-schemas.ts';
+import { asClusterError, managerError } from '../base/errors.ts';
+import type { BackupRequest } from '../recovery/backup/backup.ts';
+import { partialBackupSchema } from '../network/messaging/backup-schemas.ts';
 import { listenInFolder, socketOfRunning, whyUnreachable } from './data-socket.ts';
 
 const mebibyte = 1024 * 1024;

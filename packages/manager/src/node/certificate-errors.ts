@@ -1,5 +1,5 @@
 import { ClusterError } from '@cluster/core';
-import { managerError } from '../errors.ts';
+import { managerError } from '../base/errors.ts';
 
 const codes = {
   TRANSPORT_AUTHORITY_UNREADABLE: 'MANAGER_AUTHORITY_UNREADABLE',

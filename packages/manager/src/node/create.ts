@@ -25,10 +25,10 @@ import { EngineStateMachine } from '@cluster/raft/node';
 import type { SwimConfigInput } from '@cluster/swim';
 import type { Database, StateMachine } from '@cluster/transactions';
 import type { TransportConfigInput } from '@cluster/transport';
-import { calls } from '../arguments.ts';
-import { codecHashes, composeNode } from '../open-node.ts';
-import type { QuorumSettings } from '../quorum/open-quorum.ts';
-import { checkSections } from '../config-sections.ts';
+import { calls } from '../network/arguments.ts';
+import { codecHashes, composeNode } from '../wiring/open-node.ts';
+import type { QuorumSettings } from '../replication/quorum/open-quorum.ts';
+import { checkSections } from '../wiring/config-sections.ts';
 import {
   checkDatabases,
   type DatabasesInput,
@@ -39,13 +39,13 @@ import {
   type ShardsSetting,
   shardPlaces,
 } from '../replication/databases.ts';
-import { ConfigProblems } from '../config-problems.ts';
-import type { ManagerConfig } from '../config.ts';
-import { managerError } from '../errors.ts';
+import { ConfigProblems } from '../base/config-problems.ts';
+import type { ManagerConfig } from '../base/config.ts';
+import { managerError } from '../base/errors.ts';
 import type { ManagerConfigInput } from '../generated/options.ts';
 import { PortableManager } from '../manager.ts';
-import type { Tracing } from '../tracing/tracing.ts';
-import type { ReplicaMap } from '../types.ts';
+import type { Tracing } from '../network/tracing/tracing.ts';
+import type { ReplicaMap } from '../base/types.ts';
 import { AdminServer } from './admin.ts';
 import { writeBackupFile } from './backup-file.ts';
 import { folderBesideDatabases } from './data-folder.ts';
@@ -53,7 +53,7 @@ import { seedsOf } from './seeds.ts';
 import { checkParts } from './given-parts.ts';
 import { parseGivenSettings } from './given-settings.ts';
 import { developmentIdentityOf, exposedAddress, withIdentity } from './identity.ts';
-import type { Environment } from '../environment.ts';
+import type { Environment } from '../wiring/environment.ts';
 import { knownSessionsFile } from './known-sessions.ts';
 import { nodePorts } from './ports.ts';
 import { CertificateRenewal } from './renewal.ts';

@@ -6,8 +6,8 @@ import { promisify } from 'node:util';
 import { ClusterError } from '@cluster/core';
 import { fileDisk, type FolderLock, lockFolder, makeFolder, renameDurably } from '@cluster/core/node';
 import * as z from 'zod';
-import { holdsLog as holdsLogOn } from '../bootstrap/data-directory.ts';
-import { managerError } from '../errors.ts';
+import { holdsLog as holdsLogOn } from '../topology/bootstrap/data-directory.ts';
+import { managerError } from '../base/errors.ts';
 
 /** The owner of a data directory, recorded at the first start. */
 export interface FolderOwner {

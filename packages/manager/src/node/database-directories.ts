@@ -11,7 +11,7 @@ import { encodeJson } from '@cluster/core/support';
 import * as z from 'zod';
 import { reservedNameOf, type SharedNameContents, SharedNameFile } from '../base/shared-name-file.ts';
 import { replaceStateFile } from '../base/state-file.ts';
-import { codeOf, managerError } from '../errors.ts';
+import { codeOf, managerError } from '../base/errors.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import type { DatabaseDirectories } from '../replication/raft-groups.ts';
 

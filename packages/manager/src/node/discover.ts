@@ -3,8 +3,8 @@ import dns from 'node:dns/promises';
 import { connect } from 'node:tls';
 import { type Address, describeError, formatAddress } from '@cluster/core';
 import { formatDuration } from '@cluster/core/support';
-import { parseAddress } from '../config.ts';
-import { managerError } from '../errors.ts';
+import { parseAddress } from '../base/config.ts';
+import { managerError } from '../base/errors.ts';
 import { seedsOf } from './seeds.ts';
 import { identityOfCertificate, type LoadedTls } from './tls.ts';
 

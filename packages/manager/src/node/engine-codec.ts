@@ -8,8 +8,8 @@ import { ClusterError, describeError } from '@cluster/core';
 import type { SqlValue, StatementResult } from '@cluster/transactions';
 import { isSqlValue } from '@cluster/transactions/database';
 import * as z from 'zod';
-import { RecordPacker } from '../messaging/record-codec.ts';
-import { databaseError } from '../queries/database-error.ts';
+import { RecordPacker } from '../network/messaging/record-codec.ts';
+import { databaseError } from '../data/queries/database-error.ts';
 
 /** The arguments of `query()`, in the engine's own language. Bytes are a plain `Uint8Array` on every replica. */
 export interface EngineRequest {

@@ -9,7 +9,7 @@ import {
 } from '@cluster/raft/node';
 import type { Database, QueryRows } from '@cluster/transactions';
 import { forwardingSignal, takesSignal } from '../base/takes-signal.ts';
-import type { Classifier } from '../queries/statement.ts';
+import type { Classifier } from '../data/queries/statement.ts';
 import {
   completeResult,
   EngineCodec,

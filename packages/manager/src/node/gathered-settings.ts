@@ -11,8 +11,8 @@ import { coordinationConfigSchema } from '@cluster/leases';
 import { raftConfigSchema, walConfigSchema } from '@cluster/raft';
 import { quorumConfigSchema, swimConfigSchema } from '@cluster/swim';
 import { transportConfigSchema } from '@cluster/transport';
-import { expectedVotersSchema, managerConfigSchema } from '../config.ts';
-import { managerError } from '../errors.ts';
+import { expectedVotersSchema, managerConfigSchema } from '../base/config.ts';
+import { managerError } from '../base/errors.ts';
 import type { CreateOptions } from './create.ts';
 import { completeAddresses } from './short-addresses.ts';
 

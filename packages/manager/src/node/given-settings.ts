@@ -1,8 +1,13 @@
 /** Parses the settings of `create()`. If some are invalid, the others are still returned, so that their problems are found too. */
 import { parseConfig } from '@cluster/core';
 import type * as z from 'zod';
-import { ConfigProblems } from '../config-problems.ts';
-import { type ManagerConfig, managerConfigSchema, parseManagerConfig, withAutopilot } from '../config.ts';
+import { ConfigProblems } from '../base/config-problems.ts';
+import {
+  type ManagerConfig,
+  managerConfigSchema,
+  parseManagerConfig,
+  withAutopilot,
+} from '../base/config.ts';
 import { inferAdvertise } from './short-addresses.ts';
 import { textOf } from './tls.ts';
 

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { describeError, type Logger } from '@cluster/core';
 import { type KnownSessionStore, sessionsConfigSchema } from '@cluster/sessions';
 import * as z from 'zod';
-import type { ManagerConfig } from '../config.ts';
+import type { ManagerConfig } from '../base/config.ts';
 
 export function knownSessionsFile(
   { dataDir, sessions }: ManagerConfig,

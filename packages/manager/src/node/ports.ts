@@ -6,10 +6,10 @@ import { fileDisk, markShared, systemClock, systemRandom, systemWallClock } from
 import { type EngineStateMachine, openLogFolder } from '@cluster/raft/node';
 import { startSwim } from '@cluster/swim/node';
 import { startTransport } from '@cluster/transport/node';
-import type { NodePorts } from '../node-ports.ts';
+import type { NodePorts } from '../wiring/node-ports.ts';
 import { mainGroup } from '../replication/durable-state.ts';
 import { inMemoryDirectory } from '../replication/open-in-memory.ts';
-import type { ManagerConfig } from '../config.ts';
+import type { ManagerConfig } from '../base/config.ts';
 import { serveBackups } from './backup-file.ts';
 import { raiseDataFormat, takeDataFolder } from './data-folder.ts';
 import { DiskMetrics } from './disk-metrics.ts';

@@ -4,7 +4,7 @@ import { fileDisk } from '@cluster/core/node';
 import { RecordsReplica } from '@cluster/leases';
 import type { LogSeed } from '@cluster/raft';
 import { type LogPlace, readSurvivingLog, survivingGroups } from '@cluster/raft/node';
-import { managerError } from '../errors.ts';
+import { managerError } from '../base/errors.ts';
 import {
   catalogueSeedPlace,
   controlStoreSeed,

@@ -7,7 +7,7 @@
  */
 import type { Clock, Logger, TimerHandle } from '@cluster/core';
 import { formatDuration } from '@cluster/core/support';
-import { asClusterError, managerError } from '../errors.ts';
+import { asClusterError, managerError } from '../base/errors.ts';
 
 const everyMs = 5000;
 /** Time between the two reads of changed files. */

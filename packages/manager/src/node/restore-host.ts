@@ -14,12 +14,12 @@ import {
   type RestoredLog,
   type RestoreShare,
 } from '@cluster/raft/node';
-import { label } from '../config.ts';
-import { managerError } from '../errors.ts';
+import { label } from '../base/config.ts';
+import { managerError } from '../base/errors.ts';
 import { catalogueSeed, decodeStoredCatalogue } from '../replication/catalogue/catalogue-file.ts';
 import { catalogueSeedPlace, raftGroups } from '../replication/durable-state.ts';
 import { firstTargets } from '../replication/targets/spread.ts';
-import { hostsMax } from '../voters/hosts.ts';
+import { hostsMax } from '../topology/voters/hosts.ts';
 
 /** The node that a backup is restored for, and its new cluster. Every node must get the same lists, in any order. */
 export interface RestoreHostOptions extends BackupReadOptions {

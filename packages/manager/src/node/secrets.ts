@@ -5,9 +5,9 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { type ClusterError, describeError } from '@cluster/core';
 import { readTextFile } from '@cluster/core/node';
-import type { ConfigProblems } from '../config-problems.ts';
-import type { ManagerConfig } from '../config.ts';
-import { managerError } from '../errors.ts';
+import type { ConfigProblems } from '../base/config-problems.ts';
+import type { ManagerConfig } from '../base/config.ts';
+import { managerError } from '../base/errors.ts';
 import { ownerOfFolder } from './data-folder.ts';
 import { identityOfCertificate } from './tls.ts';
 

@@ -3,7 +3,7 @@ import type { SrvRecord } from 'node:dns';
 import dns from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { describeError } from '@cluster/core';
-import { managerError } from '../errors.ts';
+import { managerError } from '../base/errors.ts';
 
 const service = 'dns+srv:';
 

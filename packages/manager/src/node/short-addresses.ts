@@ -1,8 +1,8 @@
 /** Shorthand addresses that other servers accept too: `:7946`, a bare host, an IPv6 address without brackets. */
 import { isIPv4, isIPv6, SocketAddress } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { isWildcard, splitAddress } from '../config.ts';
-import { managerError } from '../errors.ts';
+import { isWildcard, splitAddress } from '../base/config.ts';
+import { managerError } from '../base/errors.ts';
 
 /** The port of Serf and Consul, which people expect of a gossip address. */
 const gossipPort = 7946;

@@ -5,9 +5,9 @@
 import type { Clock, Logger } from '@cluster/core';
 import { groupChannels, type RaftChannel } from '@cluster/raft';
 import type { Transport } from '@cluster/transport';
-import { controlMessages } from '../messaging/control-messages.ts';
-import { enveloped, envelopeTypeId } from '../messaging/extended-types.ts';
-import type { IsFar, MessengerComponent } from '../messaging/ports.ts';
+import { controlMessages } from '../network/messaging/control-messages.ts';
+import { enveloped, envelopeTypeId } from '../network/messaging/extended-types.ts';
+import type { IsFar, MessengerComponent } from '../network/messaging/ports.ts';
 import { raftChannel } from './raft-channel.ts';
 
 export type { RaftChannel };

@@ -1,7 +1,7 @@
 /** The attempts of one call, of which several may be in flight. `failover.ts` decides when and where they are sent. */
 import type { Clock, ClusterError } from '@cluster/core';
 import { LazySignal } from '@cluster/core/support';
-import { asClusterError } from '../errors.ts';
+import { asClusterError } from '../base/errors.ts';
 
 /** Call its methods when the response has arrived: further attempts may have been sent by then. */
 export interface Attempt {

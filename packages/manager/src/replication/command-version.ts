@@ -5,10 +5,10 @@
 import type { Clock, TimerHandle, Tracer } from '@cluster/core';
 import { complete } from '@cluster/core/support';
 import type { Database } from '@cluster/transactions';
-import { handleControl } from '../messaging/control.ts';
-import { controlMessages } from '../messaging/control-messages.ts';
-import { orThrow, tryControl } from '../messaging/peer-support.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
+import { handleControl } from '../network/messaging/control.ts';
+import { controlMessages } from '../network/messaging/control-messages.ts';
+import { orThrow, tryControl } from '../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../network/messaging/ports.ts';
 import { CommandVersionUpgrade } from './command-version-upgrade.ts';
 import { agreedMembers } from './committed-members.ts';
 import type { CompleteLog } from './ports.ts';

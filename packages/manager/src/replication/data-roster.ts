@@ -1,6 +1,6 @@
 /** Configuration changes of the main group, which complete when the shards and the control store have followed. */
-import type { CompleteContext } from '../context.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
+import type { CompleteContext } from '../base/context.ts';
+import type { MessengerComponent } from '../network/messaging/ports.ts';
 import { shardsIn } from './durable-state.ts';
 import type { CompleteLog, CompleteStatus } from './ports.ts';
 import type { Replicas } from './replicas.ts';

@@ -2,9 +2,9 @@
 import { type Clock, ClusterError, describeError, type Logger } from '@cluster/core';
 import type { Database, Participant } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
-import type { ManagerConfig } from '../config.ts';
-import type { PlacementSettings } from '../context.ts';
-import { managerError } from '../errors.ts';
+import type { ManagerConfig } from '../base/config.ts';
+import type { PlacementSettings } from '../base/context.ts';
+import { managerError } from '../base/errors.ts';
 import { mainGroup } from './durable-state.ts';
 import { Shard, type ShardOptions } from './shard.ts';
 import { countedShards, firstShardGroup, lastShardGroup, type ShardInfo } from './catalogue/catalogue.ts';

@@ -6,9 +6,9 @@
  * leader responds to them.
  */
 import type { Clock, ClusterError } from '@cluster/core';
-import { type Deadline, messageTimeoutMs, renewed, retryPauseMs } from '../deadline.ts';
-import { codeOf, managerError, stoppedMeanwhile } from '../errors.ts';
-import { classify } from '../messaging/peer-support.ts';
+import { type Deadline, messageTimeoutMs, renewed, retryPauseMs } from '../base/deadline.ts';
+import { codeOf, managerError, stoppedMeanwhile } from '../base/errors.ts';
+import { classify } from '../network/messaging/peer-support.ts';
 import { Attempts, type Ended, mayHaveRun, type Send, type Sent } from './attempts.ts';
 import { afterDoubt } from './proposals/write-outcome.ts';
 

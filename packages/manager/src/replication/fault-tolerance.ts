@@ -1,5 +1,5 @@
 /** Fault tolerance over all Raft groups. `survives()`, `status()`, leave, `removeNode` and rolling restart all compute it here. */
-import type { VoterReport } from '../messaging/control-schemas.ts';
+import type { VoterReport } from '../network/messaging/control-schemas.ts';
 import { mainGroup } from './durable-state.ts';
 
 /** A set of voters of which a Raft group needs a majority. A group has two during a joint configuration. */

@@ -9,10 +9,10 @@
  * replica is then *detached*, and the node sends its calls through that member, as a gateway does.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
-import { controlMessages } from '../messaging/control-messages.ts';
-import type { GroupLeader } from '../messaging/control-schemas.ts';
-import { orThrow, tryControl } from '../messaging/peer-support.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
+import { controlMessages } from '../network/messaging/control-messages.ts';
+import type { GroupLeader } from '../network/messaging/control-schemas.ts';
+import { orThrow, tryControl } from '../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../network/messaging/ports.ts';
 import type { LogComponent, LogStatus } from './ports.ts';
 
 /** How long a response is cached while there are calls. It is also longer than an ordinary leader election. */

@@ -6,7 +6,7 @@
  * not depend on any of this. The handoff lapses unless the leader keeps asking, so a cancelled move needs no message.
  */
 import type { Clock } from '@cluster/core';
-import { Deadline } from '../deadline.ts';
+import { Deadline } from '../base/deadline.ts';
 
 /** Covers the leader's last check of the voters, and the commit of the removal. */
 const lapseMs = 30_000;

@@ -1,8 +1,8 @@
 /** Every leadership transfer of the manager goes through here. A caller has its own trigger, timeout and restriction. */
 import { type Clock, describeError, type Logger } from '@cluster/core';
-import { tagNames, unreadyAmong } from '../membership/node-info.ts';
-import type { MembershipPort } from '../membership/ports.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
+import { tagNames, unreadyAmong } from '../network/membership/node-info.ts';
+import type { MembershipPort } from '../network/membership/ports.ts';
+import type { MessengerComponent } from '../network/messaging/ports.ts';
 import type { CompleteLog } from './ports.ts';
 import { handicapOf, type PeerCondition, rankSuccessors, type Successor } from './successors.ts';
 

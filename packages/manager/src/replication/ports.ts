@@ -1,8 +1,8 @@
 /** The Raft group port, which `raft-adapter.ts` implements with `@cluster/raft`. */
 import type { ClusterError, Done } from '@cluster/core';
 import type { AppliedEntry, SessionMark } from '@cluster/transactions';
-import type { Deadline } from '../deadline.ts';
-import type { RaftRole, StorageChange } from '../types.ts';
+import type { Deadline } from '../base/deadline.ts';
+import type { RaftRole, StorageChange } from '../base/types.ts';
 
 /** A Raft group as this node sees it. */
 export interface LogStatus {

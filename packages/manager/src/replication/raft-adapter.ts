@@ -1,6 +1,6 @@
 import { toPromise } from '@cluster/core';
 import type { Raft, RaftEvent, RaftStatus } from '@cluster/raft';
-import type { ReplicaHistory } from '../messaging/lineage-schemas.ts';
+import type { ReplicaHistory } from '../network/messaging/lineage-schemas.ts';
 import type { LeaderContact } from './leader-contact.ts';
 import type { CompleteLog, CompleteStatus, LogChange } from './ports.ts';
 import { pump } from '../base/forward-events.ts';

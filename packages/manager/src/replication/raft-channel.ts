@@ -4,8 +4,8 @@
  */
 import type { RaftChannel } from '@cluster/raft';
 import type { Transport } from '@cluster/transport';
-import { controlTypeIds } from '../messaging/control-messages.ts';
-import type { IsFar } from '../messaging/ports.ts';
+import { controlTypeIds } from '../network/messaging/control-messages.ts';
+import type { IsFar } from '../network/messaging/ports.ts';
 
 /** @param isFar entries and snapshots for these nodes are compressed, if the transport finds it worthwhile. */
 export function raftChannel(

@@ -18,8 +18,8 @@ import {
 } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
 import type { CompleteLog } from './ports.ts';
-import { componentDefaults } from '../defaults.ts';
-import { mainLogSettings, type ManagerConfig } from '../config.ts';
+import { componentDefaults } from '../base/defaults.ts';
+import { mainLogSettings, type ManagerConfig } from '../base/config.ts';
 import type { LatencyWatch } from '../base/latency-watch.ts';
 import { ApplyGuard } from './containment/apply-guard.ts';
 import type { DiskProblems } from './disk-problems.ts';

@@ -1,8 +1,8 @@
 /** This node's replica of one Raft group, the main group or a shard, while the node is in its configuration. */
 import { type CallOptions, type Clock, ClusterError } from '@cluster/core';
 import type { SessionMark } from '@cluster/transactions';
-import { Deadline } from '../deadline.ts';
-import { codeOf, managerError } from '../errors.ts';
+import { Deadline } from '../base/deadline.ts';
+import { codeOf, managerError } from '../base/errors.ts';
 import { Freshness } from './freshness.ts';
 import { Handoff } from './handoff.ts';
 import type { Committed, CompleteLog } from './ports.ts';

@@ -1,5 +1,5 @@
 /** Where the replicas of placed shards are, according to the voter reports. A gateway needs neither settings nor the catalogue for this. */
-import type { VoterReport } from '../messaging/control-schemas.ts';
+import type { VoterReport } from '../network/messaging/control-schemas.ts';
 import { countedShards } from './catalogue/catalogue.ts';
 import {
   groupName,

@@ -1,8 +1,8 @@
 /** Forwards a Raft configuration change to the leader. */
-import { requestControl, throwIfFailed } from '../messaging/control.ts';
-import { controlMessages } from '../messaging/control-messages.ts';
-import type { RosterRequest } from '../messaging/control-schemas.ts';
-import type { MessengerComponent } from '../messaging/ports.ts';
+import { requestControl, throwIfFailed } from '../network/messaging/control.ts';
+import { controlMessages } from '../network/messaging/control-messages.ts';
+import type { RosterRequest } from '../network/messaging/control-schemas.ts';
+import type { MessengerComponent } from '../network/messaging/ports.ts';
 import type { RosterCall, RosterChange } from './ports.ts';
 
 /** The returned function rejects with the leader's reason if that refuses the change. */

@@ -10,8 +10,8 @@
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import type { CompleteLog, CompleteStatus, RosterCall, RosterChange, RosterComponent } from './ports.ts';
-import { Deadline } from '../deadline.ts';
-import { asClusterError, managerError } from '../errors.ts';
+import { Deadline } from '../base/deadline.ts';
+import { asClusterError, managerError } from '../base/errors.ts';
 import { haveVotes } from './targets/next-step.ts';
 import { silentMembers } from './successors.ts';
 

@@ -15,8 +15,8 @@ import {
   shardOptionIn,
   withCapturedParams,
 } from '@cluster/transactions/database';
-import { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
+import { Deadline } from '../base/deadline.ts';
+import { managerError } from '../base/errors.ts';
 import {
   type Catalogue,
   type CatalogueSource,

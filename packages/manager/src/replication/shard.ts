@@ -18,8 +18,8 @@ import {
   type StateMachine,
 } from '@cluster/transactions';
 import type { LogPort } from './ports.ts';
-import { Deadline } from '../deadline.ts';
-import { managerError } from '../errors.ts';
+import { Deadline } from '../base/deadline.ts';
+import { managerError } from '../base/errors.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 import type { Proposer } from './proposals/proposer.ts';
 import { WriteGate } from './write-gate.ts';

@@ -8,7 +8,7 @@
  * The backup's consistency does not depend on the gate. A member that does not respond only risks the rejection.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
-import type { Deadline } from '../deadline.ts';
+import type { Deadline } from '../base/deadline.ts';
 
 /** How long a backup may need to get its locks. From then on the writes wait for the lock itself, also if the backup's node has died. */
 const closedMsMax = 3000;

@@ -3,14 +3,14 @@ import { failureOf } from '@cluster/core/support';
 import { ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { PortableClient } from '../../src/client/client.ts';
-import { MessageCodec } from '../../src/messaging/codec.ts';
-import { controlMessages, controlTypeIds } from '../../src/messaging/control-messages.ts';
-import { messageTypeIds, type MessageOf } from '../../src/messaging/messages.ts';
-import type { SendOptions } from '../../src/messaging/ports.ts';
-import { clientId } from '../../src/messaging/writer-wire.ts';
-import type { BalancerSettings } from '../../src/queries/balancer-adapter.ts';
-import { databaseError, rowsToSend } from '../../src/queries/database-error.ts';
-import type { Classifier } from '../../src/queries/statement.ts';
+import { MessageCodec } from '../../src/network/messaging/codec.ts';
+import { controlMessages, controlTypeIds } from '../../src/network/messaging/control-messages.ts';
+import { messageTypeIds, type MessageOf } from '../../src/network/messaging/messages.ts';
+import type { SendOptions } from '../../src/network/messaging/ports.ts';
+import { clientId } from '../../src/network/messaging/writer-wire.ts';
+import type { BalancerSettings } from '../../src/data/queries/balancer-adapter.ts';
+import { databaseError, rowsToSend } from '../../src/data/queries/database-error.ts';
+import type { Classifier } from '../../src/data/queries/statement.ts';
 
 interface Node {
   roundTripMs: number;

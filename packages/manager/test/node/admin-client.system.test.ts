@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { MetricsRegistry } from '@cluster/core';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { managerError } from '../../src/errors.ts';
+import { managerError } from '../../src/base/errors.ts';
 import type { PortableManager } from '../../src/manager.ts';
 import { AdminServer } from '../../src/node/admin.ts';
 import { askRunning, restartRunning } from '../../src/node.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describeConfig } from '@cluster/core';
 import { afterAll, describe, expect, it } from 'vitest';
-import { managerConfigSchema, parseManagerConfig } from '../../src/config.ts';
+import { managerConfigSchema, parseManagerConfig } from '../../src/base/config.ts';
 import { givenSettings, settings, variableOf } from '../../src/node/gathered-settings.ts';
 import { completeAddresses } from '../../src/node/short-addresses.ts';
 

@@ -2,7 +2,7 @@ import { decode, encode, failure, ManualClock, rejection, settle } from '@cluste
 import type { WriteSharing } from '@cluster/transactions';
 import { expect, test } from 'vitest';
 import type { Committed } from '../../src/replication/ports.ts';
-import { Deadline } from '../../src/deadline.ts';
+import { Deadline } from '../../src/base/deadline.ts';
 import { EntryBatcher } from '../../src/replication/proposals/batched-entries.ts';
 
 const sharing: WriteSharing = {

@@ -4,11 +4,11 @@ import { RemoteHandlerError } from '@cluster/transport';
 import type { StateMachine, StatementResult } from '@cluster/transactions';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { describe, expect, it } from 'vitest';
-import { controlMessages } from '../../src/messaging/control-messages.ts';
-import { messageTypeIds } from '../../src/messaging/messages.ts';
-import { tryControl } from '../../src/messaging/peer-support.ts';
-import type { MessengerComponent } from '../../src/messaging/ports.ts';
-import { UniversalSupport } from '../../src/messaging/universal-support.ts';
+import { controlMessages } from '../../src/network/messaging/control-messages.ts';
+import { messageTypeIds } from '../../src/network/messaging/messages.ts';
+import { tryControl } from '../../src/network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../src/network/messaging/ports.ts';
+import { UniversalSupport } from '../../src/network/messaging/universal-support.ts';
 import { simulatedClient } from '../simulated-client.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 

@@ -1,9 +1,9 @@
 import { World } from '@cluster/sim';
 import { RemoteHandlerError } from '@cluster/transport';
 import { expect, it } from 'vitest';
-import { Deadline, renewableDeadline } from '../../src/deadline.ts';
-import { managerError } from '../../src/errors.ts';
-import { RemoteQueries } from '../../src/queries/writes/remote.ts';
+import { Deadline, renewableDeadline } from '../../src/base/deadline.ts';
+import { managerError } from '../../src/base/errors.ts';
+import { RemoteQueries } from '../../src/data/queries/writes/remote.ts';
 import { afterDoubt } from '../../src/replication/proposals/write-outcome.ts';
 import { Failover } from '../../src/replication/failover.ts';
 

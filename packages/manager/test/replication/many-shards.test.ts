@@ -1,8 +1,8 @@
 import { ManualClock } from '@cluster/sim/testing';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { describe, expect, it } from 'vitest';
-import type { Body } from '../../src/messaging/control.ts';
-import { controlMessages } from '../../src/messaging/control-messages.ts';
+import type { Body } from '../../src/network/messaging/control.ts';
+import { controlMessages } from '../../src/network/messaging/control-messages.ts';
 import { checkDatabases, warnOfShardCount } from '../../src/replication/databases.ts';
 
 const groupsOf = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 3);

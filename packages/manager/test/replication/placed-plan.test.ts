@@ -1,6 +1,6 @@
 import { annotationsMax } from '@cluster/raft';
 import { describe, expect, it } from 'vitest';
-import type { FoundingReport } from '../../src/messaging/control-schemas.ts';
+import type { FoundingReport } from '../../src/network/messaging/control-schemas.ts';
 import {
   catalogueIn,
   withCatalogue,

@@ -1,6 +1,6 @@
 import { ManualClock } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
-import { Deadline } from '../../src/deadline.ts';
+import { Deadline } from '../../src/base/deadline.ts';
 import { floorsIn } from '../../src/replication/catalogue/catalogue-annotations.ts';
 import { PlacementRecord } from '../../src/replication/catalogue/placement-record.ts';
 import { withFoundings } from '../../src/replication/founding/founding-record.ts';

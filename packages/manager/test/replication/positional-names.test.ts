@@ -2,7 +2,7 @@ import { systemClock } from '@cluster/core/node';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, test } from 'vitest';
 import { checkDatabases } from '../../src/replication/databases.ts';
-import { namedByGroup, namedByPosition } from '../../src/restart/positional-names.ts';
+import { namedByGroup, namedByPosition } from '../../src/operations/restart/positional-names.ts';
 
 const reportOf = (...names: string[]) => ({
   life: null,

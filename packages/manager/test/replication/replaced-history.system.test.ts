@@ -3,8 +3,8 @@ import { ClusterError } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import type { PortableClient } from '../../src/client/client.ts';
 import type { ManagerConfigInput } from '../../src/generated/options.ts';
-import { controlTypeIds } from '../../src/messaging/control-messages.ts';
-import type { MessengerComponent } from '../../src/messaging/ports.ts';
+import { controlTypeIds } from '../../src/network/messaging/control-messages.ts';
+import type { MessengerComponent } from '../../src/network/messaging/ports.ts';
 import { simulatedClient } from '../simulated-client.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 

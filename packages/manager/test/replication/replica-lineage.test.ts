@@ -1,7 +1,7 @@
 // When a host checks the history of its replica.
 import { ManualClock } from '@cluster/sim/testing';
 import { expect, it, vi } from 'vitest';
-import type { Floor, FloorRequest } from '../../src/messaging/lineage-schemas.ts';
+import type { Floor, FloorRequest } from '../../src/network/messaging/lineage-schemas.ts';
 import { ReplicaLineage, type RunningReplica } from '../../src/replication/lineage/replica-lineage.ts';
 
 const ownFloor: Floor = { log: 'a', id: 7, term: 1, index: 5 };

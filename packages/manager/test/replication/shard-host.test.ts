@@ -1,6 +1,6 @@
 // Replicas of shards that close, are deleted and return while their node runs.
 import { afterEach, expect, it, vi } from 'vitest';
-import { LocalLogs } from '../../src/bootstrap/local-logs.ts';
+import { LocalLogs } from '../../src/topology/bootstrap/local-logs.ts';
 import type { CountedShards } from '../../src/replication/databases.ts';
 import { ShardHost } from '../../src/replication/hosting/shard-host.ts';
 import { PlacedCluster } from '../placed-cluster.ts';

@@ -1,9 +1,9 @@
 /** Four nodes with scripted Raft logs, which share one configuration. n1 leads the voters n1, n2 and n3. */
 import { failure, ManualClock } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
-import { handleControl } from '../../src/messaging/control.ts';
-import { controlMessages } from '../../src/messaging/control-messages.ts';
-import type { TargetRequest } from '../../src/messaging/target-schemas.ts';
+import { handleControl } from '../../src/network/messaging/control.ts';
+import { controlMessages } from '../../src/network/messaging/control-messages.ts';
+import type { TargetRequest } from '../../src/network/messaging/target-schemas.ts';
 import { emptyCatalogue } from '../../src/replication/catalogue/ports.ts';
 import { followMembers } from '../../src/replication/follow-members.ts';
 import type { CompleteStatus } from '../../src/replication/ports.ts';

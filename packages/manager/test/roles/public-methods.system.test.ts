@@ -4,13 +4,13 @@ import { Transactions } from '@cluster/transactions';
 import { encodeMessage } from '@cluster/raft/internal';
 import { decode, encode, rejection } from '@cluster/sim/testing';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { LeaseAccess } from '../../src/coordination/lease-access.ts';
+import { LeaseAccess } from '../../src/replication/coordination/lease-access.ts';
 import { PortableManager } from '../../src/manager.ts';
-import { ClusterMetadata } from '../../src/membership/cluster-metadata.ts';
+import { ClusterMetadata } from '../../src/network/membership/cluster-metadata.ts';
 import { ClusterNetworkManager } from '../../src/node.ts';
-import { Leadership } from '../../src/leadership/leadership.ts';
-import { SessionAccess } from '../../src/sessions/session-access.ts';
-import { samplePlan } from '../shard-recovery/sample-plan.ts';
+import { Leadership } from '../../src/replication/leadership/leadership.ts';
+import { SessionAccess } from '../../src/data/sessions/session-access.ts';
+import { samplePlan } from '../recovery/shard-recovery/sample-plan.ts';
 import type { Manager, SimulatedCluster } from '../simulated-cluster.ts';
 import { addToBoth, clusterWithEveryRole, leaderOf, roles, serveCounters, voters } from './every-role.ts';
 

@@ -31,10 +31,12 @@ export async function valueParts(
   const codes = values.flatMap(([name, value]) =>
     /^[a-z]\w*Errors$/.test(name) ? Object.keys(value as object) : [],
   );
-  const defaults = join(member.folder, 'src/defaults.ts');
+  const defaults = ['src/defaults.ts', 'src/base/defaults.ts']
+    .map((path) => join(member.folder, path))
+    .find((path) => existsSync(path));
   return [
     ...values.flatMap(([name, value]) => part(`Settings: ${name}`, settingsOf(name, value))),
-    ...part('Defaults', existsSync(defaults) ? leavesOf(await load(defaults), '').toSorted() : []),
+    ...part('Defaults', defaults === undefined ? [] : leavesOf(await load(defaults), '').toSorted()),
     ...part('Error codes', [...new Set(codes)].toSorted()),
     ...part(
       'Metrics',

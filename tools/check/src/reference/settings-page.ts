@@ -32,7 +32,7 @@ const sections: readonly Section[] = [
   {
     title: 'Names, addresses and keys',
     prefix: '',
-    module: 'manager/src/config.ts',
+    module: 'manager/src/base/config.ts',
     schema: 'managerConfigSchema',
   },
   {
@@ -114,7 +114,7 @@ export async function settingsPage(root: string, api: readonly ApiEntry[]): Prom
     const file = join(root, 'packages', module);
     return existsSync(file) ? ((await import(pathToFileURL(file).href)) as Record<string, unknown>) : {};
   };
-  const { componentDefaults } = (await load('manager/src/defaults.ts')) as {
+  const { componentDefaults } = (await load('manager/src/base/defaults.ts')) as {
     readonly componentDefaults?: Readonly<Record<string, NonNullable<Section['given']>>>;
   };
   // The workspaces of tests have only some of the packages.

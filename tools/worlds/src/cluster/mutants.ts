@@ -185,7 +185,7 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   },
   startingSeemsOld: {
     name: 'a starting node rejects requests as a node of an older release does',
-    patches: [{ file: 'src/open-node.ts', find: 'isStarting = true', replace: 'isStarting = false' }],
+    patches: [{ file: 'wiring/open-node.ts', find: 'isStarting = true', replace: 'isStarting = false' }],
     breaks: [invariants.sameRelease],
     plan: during(['restoreTwice'], {
       hasService: true,

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { silentLogger } from '@cluster/core';
-import { codeOf } from '../../errors.ts';
+import { codeOf } from '../../base/errors.ts';
 import { type CertificateAndKey, createAuthority, issueNodeCertificate } from '../authority.ts';
 import type { ClusterNetworkManager, CreateOptions } from '../create.ts';
 import { ObservedReplica } from './observed-replica.ts';

@@ -1,7 +1,7 @@
 /** The rules that the conformance suite checks, and the errors that name them. */
 import { inspect, isDeepStrictEqual } from 'node:util';
 import type { ClusterError } from '@cluster/core';
-import { managerError } from '../../errors.ts';
+import { managerError } from '../../base/errors.ts';
 
 export const conformanceRules = {
   lifecycle: 'a state machine opens and closes whenever its node does',

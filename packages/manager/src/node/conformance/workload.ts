@@ -1,7 +1,7 @@
 /** Sends the writes of the fixture in client sessions, and retries them. */
 import { describeError } from '@cluster/core';
 import type { SessionMark } from '@cluster/transactions';
-import { codeOf } from '../../errors.ts';
+import { codeOf } from '../../base/errors.ts';
 import type { ClusterNetworkManager } from '../create.ts';
 import { checkFixture, type ConformanceWrite, isBytes, toRequest } from './fixture.ts';
 import type { LocalCluster } from './local-cluster.ts';

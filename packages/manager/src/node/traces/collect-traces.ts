@@ -2,8 +2,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClusterError, describeError } from '@cluster/core';
-import { managerError } from '../../errors.ts';
-import type { ClusterStatus } from '../../health/cluster-status.ts';
+import { managerError } from '../../base/errors.ts';
+import type { ClusterStatus } from '../../operations/health/cluster-status.ts';
 import { askRunning } from '../admin-client.ts';
 import { dataFolderAt, ownerOfFolder } from '../data-folder.ts';
 import { savedTraces, traceDirectoryOf } from './saved-traces.ts';

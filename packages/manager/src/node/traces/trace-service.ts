@@ -5,12 +5,12 @@ import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Recording } from '@cluster/core';
 import { fromDiskFailure, gzipTrace, systemWallClock } from '@cluster/core/node';
-import type { ManagerConfig } from '../../config.ts';
-import { managerError } from '../../errors.ts';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import { handleControl, settled, unwrap } from '../../messaging/control.ts';
-import { orThrow, tryControl } from '../../messaging/peer-support.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
+import type { ManagerConfig } from '../../base/config.ts';
+import { managerError } from '../../base/errors.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import { handleControl, settled, unwrap } from '../../network/messaging/control.ts';
+import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { savedTraces, traceDirectoryOf } from './saved-traces.ts';
 import { parseTraceNames, traceFileName } from './trace-name.ts';
 

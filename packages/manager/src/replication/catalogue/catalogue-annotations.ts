@@ -5,7 +5,7 @@
  * of a closed founding, of a group that cannot exist. A list of shards may get lost: the next leader derives it again from the foundings
  * and the voters. Only a placed cluster has draining nodes, and it has no such leader.
  */
-import type { Floor } from '../../messaging/lineage-schemas.ts';
+import type { Floor } from '../../network/messaging/lineage-schemas.ts';
 import { decodeFoundings, withFoundings } from '../founding/founding-record.ts';
 import {
   type CatalogueRecord,

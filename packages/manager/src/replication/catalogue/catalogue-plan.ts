@@ -1,5 +1,5 @@
 /** Derives the catalogue from the main log and the voters' settings, and compares a node's settings with it. */
-import type { ShardSettings } from '../../messaging/catalogue-schemas.ts';
+import type { ShardSettings } from '../../network/messaging/catalogue-schemas.ts';
 import {
   allShardsOf,
   type Catalogue,

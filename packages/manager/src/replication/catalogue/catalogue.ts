@@ -1,5 +1,5 @@
 /** The catalogue: the shards that a cluster has. A node's `shards` setting only says which of them it can run. */
-import type { Deadline } from '../../deadline.ts';
+import type { Deadline } from '../../base/deadline.ts';
 
 /** A shard of the cluster. */
 export interface ShardInfo {

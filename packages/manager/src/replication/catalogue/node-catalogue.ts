@@ -1,12 +1,12 @@
 /** The catalogue at a running node: connects the engine to the peers and the data directory, and refuses what contradicts the catalogue. */
 import { type Clock, type ClusterError, type Logger, plainEqual, type Tracer } from '@cluster/core';
-import { Deadline } from '../../deadline.ts';
-import { managerError } from '../../errors.ts';
-import { handleControl } from '../../messaging/control.ts';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import type { Floor, FloorRequest } from '../../messaging/lineage-schemas.ts';
-import { tryControl } from '../../messaging/peer-support.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
+import { Deadline } from '../../base/deadline.ts';
+import { managerError } from '../../base/errors.ts';
+import { handleControl } from '../../network/messaging/control.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import type { Floor, FloorRequest } from '../../network/messaging/lineage-schemas.ts';
+import { tryControl } from '../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { GroupFoundings } from '../founding/group-foundings.ts';
 import { whyUnfounded } from '../founding/placed-plan.ts';
 import type { MainLogView } from '../founding/ports.ts';

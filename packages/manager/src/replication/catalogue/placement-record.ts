@@ -1,8 +1,8 @@
 /** Reads and changes what the main log records about placement: the shards' generations and floors, and the draining nodes. */
 import { type ClusterError, plainEqual, toPromise } from '@cluster/core';
-import type { Deadline } from '../../deadline.ts';
-import { managerError } from '../../errors.ts';
-import type { FloorRequest } from '../../messaging/lineage-schemas.ts';
+import type { Deadline } from '../../base/deadline.ts';
+import { managerError } from '../../base/errors.ts';
+import type { FloorRequest } from '../../network/messaging/lineage-schemas.ts';
 import { decodeFoundings, withFoundings } from '../founding/founding-record.ts';
 import type { FoundingLog, MainLogView } from '../founding/ports.ts';
 import {

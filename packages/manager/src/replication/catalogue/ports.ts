@@ -1,7 +1,7 @@
 /** What the features of a node need of its catalogue. */
-import type { Deadline } from '../../deadline.ts';
-import { managerError } from '../../errors.ts';
-import type { KnownVoters } from '../../membership/known-voters.ts';
+import type { Deadline } from '../../base/deadline.ts';
+import { managerError } from '../../base/errors.ts';
+import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import type { PeerReport } from '../fault-tolerance.ts';
 import { type CatalogueRecord, type CatalogueSource, noShards } from './catalogue.ts';
 

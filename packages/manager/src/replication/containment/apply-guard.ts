@@ -19,8 +19,8 @@ import {
 } from '@cluster/core';
 import { complete, isPromise, wrapStateMachine } from '@cluster/core/support';
 import type { StateMachine } from '@cluster/transactions';
-import { managerError } from '../../errors.ts';
-import type { EntryReport } from '../../messaging/hold-schemas.ts';
+import { managerError } from '../../base/errors.ts';
+import type { EntryReport } from '../../network/messaging/hold-schemas.ts';
 import { numberedShard } from '../catalogue/catalogue.ts';
 import { type EntryHold, GuardFile, type GuardState, type MarkedEntry } from './guard-file.ts';
 import { type Batch, splitBatch } from './split-batch.ts';

@@ -1,7 +1,7 @@
 /** Asks other nodes which entry their replica of a shard is held before. */
-import { controlMessages } from '../../messaging/control-messages.ts';
-import { tryControl } from '../../messaging/peer-support.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import { tryControl } from '../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
 
 export interface HeldEntry {
   readonly nodeId: string;

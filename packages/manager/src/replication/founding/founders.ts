@@ -1,7 +1,7 @@
 /** Chooses the founders of placed shards. Gossip only affects how well they are spread. */
 import type { Clock } from '@cluster/core';
-import { capacityOf, tagNames } from '../../membership/node-info.ts';
-import type { MemberView } from '../../membership/ports.ts';
+import { capacityOf, tagNames } from '../../network/membership/node-info.ts';
+import type { MemberView } from '../../network/membership/ports.ts';
 import { countIn, drainingIn, replicasIn } from '../catalogue/catalogue-annotations.ts';
 import { countedShards } from '../catalogue/catalogue.ts';
 import { firstTargets } from '../targets/spread.ts';

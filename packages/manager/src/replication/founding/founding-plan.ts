@@ -1,5 +1,5 @@
 /** Decides the next step in the founding of one Raft group, from the main log and the members' reports. */
-import type { FoundingReport } from '../../messaging/control-schemas.ts';
+import type { FoundingReport } from '../../network/messaging/control-schemas.ts';
 import type { Founding } from './founding-record.ts';
 
 /** The committed configuration of the main group, and this node's part in it. */

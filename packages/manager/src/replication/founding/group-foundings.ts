@@ -9,11 +9,11 @@ import {
   type TimerHandle,
   type Tracer,
 } from '@cluster/core';
-import { handleControl } from '../../messaging/control.ts';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import type { FoundingReport } from '../../messaging/control-schemas.ts';
-import { type Reply, tryControl } from '../../messaging/peer-support.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
+import { handleControl } from '../../network/messaging/control.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import type { FoundingReport } from '../../network/messaging/control-schemas.ts';
+import { type Reply, tryControl } from '../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { countIn, replicasIn } from '../catalogue/catalogue-annotations.ts';
 import { countedShards, isShardGroup } from '../catalogue/catalogue.ts';
 import { coalescingMs } from '../coalescing.ts';

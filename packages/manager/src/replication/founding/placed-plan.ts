@@ -4,7 +4,7 @@
  * Most members have no replica of such a shard, so their reports never prove that it is gone. Only the main log does: a shard takes no
  * write before its log ID is recorded there, and from then on nothing here changes its founding.
  */
-import type { FoundingReport } from '../../messaging/control-schemas.ts';
+import type { FoundingReport } from '../../network/messaging/control-schemas.ts';
 import { numberedShard } from '../catalogue/catalogue.ts';
 import { type Electorate, type FoundingStep, type GroupSurvey, isMajority } from './founding-plan.ts';
 import { decodeFoundings, type Founding } from './founding-record.ts';

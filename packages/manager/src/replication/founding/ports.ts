@@ -1,7 +1,7 @@
 /** What the founding of Raft groups needs of the local replicas. */
 import type { Done } from '@cluster/core';
-import type { MemberView } from '../../membership/ports.ts';
-import type { FoundingReport } from '../../messaging/control-schemas.ts';
+import type { MemberView } from '../../network/membership/ports.ts';
+import type { FoundingReport } from '../../network/messaging/control-schemas.ts';
 import type { Electorate } from './founding-plan.ts';
 
 /** The main log as this node has it. */

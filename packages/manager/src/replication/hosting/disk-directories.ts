@@ -4,7 +4,7 @@
  */
 import { type Disk, type DiskFile, toPromise } from '@cluster/core';
 import { directoryOf, readStateFile, replaceStateFile } from '../../base/state-file.ts';
-import { codeOf } from '../../errors.ts';
+import { codeOf } from '../../base/errors.ts';
 import type { ShardDirectories } from './ports.ts';
 
 const nullIfMissing = (error: unknown): null => {

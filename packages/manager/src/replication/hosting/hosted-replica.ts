@@ -8,7 +8,7 @@ import { assert, describeError, type Logger } from '@cluster/core';
 import { callUser, type EngineContents, engineContentsOf } from '@cluster/core/support';
 import type { OpenGroup } from '../raft-adapter.ts';
 import type { Database } from '@cluster/transactions';
-import { asClusterError, managerError } from '../../errors.ts';
+import { asClusterError, managerError } from '../../base/errors.ts';
 import type { CompleteLog, CompleteStatus, LogChange } from '../ports.ts';
 import type { LogFolder } from '../raft-groups.ts';
 import type { Shard } from '../shard.ts';

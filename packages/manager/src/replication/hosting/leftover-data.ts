@@ -9,7 +9,7 @@ import { ClusterError, type Disk, toPromise } from '@cluster/core';
 import { decodeJson, encodeJson, type EngineContents } from '@cluster/core/support';
 import * as z from 'zod';
 import { readStateFile, replaceStateFile } from '../../base/state-file.ts';
-import { codeOf } from '../../errors.ts';
+import { codeOf } from '../../base/errors.ts';
 import { raftGroups } from '../durable-state.ts';
 
 const recordSchema = z.object({

@@ -1,10 +1,10 @@
 /** The request with which the leader of a shard makes a node open a replica. */
 import { describeError } from '@cluster/core';
-import type { CompleteContext } from '../../context.ts';
-import { handleControl } from '../../messaging/control.ts';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import { tryControl } from '../../messaging/peer-support.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
+import type { CompleteContext } from '../../base/context.ts';
+import { handleControl } from '../../network/messaging/control.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import { tryControl } from '../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { CatalogueComponent } from '../catalogue/ports.ts';
 import { mainGroup } from '../durable-state.ts';
 import type { CompleteLog } from '../ports.ts';

@@ -4,7 +4,7 @@
  */
 import { describeError, type Logger, type MetricsRegistry, toPromise } from '@cluster/core';
 import type { StateMachine } from '@cluster/transactions';
-import { asClusterError } from '../../errors.ts';
+import { asClusterError } from '../../base/errors.ts';
 import type { CatalogueComponent } from '../catalogue/ports.ts';
 import type { ApplyGuard } from '../containment/apply-guard.ts';
 import type { CompleteLog } from '../ports.ts';

@@ -2,7 +2,7 @@
 import { runTask, type Task, toPromise } from '@cluster/core';
 import { complete } from '@cluster/core/support';
 import { GroupStorage, type OpenGroup, SnapshotFiles, WriteAheadLog } from '@cluster/raft';
-import { managerError } from '../../errors.ts';
+import { managerError } from '../../base/errors.ts';
 import type { LogFolder, WatchedFolder } from '../raft-groups.ts';
 import type { ReplicaPosition, ShardDirectories } from './ports.ts';
 

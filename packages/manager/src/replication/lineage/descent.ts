@@ -4,7 +4,7 @@
  * Former hosts on old copies of their disks can elect a leader, and fork the shard. A higher index or term then proves nothing. One leader
  * writes an epoch, and never rewrites it, so two logs that share an epoch agree up to where the first of them leaves it.
  */
-import type { Floor } from '../../messaging/lineage-schemas.ts';
+import type { Floor } from '../../network/messaging/lineage-schemas.ts';
 import type { Epoch, Lineage } from '../raft-adapter.ts';
 
 /** What follows the last common epoch in each log, and the first index at which they may differ. */

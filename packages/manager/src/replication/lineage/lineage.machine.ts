@@ -7,7 +7,7 @@
  */
 import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';
-import type { Floor } from '../../messaging/lineage-schemas.ts';
+import type { Floor } from '../../network/messaging/lineage-schemas.ts';
 
 export interface Findings {
   readonly isSuperseded: boolean;

@@ -8,10 +8,10 @@
  * `lineage.machine.ts` decides when to check that, and what to do about it.
  */
 import { assert, type Clock, Driver, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import type { Floor, FloorRequest, ReplicaHistory } from '../../messaging/lineage-schemas.ts';
-import { type Reply, tryControl } from '../../messaging/peer-support.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import type { Floor, FloorRequest, ReplicaHistory } from '../../network/messaging/lineage-schemas.ts';
+import { type Reply, tryControl } from '../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { CompleteLog } from '../ports.ts';
 import type { Lineage } from '../raft-adapter.ts';
 import { descendsFrom, isOutdated, isUnknown, reachesFloor, relationOf, shareEpoch } from './descent.ts';

@@ -1,13 +1,13 @@
 /** Connects the `ReplicaLineage` of each placed shard to its replica, to the other hosts and to the main log. */
 import type { Clock, Tracer, WallClock } from '@cluster/core';
-import { Deadline } from '../../deadline.ts';
-import { managerError } from '../../errors.ts';
-import { handleControl } from '../../messaging/control.ts';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import type { VoterReport } from '../../messaging/control-schemas.ts';
-import type { Floor, FloorRequest, ReplicaHistory } from '../../messaging/lineage-schemas.ts';
-import { tryControl } from '../../messaging/peer-support.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
+import { Deadline } from '../../base/deadline.ts';
+import { managerError } from '../../base/errors.ts';
+import { handleControl } from '../../network/messaging/control.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import type { VoterReport } from '../../network/messaging/control-schemas.ts';
+import type { Floor, FloorRequest, ReplicaHistory } from '../../network/messaging/lineage-schemas.ts';
+import { tryControl } from '../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { numberedShard } from '../catalogue/catalogue.ts';
 import type { CatalogueComponent } from '../catalogue/ports.ts';
 import { shardGroupOf } from '../fault-tolerance.ts';

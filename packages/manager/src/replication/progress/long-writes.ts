@@ -5,11 +5,11 @@
  */
 import type { ClusterError } from '@cluster/core';
 import { formatDuration, onAbort } from '@cluster/core/support';
-import type { Deadline } from '../../deadline.ts';
-import { managerError } from '../../errors.ts';
+import type { Deadline } from '../../base/deadline.ts';
+import { managerError } from '../../base/errors.ts';
 import type { CompleteLog } from '../ports.ts';
 import { type ReceivedReport, ReplicaProgress, type ReplicaProgressOptions } from './replica-progress.ts';
-import type { ProgressReport } from '../../messaging/control-schemas.ts';
+import type { ProgressReport } from '../../network/messaging/control-schemas.ts';
 
 type BarrierOptions = Parameters<CompleteLog['barrier']>[0];
 type Applying = NonNullable<ProgressReport['applying']>;

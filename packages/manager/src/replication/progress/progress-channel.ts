@@ -1,15 +1,15 @@
 /** Connects the databases of a node that report long writes to their replicas on other nodes. */
-import type { CompleteContext } from '../../context.ts';
-import { managerError } from '../../errors.ts';
-import { handleControl } from '../../messaging/control.ts';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
+import type { CompleteContext } from '../../base/context.ts';
+import { managerError } from '../../base/errors.ts';
+import { handleControl } from '../../network/messaging/control.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { CompleteLog } from '../ports.ts';
 import type { Shard } from '../shard.ts';
 import { LongWrites } from './long-writes.ts';
 import { pollTimeoutMs } from './replica-progress.ts';
-import type { ProgressReport } from '../../messaging/control-schemas.ts';
-import { orThrow, tryControl } from '../../messaging/peer-support.ts';
+import type { ProgressReport } from '../../network/messaging/control-schemas.ts';
+import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
 
 export interface ProgressChannelOptions {
   readonly context: CompleteContext;

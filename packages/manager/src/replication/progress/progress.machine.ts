@@ -14,7 +14,7 @@
 import { effect } from '@cluster/core';
 import { failures } from '@cluster/core/support';
 import { assign, setup } from 'xstate';
-import type { ReadBound } from '../../messaging/control-schemas.ts';
+import type { ReadBound } from '../../network/messaging/control-schemas.ts';
 
 export type ProgressEvent =
   /** This replica has a leader and a committed configuration, and needs a barrier. */

@@ -16,7 +16,7 @@ import type { Database, HolderWatch } from '@cluster/transactions';
 import { loadOf } from '../../base/database-load.ts';
 import type { CompleteLog, CompleteStatus } from '../ports.ts';
 import { type ProgressEvent, replicaProgressMachine } from './progress.machine.ts';
-import type { ProgressReport, ReadBound } from '../../messaging/control-schemas.ts';
+import type { ProgressReport, ReadBound } from '../../network/messaging/control-schemas.ts';
 
 /** An entry or a transaction is long after this time. Until then, calls simply wait for it. */
 export const longMs = 200;

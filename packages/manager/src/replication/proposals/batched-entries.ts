@@ -10,8 +10,8 @@ import type { Clock, ClusterError } from '@cluster/core';
 import { type Due, DueTimes, notBegun, onAbort } from '@cluster/core/support';
 import type { WriteSharing } from '@cluster/transactions';
 import type { Committed } from '../ports.ts';
-import { Deadline } from '../../deadline.ts';
-import { asClusterError, resultUndeliverable } from '../../errors.ts';
+import { Deadline } from '../../base/deadline.ts';
+import { asClusterError, resultUndeliverable } from '../../base/errors.ts';
 
 export interface EntryBatcherOptions {
   readonly clock: Clock;

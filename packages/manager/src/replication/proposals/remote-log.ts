@@ -1,14 +1,14 @@
 /** Proposes commands through another member of a Raft group, for a node that has no replica or a detached one. */
 import { ClusterError } from '@cluster/core';
-import type { NodeContext } from '../../context.ts';
-import { Deadline } from '../../deadline.ts';
-import { managerError } from '../../errors.ts';
-import { type ControlMessage, handleControl, settled, unwrap } from '../../messaging/control.ts';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import type { Settled } from '../../messaging/control-schemas.ts';
-import { orThrow, tryControl } from '../../messaging/peer-support.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
-import { type BoundMark, boundOwner, identityIn, withOwner } from '../../messaging/session-owner.ts';
+import type { NodeContext } from '../../base/context.ts';
+import { Deadline } from '../../base/deadline.ts';
+import { managerError } from '../../base/errors.ts';
+import { type ControlMessage, handleControl, settled, unwrap } from '../../network/messaging/control.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import type { Settled } from '../../network/messaging/control-schemas.ts';
+import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
+import { type BoundMark, boundOwner, identityIn, withOwner } from '../../network/messaging/session-owner.ts';
 import type { Attempt } from '../attempts.ts';
 import { Failover, type FailoverOptions } from '../failover.ts';
 import type { Committed } from '../ports.ts';

@@ -5,16 +5,16 @@
  * bound owner, which no session of `openSession()` has.
  */
 import type { SessionMark } from '@cluster/transactions';
-import type { NodeContext } from '../../context.ts';
-import { Deadline } from '../../deadline.ts';
-import { managerError } from '../../errors.ts';
-import { handleControl, settled, unwrap } from '../../messaging/control.ts';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import { orThrow, tryControl } from '../../messaging/peer-support.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
-import { type BoundMark, identityIn } from '../../messaging/session-owner.ts';
-import { UniversalSupport } from '../../messaging/universal-support.ts';
-import { identityOf } from '../../messaging/writer-wire.ts';
+import type { NodeContext } from '../../base/context.ts';
+import { Deadline } from '../../base/deadline.ts';
+import { managerError } from '../../base/errors.ts';
+import { handleControl, settled, unwrap } from '../../network/messaging/control.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
+import { type BoundMark, identityIn } from '../../network/messaging/session-owner.ts';
+import { UniversalSupport } from '../../network/messaging/universal-support.ts';
+import { identityOf } from '../../network/messaging/writer-wire.ts';
 import type { Failover } from '../failover.ts';
 import type { CompleteLog } from '../ports.ts';
 import type { Release } from './writer.ts';

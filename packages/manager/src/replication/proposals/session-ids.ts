@@ -14,8 +14,8 @@
  */
 import type { Clock } from '@cluster/core';
 import { Semaphore } from '../../base/semaphore.ts';
-import type { Deadline } from '../../deadline.ts';
-import { boundOwner } from '../../messaging/session-owner.ts';
+import type { Deadline } from '../../base/deadline.ts';
+import { boundOwner } from '../../network/messaging/session-owner.ts';
 import { firstShardGroup } from '../catalogue/catalogue.ts';
 import { mainGroup } from '../durable-state.ts';
 import type { LogPort } from '../ports.ts';

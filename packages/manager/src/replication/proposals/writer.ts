@@ -8,9 +8,9 @@ import { CachedResults } from '@cluster/core/support';
 import { resultBytes } from './result-bytes.ts';
 import { Sequencer } from './sequencer.ts';
 import { WaitQueue } from '../../base/semaphore.ts';
-import { Deadline } from '../../deadline.ts';
-import { codeOf, managerError } from '../../errors.ts';
-import type { BoundMark, BoundSession } from '../../messaging/session-owner.ts';
+import { Deadline } from '../../base/deadline.ts';
+import { codeOf, managerError } from '../../base/errors.ts';
+import type { BoundMark, BoundSession } from '../../network/messaging/session-owner.ts';
 
 /** How long one request for a client session may take. */
 export const openTimeoutMs = 60_000;

@@ -3,11 +3,11 @@
  * seen, and lasts only for this leader's term. A deposed planner can therefore cause at most one needless move, which is as safe as any other.
  */
 import { type Clock, describeError } from '@cluster/core';
-import { Deadline } from '../../deadline.ts';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import { tryControl } from '../../messaging/peer-support.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
-import type { ConfigurationId, TargetRequest } from '../../messaging/target-schemas.ts';
+import { Deadline } from '../../base/deadline.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import { tryControl } from '../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
+import type { ConfigurationId, TargetRequest } from '../../network/messaging/target-schemas.ts';
 import type { CatalogueComponent } from '../catalogue/ports.ts';
 import type { ApplyGuard } from '../containment/apply-guard.ts';
 import { heldEntries } from '../containment/held-entries.ts';

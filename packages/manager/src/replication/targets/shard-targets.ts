@@ -1,8 +1,8 @@
 /** Passes the messages of a move to this node's open replicas. */
-import { handleControl } from '../../messaging/control.ts';
-import { controlMessages } from '../../messaging/control-messages.ts';
-import type { VoterReport } from '../../messaging/control-schemas.ts';
-import type { MessengerComponent } from '../../messaging/ports.ts';
+import { handleControl } from '../../network/messaging/control.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import type { VoterReport } from '../../network/messaging/control-schemas.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { groupName, replicaIn } from '../fault-tolerance.ts';
 import type { ShardLineages } from '../lineage/shard-lineages.ts';
 import type { CompleteLog } from '../ports.ts';

@@ -1,0 +1,124 @@
+/** Change data capture at a running node: serves its applied commands to readers, and reads them for `manager.changes()`. */
+import type { Clock } from '@cluster/core';
+import { LazySignal } from '@cluster/core/support';
+import type { AppliedEntry } from '@cluster/transactions';
+import { codeOf, managerError } from '../../base/errors.ts';
+import type { Dispatcher } from '../../network/messaging/dispatcher.ts';
+import type { ClusterMessage, MessageOf } from '../../network/messaging/messages.ts';
+import type { Replicas } from '../../replication/replicas.ts';
+import { type ChangeFeedOptions, type ChangeOptions, followChanges } from './change-feed.ts';
+import { ChangeSource, indexGone, patienceMs } from './change-source.ts';
+
+export interface NodeChangesOptions {
+  readonly context: { readonly nodeId: string; readonly clock: Clock };
+  readonly dispatcher: Dispatcher;
+  readonly replicas: Replicas;
+  readonly own: ChangeFeedOptions['own'];
+  readonly isOpen: () => boolean;
+}
+
+/** A replica refuses a lost index immediately. Any other request is a long poll. */
+const goneTimeoutMs = 500;
+
+export class NodeChanges {
+  readonly #options: NodeChangesOptions;
+  /** Cancels the long polls that this node has forwarded. */
+  readonly #forwarded = new Set<LazySignal>();
+  #isStopped = false;
+
+  constructor(options: NodeChangesOptions) {
+    this.#options = options;
+    const { context, dispatcher, replicas } = options;
+    const source = new ChangeSource(context.clock, (group) =>
+      this.#isStopped ? null : (replicas.serving(group)?.log ?? null),
+    );
+    dispatcher.setBuiltIn('ReplicationLog', async (request, _from, { role, signal }) => {
+      const { mayForward, replica } = replicas.route(request.group, 'pinned');
+      if (role === 'client' && replica === null) {
+        if (mayForward) return this.#forward(request, signal);
+        await this.#refuseIfGone(request, signal);
+      }
+      return source.answer(request, signal);
+    });
+  }
+
+  /** A replica that has just moved has little history, so the index is gone only if every host that responds says so. */
+  async #forward(
+    request: MessageOf<'ReplicationLog'>,
+    signal: AbortSignal,
+  ): Promise<ClusterMessage | undefined> {
+    const { dispatcher, replicas } = this.#options;
+    const hosts = replicas.locate(request.group).candidates();
+    let compacted = 0;
+    for (const host of hosts) {
+      if (this.#isStopped) break;
+      const ended = new LazySignal();
+      const unfollow = ended.follow(signal);
+      this.#forwarded.add(ended);
+      try {
+        return await dispatcher.send(host, request, {
+          timeoutMs: 1.5 * patienceMs,
+          failFast: true,
+          signal: ended,
+        });
+      } catch (error) {
+        if (codeOf(error) === 'RAFT_CHANGES_GONE') compacted++;
+      } finally {
+        unfollow();
+        this.#forwarded.delete(ended);
+      }
+    }
+    throw compacted > hosts.length / 2 && !this.#isStopped
+      ? indexGone(`No host of Raft group ${request.group} has index ${request.fromIndex}.`)
+      : managerError('MANAGER_NO_ENDPOINT', `No host of Raft group ${request.group} has responded.`);
+  }
+
+  /** A client ends its feed only when all its nodes report that the index is gone. So a node without a replica asks one that has. */
+  async #refuseIfGone(request: MessageOf<'ReplicationLog'>, signal: AbortSignal): Promise<void> {
+    const { dispatcher, replicas } = this.#options;
+    const [replica] = replicas.dataLocator.candidates();
+    if (replica === undefined || request.fromIndex === 0) return;
+    await dispatcher
+      .send(replica, request, { timeoutMs: goneTimeoutMs, failFast: true, signal })
+      .catch((error: unknown) => {
+        if (codeOf(error) === 'RAFT_CHANGES_GONE')
+          throw indexGone(`${replica} no longer has index ${request.fromIndex}.`);
+      });
+  }
+
+  follow(options: ChangeOptions, shards: ChangeFeedOptions['shards']): AsyncIterableIterator<AppliedEntry> {
+    const {
+      context: { clock, nodeId },
+      dispatcher,
+      isOpen,
+      own,
+      replicas,
+    } = this.#options;
+    return followChanges(
+      {
+        clock,
+        isOpen,
+        own,
+        shards,
+        // The local replica comes first: reading it needs no network.
+        sources: (group) => {
+          const others = replicas.peersOf(group);
+          return replicas.serving(group) === null ? others : [nodeId, ...others];
+        },
+        ask: (to, { group, fromIndex, entries = [] }, signal) =>
+          dispatcher.send(
+            to,
+            { kind: 'ReplicationLog', group, fromIndex, term: 0, entries },
+            { timeoutMs: 2 * patienceMs, failFast: true, ...(signal === undefined ? {} : { signal }) },
+          ),
+      },
+      options,
+    );
+  }
+
+  /** Redirects readers to other nodes, since the transport waits for all responses before it closes. */
+  stop(): void {
+    this.#isStopped = true;
+    for (const poll of this.#forwarded) poll.abort();
+  }
+}

@@ -1,0 +1,108 @@
+/** Options and results of the public methods, where they need a type of their own. */
+import type { CallOptions } from '@cluster/core';
+import type { SessionMark, SqlParams, ShardKey } from '@cluster/transactions';
+import type { Priority } from '../../base/types.ts';
+
+/** The consistency level of a read; see {@link QueryOptions.consistency}. */
+export type Consistency = 'read-your-writes' | 'linearizable' | 'stale';
+
+/** Options of a query. */
+export interface QueryOptions extends CallOptions {
+  /**
+   * The Raft group: 0 for `database`, or that of a shard. `minIndex`, `session` and `idempotencyKey` apply within that group. Default: 0,
+   * or a client's default database.
+   */
+  readonly group?: number;
+  /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
+  readonly shardKey?: ShardKey;
+  /** Positional parameters (`?`) as an array, or named parameters (`:name`) as an object. */
+  readonly params?: SqlParams;
+  /**
+   * The consistency level of a read:
+   *
+   * - `read-your-writes` (default): it sees every write that this manager or client has completed, on any replica. It may miss the writes
+   *   of others from the last `maxStalenessMs`.
+   * - `linearizable`: it sees every acknowledged write. It gets a read index from the leader, and waits until the replica has applied it.
+   * - `stale`: the current state of any replica, at most `maxStalenessMs` old.
+   *
+   * A write is always linearizable.
+   */
+  readonly consistency?: Consistency;
+  /** The read waits until its replica has applied this log index. Pass the `index` of another process's write to read that write. */
+  readonly minIndex?: number;
+  /** The client session and sequence number that make a retried write idempotent. Default: the manager's own session. */
+  readonly session?: SessionMark;
+  /**
+   * Applies a write at most once per key, whichever node or client sends it: for 24 hours, a write with the same key, statement and
+   * parameters changes nothing and returns the first result. A different write with that key fails with `SQL_IDEMPOTENCY_KEY_REUSED`.
+   * 1 to 256 characters. Reads ignore it.
+   */
+  readonly idempotencyKey?: string | undefined;
+  /** The key that the query accesses. It selects the `replicas` of the key, and enables hot key mitigation. */
+  readonly key?: string;
+  /** Sticky session: reads with the same ID go to the same node while it responds. */
+  readonly sessionId?: string;
+  /** Default `Normal`. */
+  readonly priority?: Priority;
+}
+
+/** The query for which `routeQuery()` chooses a node. */
+export interface RouteOptions {
+  /** Does not affect the choice of node. Pass the same priority to `sendMessage`. */
+  readonly priority?: Priority;
+  /** Routes to the owner of this session if it has one, and otherwise makes the routing sticky. */
+  readonly sessionId?: string;
+  /** The key that the query accesses. The query is routed to one of its `replicas`. */
+  readonly key?: string;
+  /**
+   * The Raft group: 0 for `database` (default), or that of a shard. A read is routed to a replica, a write to the
+   * leader.
+   */
+  readonly group?: number;
+  /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
+  readonly shardKey?: ShardKey;
+  /** The parameters of the statement, for a database whose classification depends on them. */
+  readonly params?: SqlParams;
+  /**
+   * If false, routes to the leader. Default: the database's classification of the statement, or true without a database.
+   */
+  readonly readOnly?: boolean;
+  readonly signal?: AbortSignal;
+}
+
+/** Options of a proposal. */
+export interface ProposeOptions extends CallOptions {
+  /** The Raft group: 0 for `database` (default), or that of a shard. */
+  readonly group?: number;
+  /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
+  readonly shardKey?: ShardKey;
+  /** Default: the manager's own client session. */
+  readonly session?: SessionMark;
+}
+
+/** The log index of a command, and its result. */
+export interface ProposeResult {
+  readonly index: number;
+  readonly term: number;
+  /** The result of the state machine. */
+  readonly result: Uint8Array;
+}
+
+/** Options of a read from the local replica. */
+export interface ReadOptions extends CallOptions {
+  /** The Raft group: 0 for `database` (default), or that of a shard. */
+  readonly group?: number;
+  /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
+  readonly shardKey?: ShardKey;
+  /**
+   * `linearizable` (default), `stale`, or `lease`, which is linearizable by the leader lease if `raft.leaseReads` is on.
+   */
+  readonly consistency?: 'linearizable' | 'lease' | 'stale';
+  readonly params?: SqlParams;
+  /** A `stale` read also sees the write whose result had this `index`. */
+  readonly minIndex?: number;
+  /** The transport priority, if another node serves the read. Default `Normal`. */
+  readonly priority?: Priority;
+  /** Fails with `MANAGER_NOT_VOTER` instead of reading at another node. Use it before you read this node's database directly. */
+  readonly local?: boolean;
+}

@@ -1,0 +1,227 @@
+/**
+ * Creates the query path of each Raft group. When this node gains or loses its replica, the path is replaced, so that no client session or
+ * cached leader carries over.
+ */
+import type { ClusterError } from '@cluster/core';
+import { rateLimitedLogger } from '@cluster/core/support';
+import type { ManagerMetrics } from '../../base/metrics.ts';
+import type { CompleteContext } from '../../base/context.ts';
+import { logMissing, managerError } from '../../base/errors.ts';
+import type { KnownVoters } from '../../network/membership/known-voters.ts';
+import type { Dispatcher } from '../../network/messaging/dispatcher.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import { requestControl } from '../../network/messaging/control.ts';
+import { ForwardedQueries } from '../../network/messaging/forwarded-calls.ts';
+import { inGroup, requestQuery } from '../../network/messaging/group-calls.ts';
+import { tryControl } from '../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
+import { UniversalSupport } from '../../network/messaging/universal-support.ts';
+import { mainGroup } from '../../replication/durable-state.ts';
+import type { Replicas } from '../../replication/replicas.ts';
+import { GroupQueries } from './group-queries.ts';
+import type { OwnWritesByGroup } from './own-writes.ts';
+import type { BalancerPort } from './ports.ts';
+import { Heartbeats } from './reads/heartbeats.ts';
+import { LoadMeter } from './reads/load.ts';
+import { RetryBudget } from './reads/retry-budget.ts';
+import { SentQueries } from './sent-queries.ts';
+import { type RemotePort, RemoteQueries } from './writes/remote.ts';
+
+export interface QueryPathsOptions {
+  readonly context: CompleteContext;
+  readonly messenger: MessengerComponent;
+  readonly dispatcher: Dispatcher;
+  readonly balancer: BalancerPort;
+  readonly replicas: Replicas;
+  readonly knownVoters: KnownVoters;
+  readonly metrics: ManagerMetrics;
+  /** The writes of this node, including those in earlier roles. */
+  readonly own: OwnWritesByGroup;
+}
+
+/** The parts that exist once for each database. */
+interface QueryPath {
+  readonly queries: GroupQueries;
+  readonly remote: RemoteQueries;
+  readonly sent: SentQueries;
+}
+
+export class QueryPaths {
+  readonly load: LoadMeter;
+  readonly heartbeats: Heartbeats;
+  /** A node before 0.6 rejects a bound client session. The sender then opens another one. */
+  readonly boundSessions: UniversalSupport;
+  readonly #options: QueryPathsOptions;
+  readonly #forwarded: ForwardedQueries;
+  readonly #budget: RetryBudget;
+  /** By group. Each is created on first use. */
+  readonly #paths = new Map<number, QueryPath>();
+
+  constructor(options: QueryPathsOptions) {
+    this.#options = options;
+    const { balancer, context, knownVoters, messenger } = options;
+    const { clock, config, database, nodeId } = context;
+    this.boundSessions = new UniversalSupport(context, messenger, controlMessages.boundSessionSupport);
+    this.#forwarded = new ForwardedQueries(messenger);
+    this.load = new LoadMeter(
+      database,
+      context.utilization,
+      rateLimitedLogger(context.logger, context.clock),
+    );
+    this.#budget = new RetryBudget(
+      { ratio: config.retryRatio, perSecond: config.retriesPerSecond },
+      clock.nowMs(),
+    );
+    this.heartbeats = new Heartbeats({
+      nodeId,
+      clock,
+      messenger,
+      // Without a database, the manager does not know which queries the nodes serve.
+      replicas: () => (database === null ? [] : knownVoters.hosts()),
+      read: () => ({ replica: this.of(mainGroup).queries.local.report(), demand: balancer.demand() }),
+      onHeartbeat: (from, { replica, demand }) => {
+        if (replica === null) return;
+        this.of(mainGroup).queries.choice.reported(from, replica);
+        balancer.reportDemand(from, demand);
+      },
+    });
+    options.replicas.onChange((group) => {
+      if (group === mainGroup) return this.#discard();
+      this.#paths.get(group)?.queries.stop();
+      this.#paths.delete(group);
+    });
+  }
+
+  /** @throws ClusterError `MANAGER_NOT_VOTER` for a group that is not in `shards`. */
+  of(group: number): QueryPath {
+    const { replicas } = this.#options;
+    const known = this.#paths.get(group);
+    const { database, replica } = known?.queries.options ?? {};
+    // A shard gets its next database some time after its replica has closed.
+    if (known !== undefined && replica === replicas.usable(group) && database === replicas.databaseOf(group))
+      return known;
+    known?.queries.stop();
+    const created = this.#create(group);
+    this.#paths.set(group, created);
+    return created;
+  }
+
+  /** The path on which another node opens a client session. @param group with 0, it is in the owner's default database. */
+  sessionOpener(group = mainGroup): Pick<RemoteQueries, 'openBound' | 'openWriter'> {
+    if (this.#options.knownVoters.hosts().length === 0) throw this.#noVoters('openSession');
+    return this.of(group).remote;
+  }
+
+  /** Sends a query without a group, so it runs on the default database of its actor. */
+  readonly send: RemotePort['query'] = (to, message, call) =>
+    this.#forwarded.send(mainGroup, to, message, call, () => this.#dispatch(to, message, call));
+
+  readonly #dispatch: RemotePort['query'] = async (to, message, { priority, signal, timeoutMs }) => {
+    const response = await this.#options.dispatcher.send(to, message, {
+      failFast: true,
+      priority,
+      signal,
+      timeoutMs,
+    });
+    if (response?.kind === 'QueryResult') return response;
+    throw managerError(
+      'MANAGER_MESSAGE_REFUSED',
+      `${to} responded to a query with ${response?.kind ?? 'no message'} instead of QueryResult.`,
+    );
+  };
+
+  stop(): void {
+    this.heartbeats.stop();
+    this.#discard();
+  }
+
+  #discard(): void {
+    for (const { queries } of this.#paths.values()) queries.stop();
+    this.#paths.clear();
+  }
+
+  #create(group: number): QueryPath {
+    const { balancer, context, dispatcher, knownVoters, messenger, metrics, own, replicas } = this.#options;
+    const { clock, config, nodeId } = context;
+    const isMain = group === mainGroup;
+    const [locator, replica, database] = [
+      replicas.locate(group),
+      replicas.usable(group),
+      replicas.databaseOf(group),
+    ];
+    const requester = isMain ? messenger : inGroup(messenger, group);
+    const send: RemotePort['query'] = isMain
+      ? this.send
+      : (to, message, call) =>
+          this.#forwarded.send(group, to, message, call, () => requestQuery(requester, to, message, call));
+    const hosts = (): readonly string[] => (isMain ? knownVoters.hosts() : replicas.hostsOf(group));
+    const standsInForHost = (): boolean => replicas.route(group, 'addressed').mayForward;
+    const remote = new RemoteQueries({
+      clock,
+      failover: replicas.remote(group).failover,
+      release: replicas.remote(group).release,
+      port: {
+        query: send,
+        openBound: (to, owner, call) =>
+          tryControl(requester, to, controlMessages.openBoundSession, owner, call),
+        openWriter: (to, owner, call) =>
+          requestControl(requester, to, controlMessages.openSession, owner, call),
+      },
+    });
+    const sent = new SentQueries({
+      own: own.of(group),
+      database,
+      send: (to, message, call) =>
+        isMain
+          ? dispatcher.send(to, message, call)
+          : requestQuery(requester, to, message, { failFast: false, ...call }),
+      holdsData: (id) => hosts().includes(id),
+      withMark: async (deadline, work, { routed, to }) => {
+        const proposer = replicas.serving(group)?.proposer;
+        if (proposer === undefined) return remote.withMark(deadline, work);
+        return proposer.withMark(
+          deadline,
+          work,
+          await this.boundSessions.among(routed ? [to] : [to, ...hosts()]),
+        );
+      },
+    });
+    const queries = new GroupQueries({
+      nodeId,
+      clock,
+      group,
+      database,
+      replica,
+      remote,
+      balancer,
+      metrics,
+      send,
+      ping: (to, call) => messenger.ping(to, call),
+      budget: isMain ? this.#budget : this.#budget.forShard(clock.nowMs()),
+      load: this.load,
+      queryTimeoutMs: config.queryTimeoutMs,
+      attemptTimeoutMs: config.attemptTimeoutMs,
+      maxPending: config.maxPendingQueries,
+      noVoters: (what) =>
+        standsInForHost() && replicas.data !== null
+          ? managerError('MANAGER_NO_LEADER', `${what} failed: no node has a replica.`, { retry: 'safe' })
+          : this.#noVoters(what),
+      waitsForReplica: standsInForHost,
+      isStopped: () => replicas.isStopped,
+      onRouted: () => this.heartbeats.routed(),
+      replicas: hosts,
+      replicasOf: (key) => balancer.replicasOf(key),
+      leader: () => locator.view().leaderId,
+    });
+    return { queries, remote, sent };
+  }
+
+  #noVoters(what: string): ClusterError {
+    const { failure } = this.#options.replicas;
+    if (failure !== null) return logMissing(what, failure);
+    return managerError(
+      'MANAGER_VOTERS_REQUIRED',
+      `${what} failed: this node has no Raft log and knows no voters.`,
+    );
+  }
+}

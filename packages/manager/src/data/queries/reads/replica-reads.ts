@@ -1,0 +1,230 @@
+/** `read()` and `rows()`: on the local replica, or on that of another member. */
+import { throwIfAborted } from '@cluster/core/support';
+import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
+import { shardCounter } from '../../../base/metrics.ts';
+import { type CompleteContext, queryDeadline } from '../../../base/context.ts';
+import { Deadline, messageTimeoutMs, retryPauseMs } from '../../../base/deadline.ts';
+import { logMissing, managerError } from '../../../base/errors.ts';
+import { MessageCodec } from '../../../network/messaging/codec.ts';
+import { handleControl, settled, unwrap } from '../../../network/messaging/control.ts';
+import { controlMessages } from '../../../network/messaging/control-messages.ts';
+import { unlessOutdated } from '../../../network/messaging/forwarded-calls.ts';
+import type { ClusterMessageInput } from '../../../network/messaging/messages.ts';
+import { orThrow, tryControl } from '../../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../../network/messaging/ports.ts';
+import { needsWideCodec, type RowsRequest, wideCodec } from '../../../network/messaging/query-wire.ts';
+import { Silence } from '../../../network/messaging/silence.ts';
+import { mainGroup } from '../../../replication/durable-state.ts';
+import { isInterruption, type Replica } from '../../../replication/replica.ts';
+import type { Replicas } from '../../../replication/replicas.ts';
+import { databaseError, requireDatabase, rowsToSend } from '../database-error.ts';
+import type { ReadOptions } from '../options.ts';
+import { forwardedRows, isTransient } from './forwarded-rows.ts';
+import type { Reader, RowsOptions } from './row-streams.ts';
+import { executeRead, rejectAsBehind } from './local-reads.ts';
+import { classifyStatement } from '../statement.ts';
+
+type Params = readonly SqlValue[];
+type Rows = AsyncGenerator<readonly SqlValue[]>;
+
+interface Read {
+  readonly sql: string;
+  readonly params: Params;
+  readonly consistency: NonNullable<ReadOptions['consistency']>;
+  readonly priority?: ReadOptions['priority'] | undefined;
+}
+
+export interface ReplicaReadsOptions {
+  readonly context: CompleteContext;
+  readonly messenger: MessengerComponent;
+  readonly replicas: Replicas;
+}
+
+export class ReplicaReads {
+  readonly #options: ReplicaReadsOptions;
+  readonly #codec = new MessageCodec();
+  readonly #silence: Silence;
+
+  constructor(options: ReplicaReadsOptions) {
+    this.#options = options;
+    const { context, messenger, replicas } = options;
+    this.#silence = new Silence(context.clock, messenger, context.config.attemptTimeoutMs);
+    const codecs = [
+      [controlMessages.groupRead, this.#codec],
+      [controlMessages.forwardedRead, wideCodec],
+    ] as const;
+    for (const [message, codec] of codecs)
+      handleControl(messenger, message, ({ group, consistency, payload }, { signal }) =>
+        settled(context.nodeId, async () => {
+          const { sql, params, timeoutMs } = codec.decode('Query', payload);
+          const deadline = new Deadline(context.clock, timeoutMs, signal).ofRead();
+          const found = await this.#readHere(
+            replicas.requireServing(group),
+            { sql, params, consistency },
+            deadline,
+          ).catch((error: unknown) => Promise.reject(databaseError(error)));
+          const result = { nodeId: context.nodeId, columns: [...found.columns], rows: rowsToSend(found) };
+          return this.#codec.encode({ kind: 'QueryResult', ...result });
+        }),
+      );
+  }
+
+  async read(text: string, params: Params, options: Omit<ReadOptions, 'params'>): Promise<QueryRows> {
+    const { context, replicas } = this.#options;
+    const { consistency: level = 'linearizable', group = mainGroup, minIndex = 0, priority } = options;
+    replicas.locate(group);
+    const database = this.#database(group);
+    const deadline = queryDeadline(context, options).ofRead();
+    const { readOnly, sql } = classifyStatement(database, text, params);
+    if (!readOnly) {
+      const advice = 'Use query() for statements that write.';
+      throw managerError('MANAGER_MESSAGE_INVALID', 'read() accepts read-only statements only.', { advice });
+    }
+    const { mayForward, replica } = replicas.route(group, options.local === true ? 'addressed' : 'pinned');
+    // A read barrier covers the index of every acknowledged write.
+    const lacksIndex = level === 'stale' && minIndex > (replica?.log.position().appliedIndex ?? 0);
+    const read = { sql, params, consistency: lacksIndex ? 'linearizable' : level, priority };
+    const readElsewhere = (): Promise<QueryRows> =>
+      options.local === true
+        ? Promise.reject(logMissing('read', null))
+        : this.#readElsewhere(group, read, deadline);
+    if (replica === null) return readElsewhere();
+    try {
+      return await this.#readHere(replica, read, deadline);
+    } catch (error) {
+      const staysHere = options.local !== true && !mayForward && replicas.of(group) === replica;
+      // A replica that has just moved here may not be fresh yet.
+      const isBehind = options.local !== true && isInterruption(error) && deadline.leftMs > 0 && mayForward;
+      if (!isBehind && (staysHere || !replica.isBypassed)) throw error;
+      if (minIndex > 0 && level === 'stale') read.consistency = 'linearizable';
+      return readElsewhere();
+    }
+  }
+
+  /** The rows of a database for the application, or for another process. */
+  async *rows(
+    sql: string,
+    params: Params,
+    options: RowsOptions,
+    reader?: Reader & Pick<RowsRequest, 'timeoutMs'>,
+  ): Rows {
+    const { context, messenger, replicas } = this.#options;
+    const { group = mainGroup, signal, timeoutMs } = options;
+    const locator = replicas.locate(group);
+    const database = this.#database(group);
+    const deadline = queryDeadline(context, options).ofRead();
+    const startMs = context.clock.nowMs();
+    for (let hasBegun = false; ;) {
+      throwIfAborted(signal);
+      const replica = replicas.serving(group);
+      const release = replica?.handoff.hold();
+      if (replica && release) {
+        try {
+          if (database.rows === undefined)
+            return yield* (await this.read(sql, params, { ...options, group })).rows;
+          await replica.barrier({ timeoutMs: deadline.leftMs, signal });
+          await replica.decided(deadline);
+          hasBegun = true;
+          for await (const row of database.rows(
+            sql,
+            params,
+            reader?.client ?? reader?.sender ?? replicas.self,
+          )) {
+            throwIfAborted(signal);
+            yield row;
+          }
+          return;
+        } catch (error) {
+          if (hasBegun || !replicas.route(group, 'pinned').mayForward || !replica.isBypassed)
+            throw reader === undefined ? error : databaseError(error, database.retriesReads);
+          continue;
+        } finally {
+          release();
+        }
+      }
+      // A forwarded request is never forwarded again.
+      if (reader?.sender.startsWith('node/') === true) throw replicas.notServing(group);
+      const isRetried = replicas.route(group, 'pinned').mayForward;
+      const stream = {
+        sql,
+        params,
+        group,
+        signal,
+        isRetried,
+        client: reader?.sender ?? null,
+        timeoutMs: reader?.timeoutMs ?? timeoutMs,
+        deadline: reader === undefined && timeoutMs !== undefined ? deadline : null,
+      };
+      try {
+        for await (const row of forwardedRows(
+          { messenger, silence: this.#silence },
+          locator.candidates(),
+          stream,
+        )) {
+          hasBegun = true;
+          yield row;
+        }
+        return;
+      } catch (error) {
+        const isOver = replicas.isStopped || reader?.isCancelled?.() === true;
+        if (hasBegun || !isRetried || isOver || !isTransient(error)) throw error;
+        // The shard may be moving, to this node too.
+        await deadline.sleep(retryPauseMs(context.clock.nowMs() - startMs));
+        deadline.check('MANAGER_QUERY_TIMEOUT', error);
+      }
+    }
+  }
+
+  #database(group: number): Database {
+    return requireDatabase(this.#options.replicas.databaseOf(group), 'read');
+  }
+
+  async #readHere(
+    replica: Replica,
+    { sql, params, consistency }: Read,
+    deadline: Deadline,
+  ): Promise<QueryRows> {
+    const database = this.#database(replica.group);
+    if (consistency !== 'stale') {
+      await replica.barrier({ consistency, timeoutMs: deadline.leftMs, signal: deadline.signal });
+      await replica.decided(deadline);
+    } else if (!replica.isFresh) await rejectAsBehind(replica);
+    shardCounter(this.#options.context.metrics, 'shard_reads', replica.group)?.add();
+    try {
+      return await executeRead(database, { sql, params }, deadline);
+    } catch (error) {
+      replica.assertCurrent();
+      throw error;
+    }
+  }
+
+  /** An attempt has no timeout of its own, so that a long query is not restarted. It ends when its node stops responding to pings. */
+  #readElsewhere(
+    group: number,
+    { sql, params, consistency, priority }: Read,
+    deadline: Deadline,
+  ): Promise<QueryRows> {
+    const { messenger, replicas } = this.#options;
+    const { forwardedRead, groupRead } = controlMessages;
+    return replicas
+      .requireRemote(group, 'read')
+      .failover.call(deadline, { seeksLeader: consistency !== 'stale', isHedged: false }, async (to) => {
+        const timeoutMs = messageTimeoutMs(deadline.leftMs);
+        const query: ClusterMessageInput = { kind: 'Query', sql, params: [...params], timeoutMs };
+        const body = (codec: MessageCodec): Parameters<typeof groupRead.request.encode>[0] => ({
+          group,
+          consistency,
+          payload: codec.encode(query),
+        });
+        const response = await this.#silence.unlessSilent(to, deadline.signal, async (signal) => {
+          const call = { timeoutMs, signal, priority, failFast: true };
+          const wide = needsWideCodec({ sql, params })
+            ? unlessOutdated(await tryControl(messenger, to, forwardedRead, body(wideCodec), call))
+            : null;
+          return wide ?? orThrow(await tryControl(messenger, to, groupRead, body(this.#codec), call));
+        });
+        const { columns, rows } = this.#codec.decode('QueryResult', unwrap(response));
+        return { columns, rows };
+      });
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * Queries that the application sends to a node itself, for example one chosen by `routeQuery`. This marks them as routed
+ * if the target is a replica, and adds the session mark that makes a write exactly-once.
+ */
+import { ClusterError } from '@cluster/core';
+import type { Database, SessionMark } from '@cluster/transactions';
+import { type Deadline, messageTimeoutMs } from '../../base/deadline.ts';
+import type { SendMessageOptions } from '../../network/messaging/dispatcher.ts';
+import type { ClusterMessage, ClusterMessageInput } from '../../network/messaging/messages.ts';
+import { markFields } from '../../network/messaging/session-owner.ts';
+import { isSessionLost, sessionLost } from '../../replication/proposals/writer.ts';
+import type { OwnWrites } from './own-writes.ts';
+import { isWrite } from './statement.ts';
+
+type QueryMessage = Extract<ClusterMessageInput, { kind: 'Query' }>;
+
+export interface SentQueriesOptions {
+  /** The writes of this node, which a read sees unless it names its own requirements. */
+  readonly own: OwnWrites;
+  readonly database: Database | null;
+  readonly send: (
+    to: string,
+    message: ClusterMessageInput,
+    options: SendMessageOptions,
+  ) => Promise<ClusterMessage | undefined>;
+  readonly holdsData: (nodeId: string) => boolean;
+  /** Runs the work with the next mark of this node's own client session. */
+  readonly withMark: <T>(
+    deadline: Deadline,
+    work: (mark: SessionMark) => Promise<T>,
+    receiver: { readonly to: string; readonly routed: boolean },
+  ) => Promise<T>;
+}
+
+interface Answered {
+  readonly answer: ClusterMessage | undefined;
+  /** Index in the log; null: unknown. */
+  readonly index: number | null;
+}
+
+export class SentQueries {
+  readonly #options: SentQueriesOptions;
+
+  constructor(options: SentQueriesOptions) {
+    this.#options = options;
+  }
+
+  async send(
+    to: string,
+    message: QueryMessage,
+    options: SendMessageOptions,
+    deadline: Deadline,
+  ): Promise<ClusterMessage | undefined> {
+    const { database, holdsData, own, send, withMark } = this.#options;
+    const routed = message.routed ?? holdsData(to);
+    const timeoutMs = message.timeoutMs ?? messageTimeoutMs(deadline.leftMs);
+    const query = { ...message, routed, timeoutMs };
+    const ask = async (more: Partial<QueryMessage>): Promise<Answered> => {
+      const answer = await send(to, { ...query, ...more }, options);
+      return { answer, index: answer?.kind === 'QueryResult' ? answer.index : null };
+    };
+    if (database === null || !isWrite(database, message.sql, message.params ?? [])) {
+      const hasNoRequirements = message.consistency === undefined && message.minIndex === undefined;
+      return (await (hasNoRequirements ? own.read(0, ask) : ask({}))).answer;
+    }
+    if (message.session) return (await own.write(() => ask({}))).answer;
+    const written = await own.write(() =>
+      withMark(
+        deadline,
+        async (mark) => {
+          const answered = await ask(markFields(mark));
+          const failure = answered.answer?.kind === 'QueryResult' ? answered.answer.failure : null;
+          // Thrown so that the client session is replaced.
+          if (failure && isSessionLost(failure.code, !message.actor))
+            throw sessionLost(new ClusterError(failure), false);
+          return answered;
+        },
+        { to, routed },
+      ),
+    );
+    return written.answer;
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * The voters of the main group, as far as this node knows. A replica reads them from its Raft log. Any other node follows gossip, or else
+ * the `voters` setting, so there they are only routing hints.
+ */
+import { plainEqual } from '@cluster/core';
+import type { NodeContext } from '../../base/context.ts';
+
+/** The Raft log of the main group. */
+interface MainLog {
+  position(): { readonly voters: readonly string[] };
+}
+
+export class KnownVoters {
+  /** Set by replication. `gateway`: the node has no Raft log, or is outside its configuration. */
+  role: 'replica' | 'gateway' | 'failed' = 'gateway';
+  readonly #nodeId: string;
+  readonly #listed: readonly string[];
+  readonly #log: MainLog | undefined;
+  #advertised: readonly string[] = [];
+  /** On a gateway whose list of voters is outdated: those that it has followed since. */
+  #followed: readonly string[] | null = null;
+  /** The log ID that the listed or followed voters have announced. */
+  #followedLogId: string | null = null;
+  readonly #listeners: (() => void)[] = [];
+
+  /** @param log undefined on a node that is configured as a gateway. */
+  constructor({ config, nodeId }: Pick<NodeContext, 'config' | 'nodeId'>, log: MainLog | undefined) {
+    this.#nodeId = nodeId;
+    this.#listed = config.voters ?? [];
+    this.#log = log;
+  }
+
+  all(): readonly string[] {
+    if (this.#log === undefined && this.#listed.length > 0) return this.#followed ?? this.#listed;
+    const stored = this.#log?.position().voters ?? [];
+    if (stored.length > 0 && this.role !== 'gateway') return stored;
+    // A removed replica no longer learns of configuration changes, and the list of a node that joined a grown cluster is outdated.
+    return [this.#advertised, stored].find((known) => known.length > 0) ?? this.#listed;
+  }
+
+  /** The nodes that can serve data: the voters, without this node unless it has a working replica. */
+  hosts(): readonly string[] {
+    return this.role === 'replica' ? this.all() : this.all().filter((id) => id !== this.#nodeId);
+  }
+
+  /** The voters of this node's cluster, according to gossip. */
+  get advertised(): readonly string[] {
+    return this.#advertised;
+  }
+
+  /**
+   * Called by bootstrap after each survey. A gateway follows the configuration changes that gossip shows, but never to a different cluster.
+   * Gossip can skip the configurations in which old and new voters overlap, so the log ID also identifies the cluster.
+   */
+  surveyed(advertised: readonly string[], logId: string | null): void {
+    const isNew = !plainEqual(advertised, this.#advertised);
+    this.#advertised = advertised;
+    const known = this.#followed ?? this.#listed;
+    const kept = advertised.filter((id) => known.includes(id)).length;
+    if (kept > 0) this.#followedLogId = logId;
+    const isSameCluster = kept > 0 || (logId !== null && logId === this.#followedLogId);
+    if (isSameCluster && (kept < advertised.length || this.#followed !== null)) this.#followed = advertised;
+    if (isNew) for (const listener of this.#listeners) listener();
+  }
+
+  /** Calls the listener when `advertised` has changed. In a large cluster, that may be some time after the membership event. */
+  onAdvertised(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+}

@@ -1,0 +1,45 @@
+/** Runs the `ShardWatch` of a node, and serves its call rates to `status()`. */
+import type { CompleteContext } from '../../base/context.ts';
+import { handleControl } from '../../network/messaging/control.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import { mainGroup } from '../../replication/durable-state.ts';
+import type { MonitoredNode } from './node-health.ts';
+import { ShardWatch } from './shard-watch.ts';
+import { surveyTimeoutMs } from './survey-pace.ts';
+
+const sampleEveryMs = 5000;
+
+export function openShardWatch(
+  { clock, eventLoop, metrics, nodeId, tracer }: CompleteContext,
+  { components, placement, replicas, reports }: MonitoredNode,
+  onBug: (error: unknown) => void,
+): { stop(): void } {
+  const watch = new ShardWatch(metrics);
+  let dueMs = 0;
+  handleControl(components.messenger, controlMessages.shardRates, () => watch.rates(clock.nowMs()));
+  const sample = async (): Promise<void> => {
+    const shards = replicas.databases.filter(({ group }) => group !== mainGroup);
+    if (shards.length === 0) return;
+    const main = replicas.mainLog?.status();
+    const moves = main?.role === 'leader' ? await placement.status({ timeoutMs: surveyTimeoutMs(1) }) : null;
+    if (dueMs === Infinity) return;
+    const nowMs = clock.nowMs();
+    const problems = watch.sample({
+      nowMs,
+      replicas: shards.flatMap(({ group }) => {
+        const standing = replicas.logOf(group)?.position().standing;
+        return standing === undefined ? [] : { group, isLearner: standing !== 'voter' };
+      }),
+      sets: main?.standing === 'voter' ? reports.voterSets() : null,
+      placement: reports.placement,
+      moves,
+    });
+    for (const problem of problems) tracer?.happened(problem, { t: nowMs, cause: null, node: nodeId });
+  };
+  eventLoop.onSample(() => {
+    if (clock.nowMs() < dueMs) return;
+    dueMs = clock.nowMs() + sampleEveryMs;
+    sample().catch(onBug);
+  });
+  return { stop: () => void (dueMs = Infinity) };
+}

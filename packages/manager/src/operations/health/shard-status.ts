@@ -1,0 +1,223 @@
+/** The shards in `status()`. Voters and margins come from the voter reports, and leaders and sizes from one request to each replica's node. */
+import type { CallOptions, MetricsRegistry } from '@cluster/core';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import type { NodeActivity, ShardRates, ShardReport } from '../../network/messaging/health-schemas.ts';
+import { tryControl } from '../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
+import { numberedShard, type ShardInfo } from '../../replication/catalogue/catalogue.ts';
+import { mainGroup } from '../../replication/durable-state.ts';
+import {
+  groupName,
+  marginOf,
+  type PeerReport,
+  newestOf,
+  replicaIn,
+  type ReportedPlacement,
+  shardGroupOf,
+  type VoterSet,
+} from '../../replication/fault-tolerance.ts';
+import type { Replicas } from '../../replication/replicas.ts';
+import { hotShards } from './hot-shards.ts';
+import type { Pace } from './survey-pace.ts';
+
+/** A node that has a replica of a shard, or is one of its voters. */
+export interface ShardHost {
+  readonly id: string;
+  /** Only `voting` counts towards the quorum. `missing`: the node is reachable, but does not run the shard. */
+  readonly state:
+    | 'voting'
+    | 'learner'
+    | 'catchingUp'
+    | 'unverified'
+    | 'wiped'
+    | 'corrupt'
+    | 'failed'
+    | 'missing'
+    | 'unreachable';
+}
+
+/** A change of a placed shard's hosts that is in flight, or has to wait. */
+export interface ShardMove {
+  /** Such as `repair`, `drain`, `spread` or `balance`. */
+  readonly reason: string;
+  /** The host that loses its replica; null if none does. */
+  readonly from: string | null;
+  /** The host that gets one; null if none does, or none is chosen yet. */
+  readonly to: string | null;
+  /** Why it waits; null if it does not. */
+  readonly waitsFor: string | null;
+  /** The progress of the snapshot that `to` is being sent; null if there is none, or it is being prepared. */
+  readonly snapshot: { readonly bytes: number; readonly totalBytes: number } | null;
+}
+
+/** A move as the planner reports it. */
+export type PlannedMove = Omit<ShardMove, 'snapshot'> & { readonly group: number };
+
+/** A shard in the result of `status()`. */
+export interface ShardStatus {
+  readonly group: number;
+  /** The group number as a string, if only nodes before 0.8 know the shard. */
+  readonly name: string;
+  /** Sorted by ID. */
+  readonly hosts: readonly ShardHost[];
+  /** Null if no replica that has responded reaches a leader. */
+  readonly leaderId: string | null;
+  /** The size of the largest replica's database files, measured every five seconds. Null if no node reports one. */
+  readonly sizeBytes: number | null;
+  /** How many more of its voters may fail. Negative: that many are missing for a quorum. */
+  readonly failureMargin: number;
+  /**
+   * The calls per second to all its replicas, over the last 10 to 15 s. `isHot`: at least ten, and three times those of the median shard.
+   * Absent if it has had none. Nodes before 0.9 report none.
+   */
+  readonly calls?: { readonly reads: number; readonly writes: number; readonly isHot: boolean };
+  /** Absent if there is none, or the leader of the main group did not respond. */
+  readonly move?: ShardMove;
+}
+
+export function withMove(
+  shard: ShardStatus,
+  moves: readonly PlannedMove[],
+  activities: readonly NodeActivity[],
+): ShardStatus {
+  const move = moves.find(({ group }) => group === shard.group);
+  if (move === undefined) return shard;
+  const { reason, from, to, waitsFor } = move;
+  const [snapshot = null] = activities.flatMap((one) =>
+    one.type === 'snapshot' && one.database === shard.name && one.to === to && one.phase !== 'preparing'
+      ? { bytes: one.bytes, totalBytes: one.totalBytes }
+      : [],
+  );
+  return { ...shard, move: { reason, from, to, waitsFor, snapshot } };
+}
+
+export const shardReportOf = (replicas: Replicas, metrics: Pick<MetricsRegistry, 'value'>): ShardReport =>
+  replicas.databases.flatMap(({ group, name }) => {
+    const log = replicas.logOf(group);
+    if (group === mainGroup || log === null) return [];
+    const sizeBytes = metrics.value('database_size_bytes', { group: String(group) });
+    return {
+      group,
+      name,
+      term: log.status().term,
+      leaderId: replicas.locate(group).report().leaderId,
+      sizeBytes,
+    };
+  });
+
+export interface ShardSurvey {
+  readonly nodeId: string;
+  /** The shards that this node knows of. Those that the voters report are added. */
+  readonly known: readonly ShardInfo[];
+  readonly own: ShardReport;
+  /** The other responsive nodes with replicas. */
+  readonly peers: readonly string[];
+  readonly sets: readonly [VoterSet, ...VoterSet[]];
+  readonly reports: ReadonlyMap<string, PeerReport>;
+  readonly messenger: Pick<MessengerComponent, 'request'>;
+  readonly pace: Pace;
+  readonly placement: ReportedPlacement | null;
+}
+
+type HostedReplica = ShardReport[number] & { readonly id: string };
+
+export async function surveyShards(
+  survey: ShardSurvey,
+  options: CallOptions,
+): Promise<readonly ShardStatus[]> {
+  const { known, messenger, nodeId, own, pace, peers, sets } = survey;
+  const groups = new Set([
+    ...known.map(({ group }) => group),
+    ...sets.flatMap(({ group }) => shardGroupOf(group) ?? []),
+  ]);
+  if (groups.size === 0) return [];
+  const call = { ...options, failFast: true };
+  const replicas: HostedReplica[] = own.map((replica) => ({ ...replica, id: nodeId }));
+  const older: string[] = [];
+  const ratesAt = async (id: string): Promise<ShardRates> => {
+    const reply = await tryControl(messenger, id, controlMessages.shardRates, undefined, call);
+    return reply.type === 'response' ? reply.value : [];
+  };
+  const rates = [...(await ratesAt(nodeId))];
+  await Promise.all(
+    peers.map(async (id) => {
+      const [reply, rated] = await pace(() =>
+        Promise.all([tryControl(messenger, id, controlMessages.shardReport, undefined, call), ratesAt(id)]),
+      );
+      rates.push(...rated);
+      if (reply.type === 'response') replicas.push(...reply.value.map((replica) => ({ ...replica, id })));
+      else if (reply.type === 'unsupported') older.push(id);
+    }),
+  );
+  const shards = await Promise.all(
+    [...groups]
+      .toSorted((a, b) => a - b)
+      .map(async (group) => {
+        const status = statusOf(
+          group,
+          replicas.filter((one) => one.group === group),
+          survey,
+        );
+        const voter = status.hosts.find(({ id, state }) => state === 'voting' && older.includes(id));
+        if (status.leaderId !== null || voter === undefined) return status;
+        // A node before 0.8 names one leader per request.
+        const reply = await pace(() =>
+          tryControl(messenger, voter.id, controlMessages.groupLeader, { group }, call),
+        );
+        return { ...status, leaderId: reply.type === 'response' ? reply.value.leaderId : null };
+      }),
+  );
+  return withCalls(shards, rates);
+}
+
+function withCalls(shards: readonly ShardStatus[], rates: ShardRates): readonly ShardStatus[] {
+  const totals = shards.map((shard) => {
+    const own = rates.filter(({ group }) => group === shard.group);
+    const sum = (kind: 'reads' | 'writes'): number => own.reduce((all, one) => all + one[kind], 0);
+    return { shard, reads: sum('reads'), writes: sum('writes') };
+  });
+  const hot = new Set(hotShards(totals).map(({ shard }) => shard));
+  return totals.map(({ shard, reads, writes }) =>
+    reads + writes === 0 ? shard : { ...shard, calls: { reads, writes, isHot: hot.has(shard) } },
+  );
+}
+
+function statusOf(
+  group: number,
+  hosted: readonly HostedReplica[],
+  { known, placement, reports, sets }: ShardSurvey,
+): ShardStatus {
+  const label = groupName(group);
+  const reported = sets.filter((set) => set.group === label);
+  // No reachable voter reports the shard.
+  const assumed = { ...sets[0], available: sets[0].voters.filter((id) => reports.get(id) === 'unknown') };
+  const inEffect = reported.length > 0 ? reported : [assumed];
+  const voters = inEffect.flatMap((set) => set.voters);
+  // A replica that was removed, or is of another generation, may not know that yet.
+  const placed = placement?.shards.get(label);
+  const listed = [...voters, ...(newestOf(placed ?? [])?.staging ?? [])];
+  const replicas = hosted.filter(
+    ({ id }) => placed?.some(({ nodeId }) => nodeId === id && listed.includes(id)) ?? true,
+  );
+  const failed = (placed ?? []).flatMap(({ nodeId, state }) => (state === 'failed' ? nodeId : []));
+  const stateOf = (id: string): ShardHost['state'] => {
+    const report = reports.get(id);
+    const state = report === 'unknown' ? 'voting' : (replicaIn(report, label)?.state ?? 'none');
+    if (state !== 'none') return state;
+    if (!voters.includes(id)) return 'learner';
+    return report === undefined ? 'unreachable' : 'missing';
+  };
+  const term = Math.max(...replicas.map((one) => one.term));
+  return {
+    group,
+    name:
+      (replicas[0] ?? known.find((one) => one.group === group))?.name ??
+      (placed ? numberedShard(group).name : String(group)),
+    hosts: [...new Set([...voters, ...failed, ...replicas.map(({ id }) => id)])]
+      .toSorted()
+      .map((id) => ({ id, state: stateOf(id) })),
+    leaderId: replicas.find((one) => one.term === term && one.leaderId !== null)?.leaderId ?? null,
+    sizeBytes: Math.max(0, ...replicas.map(({ sizeBytes }) => sizeBytes)) || null,
+    failureMargin: Math.min(...inEffect.map((set) => marginOf(set))),
+  };
+}

@@ -1,0 +1,154 @@
+/**
+ * The option `skipEntry` of a recovery. The new generation's log has an empty command in place of the entry, and its first replica
+ * applies that as an error. Every other replica starts from that one, so they cannot diverge.
+ *
+ * A replica that has applied the entry may have acknowledged it, and later writes. The shard is then recovered from that one, and
+ * nothing is skipped. So that this cannot happen after the choice, all replicas are durably held before the entry first.
+ */
+import { throwIfAborted } from '@cluster/core/support';
+import { managerError } from '../../base/errors.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import type { EntryReport } from '../../network/messaging/hold-schemas.ts';
+import { tryControl } from '../../network/messaging/peer-support.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
+import { heldEntries } from '../../replication/containment/held-entries.ts';
+import {
+  isMajority,
+  refusal,
+  type ShardRecoveryPlan,
+  type ShardSurvivor,
+  type SurvivorReports,
+  survivorsIn,
+} from './recovery-plan.ts';
+
+type Skip = NonNullable<ShardRecoveryPlan['skip']>;
+type Messenger = Pick<MessengerComponent, 'request'>;
+type Shard = Pick<ShardRecoveryPlan, 'group' | 'log'>;
+type States = ReadonlyMap<string, EntryReport>;
+
+const responseMs = 10_000;
+
+/** The nodes that have a replica of this generation, also one that is set aside. */
+export const hostsAmong = (survivors: readonly ShardSurvivor[], log: string): readonly string[] =>
+  [...new Set(survivors.flatMap((one) => (one.log === log ? one.nodeId : [])))].toSorted();
+
+export function skipOf(index: number, states: States): Skip {
+  const nodesIn = (wanted: EntryReport['state']): string[] =>
+    [...states].flatMap(([id, { state }]) => (state === wanted ? id : []));
+  return { index, appliedOn: nodesIn('applied'), runningOn: nodesIn('applying') };
+}
+
+/** The survivors that a skip may continue from. */
+export const sourcesFor = <T extends ShardSurvivor>(
+  skip: Skip,
+  log: string,
+  all: readonly T[],
+): readonly T[] =>
+  all.filter(
+    ({ lastIndex, log: own, nodeId }) =>
+      own === log &&
+      lastIndex >= skip.index &&
+      (skip.appliedOn.length === 0 || skip.appliedOn.includes(nodeId)),
+  );
+
+/** @throws ClusterError `MANAGER_RECOVERY_REFUSED` */
+export async function planSkip(
+  messenger: Messenger,
+  { group, log }: Shard,
+  index: number,
+  reports: SurvivorReports,
+  signal: AbortSignal | undefined,
+): Promise<Skip> {
+  const survivors = survivorsIn(reports, log);
+  const inspect = async (id: string): Promise<readonly [string, EntryReport]> => {
+    const request = { step: 'inspect', group, log, index } as const;
+    const call = { timeoutMs: responseMs, signal };
+    const reply = await tryControl(messenger, id, controlMessages.entryStep, request, call);
+    throwIfAborted(signal);
+    if (reply.type === 'response' && 'value' in reply.value) return [id, reply.value.value];
+    throw reply.type === 'unsupported'
+      ? refusal(group, `${id} runs a release before 0.9`, 'Upgrade or stop that node.')
+      : refusal(
+          group,
+          `${id} has not reported whether it has applied entry ${index}`,
+          'Retry, or stop that node.',
+        );
+  };
+  const states = new Map(await Promise.all(hostsAmong(survivors, log).map(inspect)));
+  const skip = skipOf(index, states);
+  const running = survivors.filter((one) => one.log === log && one.directory === null);
+  const serves = (id: string): boolean =>
+    skip.appliedOn.includes(id) && running.some((one) => one.nodeId === id);
+  if (isMajority(running[0]?.voters ?? [], serves))
+    throw refusal(
+      group,
+      `a majority has applied entry ${index}`,
+      'It needs no recovery. If a replica is held before the entry, retry it with `retryShard()` (`--retry`) on its node.',
+    );
+  const all = [...states.values()];
+  const other = all.find(({ held }) => held !== null && held !== index)?.held;
+  if (all.every(({ state }) => state === 'applied' || state === 'pending' || state === 'unknown'))
+    throw refusal(
+      group,
+      `no reachable replica is stopped at entry ${index}`,
+      other == null
+        ? 'Pass the entry that the log output names.'
+        : `A replica is held before entry ${other}.`,
+    );
+  if (skip.appliedOn.length === 0) checkNoneMayHaveApplied(group, index, running, states);
+  return skip;
+}
+
+/** A replica that has applied the entry may have acknowledged it. @throws ClusterError `MANAGER_RECOVERY_REFUSED` */
+function checkNoneMayHaveApplied(
+  group: number,
+  index: number,
+  running: readonly ShardSurvivor[],
+  states: States,
+): void {
+  for (const { lastIndex, nodeId } of running) {
+    const { held = null, state } = states.get(nodeId) ?? {};
+    if (state === 'unknown' && lastIndex >= index)
+      throw refusal(
+        group,
+        `the database of ${nodeId} has not opened, so it may have applied entry ${index}`,
+        'Repair or stop that node.',
+      );
+    // The others have got past that entry, so kills have interrupted a replay, which includes acknowledged writes.
+    if (held !== null && held < index)
+      throw refusal(
+        group,
+        `${nodeId} is held before the earlier entry ${held}`,
+        'Retry that replica with `retryShard()` (`--retry`) on its node.',
+      );
+  }
+}
+
+/** A survivor would take a held entry into the new generation. @throws ClusterError `MANAGER_RECOVERY_REFUSED` */
+export async function checkNothingHeld(
+  messenger: Messenger,
+  shard: Shard,
+  survivors: readonly ShardSurvivor[],
+): Promise<void> {
+  const [held] = await heldEntries(messenger, hostsAmong(survivors, shard.log), shard);
+  if (held !== undefined)
+    throw refusal(
+      shard.group,
+      `${held.nodeId} is held before entry ${held.index}`,
+      `Pass \`skipEntry\` (\`--skip-entry ${held.index}\`), or retry the replica with \`retryShard()\` (\`--retry\`) on that node.`,
+    );
+}
+
+/** Judges what the hosts have reported once they were held. @throws ClusterError `MANAGER_RECOVERY_UNFINISHED` */
+export function checkHeld(planned: Skip, { appliedOn, index, runningOn }: Skip): void {
+  if (planned.appliedOn.length === 0 && appliedOn.length > 0)
+    throw managerError(
+      'MANAGER_RECOVERY_UNFINISHED',
+      `Entry ${index} has meanwhile been applied on ${appliedOn.join(', ')}. Review a new plan.`,
+    );
+  if (runningOn.length > 0)
+    throw managerError(
+      'MANAGER_RECOVERY_UNFINISHED',
+      `The replicas are now held before entry ${index}, but it cannot be interrupted on ${runningOn.join(', ')}. Restart those nodes one at a time, and then repeat the recovery.`,
+    );
+}

@@ -1,0 +1,35 @@
+/**
+ * The control store as a Raft state machine. It is in memory, and is rebuilt at each start from the latest snapshot and
+ * the log.
+ */
+import { runTask, type Task } from '@cluster/core';
+import type { RecordsReplica } from '@cluster/leases';
+import type { ByteSource, StateMachine } from '@cluster/transactions';
+import { managerError } from '../../base/errors.ts';
+import { piecesOf, readImage } from '../snapshot-chunks.ts';
+
+export function controlStoreStateMachine(replica: RecordsReplica): StateMachine {
+  return {
+    plainCommands: true,
+    restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
+    apply: ({ entries }, done) => {
+      const answers = entries.map(({ index, command }) => replica.apply(index, command));
+      done({ ok: true, value: answers });
+      replica.applied();
+    },
+    images: {
+      take: (done) => done({ ok: true, value: piecesOf(replica.image()) }),
+      install: (_meta, image, done) =>
+        runTask(install(replica, image), (outcome) => {
+          image.close();
+          done(outcome);
+        }),
+    },
+  };
+}
+
+function* install(replica: RecordsReplica, image: ByteSource): Task<void> {
+  // The snapshot's checksum was valid, so another version wrote it, or this version has a bug.
+  if (!replica.install(yield* readImage(image)))
+    throw managerError('MANAGER_INTERNAL', 'The control store snapshot is corrupt.');
+}

@@ -1,0 +1,37 @@
+/**
+ * The quorum lease as a Raft state machine. It is in memory, and is rebuilt at each start from the latest snapshot and
+ * the log.
+ */
+import { runTask, type Task } from '@cluster/core';
+import type { LeaseReplica } from '@cluster/swim/quorum-lease';
+import type { ByteSource, StateMachine } from '@cluster/transactions';
+import { managerError } from '../../base/errors.ts';
+import { piecesOf, readImage } from '../snapshot-chunks.ts';
+
+/** @param onApplied called with the index up to which this process has applied the log, as soon as it has. */
+export function leaseMachine(replica: LeaseReplica, onApplied: (index: number) => void): StateMachine {
+  return {
+    plainCommands: true,
+    restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
+    apply: ({ entries, lastIndex }, done) => {
+      const answers = entries.map(({ index, command }) => replica.apply(index, command));
+      onApplied(lastIndex);
+      done({ ok: true, value: answers });
+    },
+    images: {
+      take: (done) => done({ ok: true, value: piecesOf(replica.image()) }),
+      install: ({ index }, image, done) =>
+        runTask(install(replica, image), (outcome) => {
+          image.close();
+          if (outcome.ok) onApplied(index);
+          done(outcome);
+        }),
+    },
+  };
+}
+
+function* install(replica: LeaseReplica, image: ByteSource): Task<void> {
+  // The snapshot's checksum was valid, so another version wrote it, or this version has a bug.
+  if (!replica.install(yield* readImage(image)))
+    throw managerError('MANAGER_INTERNAL', 'The quorum lease snapshot is corrupt.');
+}

@@ -1,0 +1,175 @@
+/** A Raft group whose replica bootstrap can replace, gate and mask, while the rest of the manager keeps using the same component. */
+import { complete } from '@cluster/core/support';
+import { managerError } from '../../base/errors.ts';
+import { completeStatus } from '../../replication/complete-status.ts';
+import type { CompleteLog, CompleteStatus, LogChange, LogPosition } from '../../replication/ports.ts';
+
+export interface GateOptions {
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export type GatedCall = 'read' | 'write' | 'changeMembers';
+
+export interface Gate {
+  mayBeReplaced?(): boolean;
+  /** Resolves when the call may proceed; null if it may proceed now. */
+  enter(call: GatedCall, options: GateOptions): Promise<void> | null;
+  /** Whether the node must not report a leader. */
+  isMasked(): boolean;
+  /** Whether the node was removed from the configuration, although its log does not say so. */
+  isRemoved(): boolean;
+}
+
+const noStatus = completeStatus({
+  role: 'follower',
+  term: 0,
+  leaderId: null,
+  commitIndex: 0,
+  appliedIndex: 0,
+  lastIndex: 0,
+  voters: [],
+  learners: [],
+  membersIndex: 0,
+  standing: 'none',
+});
+
+export class ReplaceableLog {
+  readonly component: CompleteLog;
+  readonly #gate: Gate;
+  readonly #listeners: ((change: LogChange) => void)[] = [];
+  #current: CompleteLog | null = null;
+  /** The replica that is being closed, whose calls the listeners redirect. */
+  #leaving: CompleteLog | null = null;
+  #failure: LogChange | null = null;
+  #logId: string | null = null;
+  #whileClosed = noStatus;
+
+  constructor(first: CompleteLog | null, gate: Gate) {
+    this.#gate = gate;
+    const current = (): CompleteLog => {
+      if (this.#current !== null) return this.#current;
+      throw managerError('MANAGER_NO_LEADER', 'The Raft log of this node is closed, or is being replaced.', {
+        retry: 'safe',
+      });
+    };
+    const asMember = <S extends LogPosition>(status: S): S =>
+      gate.isRemoved() ? { ...status, standing: 'none' } : status;
+    this.component = {
+      isComplete: true,
+      propose: (command, options) => {
+        const admitted = gate.enter('write', options);
+        if (admitted === null && this.#current !== null) return this.#current.propose(command, options);
+        return Promise.resolve(admitted).then(() => current().propose(command, options));
+      },
+      submit: (command, options, done) => {
+        const admitted = gate.enter('write', options);
+        if (admitted === null && this.#current !== null) return this.#current.submit(command, options, done);
+        void complete(() => Promise.resolve(admitted).then(() => current().propose(command, options)), done);
+      },
+      openSession: async (options) => {
+        await gate.enter('write', options);
+        return current().openSession(options);
+      },
+      changeMembers: async (changes, options) => {
+        const admitted = gate.enter('changeMembers', options);
+        if (admitted !== null) await admitted;
+        return current().changeMembers(changes, options);
+      },
+      releaseResults: async (upTo, options) => {
+        await gate.enter('write', options);
+        return current().releaseResults(upTo, options);
+      },
+      sessionOwner: (clientId) => this.#current?.sessionOwner(clientId),
+      admitRead: (options) => gate.enter('read', options),
+      barrier: (options) =>
+        this.#current?.barrier(options) ?? Promise.resolve().then(() => current().barrier(options)),
+      status: () => {
+        const status = asMember(this.status());
+        return gate.isMasked() ? { ...status, role: 'follower', leaderId: null } : status;
+      },
+      position: () => asMember(this.#current?.position() ?? noStatus),
+      applyAtOnce: () => this.#current?.applyAtOnce(),
+      onProgress: (listener) => this.#current?.onProgress(listener) ?? null,
+      failCalls: (error) => (this.#leaving ?? this.#current)?.failCalls(error),
+      mayBeReplaced: () => gate.mayBeReplaced?.() === true,
+      isSuperseded: () => this.#current?.isSuperseded?.() === true,
+      commitBarrier: async (options) => current().commitBarrier?.(options),
+      lastTerm: () => this.#current?.lastTerm?.() ?? 0,
+      hasFailed: () => this.#current?.hasFailed() ?? false,
+      hasUnappliedCommands: (options) => this.#current?.hasUnappliedCommands(options) ?? false,
+      stayAwake: () => this.#current?.stayAwake(),
+      restMs: () => this.#current?.restMs() ?? 0,
+      silenceMs: () => this.#current?.silenceMs?.() ?? 0,
+      resumedMs: () => this.#current?.resumedMs?.() ?? -Infinity,
+      applied: (fromIndex) => current().applied(fromIndex),
+      readApplied: async (fromIndex) => current().readApplied?.(fromIndex) ?? current().applied(fromIndex),
+      backup: async (options) => current().backup(options),
+      transferLeadership: async (to, options) => current().transferLeadership(to, options),
+      onEvent: (listener) => {
+        this.#listeners.push(listener);
+        // The replay of the log may have failed while the other components were opening.
+        if (this.#failure !== null) void Promise.resolve(this.#failure).then(listener);
+      },
+      stop: async () => this.#current?.stop(),
+    };
+    if (first !== null) this.follow(first);
+  }
+
+  /** The status without the mask. */
+  status(): CompleteStatus {
+    return this.#current?.status() ?? this.#whileClosed;
+  }
+
+  follow(log: CompleteLog): void {
+    this.#current = log;
+    this.#logId = null;
+    this.#failure = null;
+    log.onEvent((change) => {
+      const isOfLeadership = change.type === 'LeaderChanged' || change.type === 'RoleChanged';
+      if (this.#current === log && !(isOfLeadership && this.#gate.isMasked())) this.emit(change);
+    });
+  }
+
+  /** The committed log ID. Every write needs it, and it never changes, so it is cached. */
+  get logId(): string | null {
+    return this.#current && (this.#logId ??= this.#current.status().log ?? null);
+  }
+
+  get isOpen(): boolean {
+    return this.#current !== null;
+  }
+
+  /** For the replica of a shard, which opens and closes while the node runs. The caller stops the former one. */
+  replace(log: CompleteLog | null): void {
+    const { role, leaderId, term } = this.component.status();
+    this.#leaving = this.#current;
+    this.#current = this.#failure = null;
+    this.#whileClosed = noStatus;
+    if (log !== null) this.follow(log);
+    this.emit({ type: 'Replaced' });
+    this.#leaving = null;
+    if (role !== 'follower') this.emit({ type: 'RoleChanged', role: 'follower', term });
+    if (leaderId !== null) this.emit({ type: 'LeaderChanged', leaderId: null, term });
+  }
+
+  /** Emits the change of leadership that putting on or taking off the mask amounts to. */
+  maskChanged(): void {
+    const { role, leaderId, term } = this.status();
+    const isMasked = this.#gate.isMasked();
+    if (role !== 'follower') this.emit({ type: 'RoleChanged', role: isMasked ? 'follower' : role, term });
+    if (leaderId !== null) this.emit({ type: 'LeaderChanged', leaderId: isMasked ? null : leaderId, term });
+  }
+
+  async close(): Promise<void> {
+    const closed = this.#current;
+    this.#whileClosed = { ...noStatus, term: this.status().term };
+    this.#current = null;
+    await closed?.stop();
+  }
+
+  emit(change: LogChange): void {
+    if (change.type === 'Failed') this.#failure = change;
+    for (const listener of this.#listeners) listener(change);
+  }
+}

@@ -1,0 +1,351 @@
+/** `addNode` and `removeNode`: membership changes that span the Raft groups, the quorum roster, the certificates and the gossip pool. */
+import { type CallOptions, ClusterError } from '@cluster/core';
+import { withStandardNames } from '@cluster/core/support';
+import { splitBrain, twoClusters } from '../bootstrap/diagnostics.ts';
+import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
+import type { CompleteContext } from '../../base/context.ts';
+import type { RevocationsComponent } from '../../replication/coordination/ports.ts';
+import { Deadline } from '../../base/deadline.ts';
+import { controlStoreMissing, managerError } from '../../base/errors.ts';
+import type { KnownVoters } from '../../network/membership/known-voters.ts';
+import type { NodeMembership } from '../../network/membership/node-membership.ts';
+import type { MembershipPort } from '../../network/membership/ports.ts';
+import { handleControl, orFailure } from '../../network/messaging/control.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
+import type { MessengerComponent } from '../../network/messaging/ports.ts';
+import type { QuorumComponent } from '../../replication/quorum/ports.ts';
+import type { Removals } from '../removals/removals.ts';
+import { mainGroupName, marginOf, replicaIn, type VoterSet } from '../../replication/fault-tolerance.ts';
+import type { VoterReports } from '../../replication/voter-reports.ts';
+import type { Replicas } from '../../replication/replicas.ts';
+import type { NodeChange, RosterRequest } from '../../network/messaging/control-schemas.ts';
+import type { RequireRoster } from '../../replication/data-roster.ts';
+import { successorOf, withdraw } from '../voters/autopilot.ts';
+import { forwardToVoter, serveGateways } from './gateway-forwarding.ts';
+import {
+  joinIfUnlisted,
+  type NewNode,
+  notJoined,
+  refuseIfRevoked,
+  retryWhileUnreachable,
+} from './new-node.ts';
+import { whileProgressing } from './while-progressing.ts';
+import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
+import type { ShardHostComponent } from '../../replication/hosting/ports.ts';
+import { membersOf } from './drain/drain-checks.ts';
+import { Drains } from './drain/drains.ts';
+
+export interface ReconfigurationOptions {
+  readonly context: CompleteContext;
+  readonly catalogue: CatalogueComponent;
+  readonly messenger: MessengerComponent;
+  readonly bootstrap: Pick<Bootstrap, 'isFenced' | 'isRunningForeign' | 'join' | 'logId' | 'mayForget'>;
+  readonly members: NodeMembership;
+  readonly membership: MembershipPort;
+  readonly replicas: Replicas;
+  readonly knownVoters: KnownVoters;
+  readonly requireRoster: RequireRoster;
+  readonly reports: VoterReports;
+  readonly quorum: QuorumComponent | null;
+  readonly revocations: RevocationsComponent | null;
+  readonly removals: Pick<Removals, 'known' | 'record'>;
+  /** Describes the snapshots that a node is being sent, with their progress; empty if there are none. */
+  readonly snapshotsTo: (nodeId: string) => Promise<string>;
+  /** Describes the drain of a node, as a string that changes with its progress; null if it is not draining. */
+  readonly drainProgress: (nodeId: string) => Promise<string | null>;
+  readonly shardHost: ShardHostComponent;
+  readonly onBug: (error: unknown) => void;
+}
+
+type RemoveOptions = CallOptions & { readonly bar?: boolean; readonly mustExist?: boolean };
+
+const retryMs = 20;
+const removedMax = 1024;
+/** How many names an error lists. */
+const namedMax = 20;
+
+function unknownNode(nodeId: string, known: ReadonlySet<string>): ClusterError {
+  const names = [...known].toSorted().slice(0, namedMax).join(', ') + (known.size > namedMax ? ', …' : '');
+  return managerError('MANAGER_NODE_UNKNOWN', `Unknown node ${nodeId}: the cluster has ${names}.`);
+}
+
+const configuredAsGateway = (nodeId: string): ClusterError =>
+  managerError(
+    'MANAGER_NOT_VOTER',
+    `Cannot add ${nodeId}: its list of \`voters\` makes it a gateway without a Raft log.`,
+    {
+      advice: 'Restart it with `voters: []`, and add it again. No state changed.',
+    },
+  );
+
+function costsQuorum(nodeId: string, { available, voters }: VoterSet): ClusterError {
+  const down = voters.filter((id) => !available.includes(id)).join(', ');
+  return managerError(
+    'MANAGER_CHANGE_UNFINISHED',
+    `Cannot remove ${nodeId}: only ${available.length} of the remaining ${voters.length} voters are up, so the quorum would be lost.`,
+    { advice: `Restart or remove ${down} first. No state changed.`, stateChanged: false },
+  );
+}
+
+export class Reconfiguration {
+  readonly drains: Drains;
+  readonly #options: ReconfigurationOptions;
+  /** Names that were removed through this node, so that a repeated `removeNode` is not taken for a typo. */
+  readonly #removed = new Set<string>();
+
+  constructor(options: ReconfigurationOptions) {
+    this.#options = options;
+    this.drains = new Drains({
+      ...options,
+      remove: async (nodeId, deadline) => {
+        await this.#removeMember(nodeId, true, deadline);
+        deadline.check('MANAGER_CHANGE_UNFINISHED');
+        await options.removals.record(nodeId, options.members.isGone(nodeId));
+      },
+    });
+    handleControl(options.messenger, controlMessages.roster, (request, { signal }) =>
+      orFailure(() => this.#serve(request, signal)),
+    );
+    serveGateways(options.messenger, async (change, call) => {
+      options.replicas.requireData(change.call);
+      if (!(await this.#forgotLostNode(change))) await this.#apply(change, this.#deadline(call));
+    });
+  }
+
+  add(node: NewNode, { voter = true, ...call }: CallOptions & { readonly voter?: boolean }): Promise<void> {
+    const { id: nodeId } = node;
+    const attempt = async (): Promise<void> => {
+      const deadline = this.#deadline(call);
+      if (this.#options.bootstrap.isFenced) throw splitBrain();
+      await refuseIfRevoked(this.#options.revocations, nodeId, deadline);
+      await this.#join(node, deadline);
+      const add = (): Promise<void> => this.#change({ call: 'addNode', nodeId, voter }, deadline);
+      await (node.addr == null ? add() : retryWhileUnreachable(add, this.#options.context, deadline));
+    };
+    if (call.timeoutMs !== undefined) return attempt();
+    // A node that was removed meanwhile gets no snapshot, and must not be added again.
+    const isLearner = (): boolean =>
+      this.#options.replicas.data?.log.status().learners.includes(nodeId) ?? true;
+    return whileProgressing(attempt, async () => (isLearner() ? this.#options.snapshotsTo(nodeId) : null));
+  }
+
+  async #join(node: NewNode, deadline: Deadline): Promise<void> {
+    const { context, replicas } = this.#options;
+    const voters = (): readonly string[] => replicas.data?.log.status().voters ?? [];
+    const wasSoleVoter = voters().join() === context.nodeId;
+    await joinIfUnlisted(this.#options, node, deadline);
+    // An unused Raft log may be discarded for that of the other node. The caller must not lose its vote by that.
+    if (wasSoleVoter && !voters().includes(context.nodeId))
+      await this.#change({ call: 'addNode', nodeId: context.nodeId, voter: true }, deadline);
+  }
+
+  async remove(nodeId: string, options: RemoveOptions): Promise<void> {
+    const { bar = false } = options;
+    if (bar && !this.#options.revocations) controlStoreMissing('removeNode');
+    const mustExist = options.mustExist === true && !this.#removed.has(nodeId);
+    const change = { call: 'removeNode', nodeId, bar, mustExist } as const;
+    const attempt = (): Promise<void> => this.#change(change, this.#deadline(options));
+    if (!(await this.#forgotLostNode(change)))
+      await (options.timeoutMs === undefined
+        ? whileProgressing(attempt, () =>
+            this.#options.reports.placement === null
+              ? this.#successorProgress()
+              : this.#options.drainProgress(nodeId),
+          )
+        : attempt());
+    this.#remember(nodeId);
+  }
+
+  async cancelDrain(nodeId: string, call: CallOptions): Promise<void> {
+    if (await this.drains.cancel(nodeId, this.#deadline(call))) return;
+    throw managerError('MANAGER_NODE_UNKNOWN', `Cannot cancel the drain of ${nodeId}: it is not a host.`, {
+      advice: 'Check the node ID. If it has been removed already, add it again.',
+    });
+  }
+
+  #remember(nodeId: string): void {
+    if (this.#removed.size === removedMax) this.#removed.clear();
+    this.#removed.add(nodeId);
+  }
+
+  /** The snapshots that a spare is being sent in order to take a vote; null if none is being promoted. */
+  async #successorProgress(): Promise<string | null> {
+    const { context, reports, snapshotsTo } = this.#options;
+    const [staged] = [...reports.all.values()].flatMap(
+      (report) => replicaIn(report, mainGroupName)?.staging ?? [],
+    );
+    return staged === undefined || context.config.autopilot === undefined ? null : snapshotsTo(staged);
+  }
+
+  /** Completes a removal that needs no leader. @returns false if the change needs one. */
+  async #forgotLostNode(change: NodeChange): Promise<boolean> {
+    const { bootstrap, removals } = this.#options;
+    if (change.call !== 'removeNode' || change.bar) return false;
+    if (!(await bootstrap.mayForget(change.nodeId)) && !this.#isOutsiderWithoutLeader(change.nodeId))
+      return false;
+    await removals.record(change.nodeId, true);
+    return true;
+  }
+
+  /** Whether this replica has no leader, and the node is gone and was a member neither by this log nor by its own last gossip. */
+  #isOutsiderWithoutLeader(nodeId: string): boolean {
+    const { bootstrap, members, quorum, removals, replicas } = this.#options;
+    const status = replicas.data?.log.status();
+    if (status?.leaderId !== null || bootstrap.isFenced || !members.isGone(nodeId)) return false;
+    const { voters, learners, outgoing } = status;
+    const known = removals.known(nodeId);
+    return (
+      ![...voters, ...outgoing, ...learners, ...(quorum?.view.missing ?? [])].includes(nodeId) &&
+      known?.hasUnknown === false &&
+      known.storages.every(({ log }) => log === null || log !== bootstrap.logId)
+    );
+  }
+
+  async #change(change: NodeChange, deadline: Deadline): Promise<void> {
+    const { context, knownVoters, members, messenger, replicas } = this.#options;
+    const voters = (): readonly string[] =>
+      knownVoters.all().filter((id) => id !== context.nodeId && !members.isGone(id));
+    const isForwarded =
+      replicas.data === null &&
+      replicas.failure === null &&
+      (await forwardToVoter(messenger, voters, change, deadline));
+    if (!isForwarded) await this.#apply(change, deadline);
+  }
+
+  async #apply(change: NodeChange, deadline: Deadline): Promise<void> {
+    const { bootstrap, quorum, reports, requireRoster, revocations } = this.#options;
+    if (bootstrap.isFenced) throw splitBrain();
+    if (change.call === 'removeNode') return this.#remove(change, deadline);
+    const roster = requireRoster('addNode');
+    if (await bootstrap.isRunningForeign(change.nodeId)) throw twoClusters([change.nodeId]);
+    const report = reports.all.get(change.nodeId);
+    if (typeof report === 'object' && report.replicas.length === 0) throw configuredAsGateway(change.nodeId);
+    if (this.#options.catalogue.replicas !== null) await this.drains.cancel(change.nodeId, deadline);
+    await roster.add(change.nodeId, change.voter, deadline).catch(async (error: unknown) => {
+      // The caller may not have known of the revocation yet.
+      await refuseIfRevoked(revocations, change.nodeId, deadline);
+      throw ClusterError.is(error) && error.code === 'TRANSPORT_PEER_UNKNOWN'
+        ? notJoined(change.nodeId, error)
+        : error;
+    });
+    await quorum?.roster.add(change.nodeId, change.voter, deadline);
+  }
+
+  async #remove(
+    { nodeId, bar, mustExist }: Extract<NodeChange, { call: 'removeNode' }>,
+    deadline: Deadline,
+  ): Promise<void> {
+    const { context, knownVoters, members, removals, replicas, revocations } = this.#options;
+    const known = this.#knownNames();
+    if (!known.has(nodeId) && !this.#removed.has(nodeId)) {
+      if (mustExist) throw unknownNode(nodeId, known);
+      context.logger.log('warn', 'removeNode: unknown node', { node: nodeId });
+    }
+    const isPlaced = replicas.data !== null && this.#options.catalogue.replicas !== null;
+    const isDrained = isPlaced && membersOf(replicas.data.log.status()).includes(nodeId);
+    if (isPlaced) await this.#drain(nodeId, deadline);
+    const isGone = members.isGone(nodeId);
+    const voters = knownVoters.all();
+    // A gateway only has to forget the node, unless it is a voter of a Raft group that is still running.
+    const votesElsewhere =
+      voters.includes(nodeId) && voters.some((id) => id !== nodeId && !members.isGone(id));
+    if (!isPlaced && (replicas.data !== null || !isGone || votesElsewhere))
+      await this.#removeMember(nodeId, false, deadline);
+    // `shards.replicas` can take effect after the main group has removed the node, and before the shards have followed.
+    if (context.placement !== undefined && !isDrained && !(isPlaced && bar) && members.isOtherAlive(nodeId))
+      await this.drains.awaitMoves(nodeId, deadline);
+    if (bar)
+      await (revocations ?? controlStoreMissing('removeNode')).change(`node/${nodeId}`, true, deadline);
+    await removals.record(nodeId, isGone);
+  }
+
+  async #drain(nodeId: string, deadline: Deadline): Promise<void> {
+    const { members, membership, messenger, reports } = this.#options;
+    // The leader may complete the removal between two calls.
+    this.#remember(nodeId);
+    // A spare is about to become a host.
+    if (!members.isGone(nodeId) && !reports.hosts().includes(nodeId))
+      await withdraw(messenger, membership, nodeId);
+    await this.drains.drain(nodeId, deadline);
+  }
+
+  async #removeMember(nodeId: string, isDrained: boolean, deadline: Deadline): Promise<void> {
+    const { context, knownVoters, members, membership, messenger, quorum, replicas } = this.#options;
+    const roster = this.#options.requireRoster('removeNode');
+    for (;;) {
+      const epoch = await this.#promoteSuccessor(nodeId, deadline);
+      // `shards.replicas` may have taken effect meanwhile. If it does after the read barrier, the epoch changes.
+      if (!isDrained && context.placement !== undefined && (await this.drains.isPlaced(deadline)))
+        return this.#drain(nodeId, deadline);
+      this.#checkRemoval(nodeId);
+      // A sole voter stays eligible, because Raft refuses its removal.
+      const isSole = knownVoters.all().every((id) => id === nodeId);
+      if (!members.isGone(nodeId) && !isSole) await withdraw(messenger, membership, nodeId);
+      // The node leaves the quorum roster before it loses its vote in the main group.
+      await quorum?.roster.remove(nodeId, deadline);
+      try {
+        return await roster.change({ nodeId, becomes: 'removed', epoch }, deadline);
+      } catch (error) {
+        if (!ClusterError.is(error) || error.code !== 'MANAGER_ROSTER_CHANGED') throw error;
+        // The attempt may have removed this node itself, and only its response is missing.
+        if (replicas.data === null) return;
+        await deadline.sleep(retryMs);
+      }
+    }
+  }
+
+  /**
+   * With `voters.expect`, a spare takes the vote first, so that the voters never number fewer than expected.
+   * @returns the configuration that the removal applies to, because the leader may remove a surplus voter meanwhile; null for any.
+   */
+  async #promoteSuccessor(nodeId: string, deadline: Deadline): Promise<number | null> {
+    const { context, replicas, requireRoster } = this.#options;
+    const expect = context.config.autopilot?.expect;
+    for (;;) {
+      const { log } = replicas.requireData('removeNode');
+      const roster = requireRoster('removeNode');
+      const status = log.status();
+      if (expect === undefined || !status.voters.includes(nodeId)) return null;
+      if (status.voters.length > expect) return status.membersIndex;
+      const successor = await successorOf(nodeId, status, this.#options);
+      if (successor === null) return null;
+      await roster.add(successor, true, deadline);
+    }
+  }
+
+  /** Raft would refuse to give up a working quorum too, but only as a transient error, which is retried until the deadline. */
+  #checkRemoval(nodeId: string): void {
+    const { members, reports } = this.#options;
+    // A missing connection may be transient, so it is no reason for a final refusal.
+    const before = { ...reports.voterSets((id) => !members.isGone(id))[0], brokenLinks: [] };
+    const others = (ids: readonly string[]): readonly string[] => ids.filter((id) => id !== nodeId);
+    const voters = others(before.voters);
+    const after = { ...before, voters, available: voters.filter((id) => !members.isGone(id)) };
+    if (voters.length > 0 && marginOf(before) >= 0 && marginOf(after) < 0) throw costsQuorum(nodeId, after);
+  }
+
+  /** Every name in the member list, the Raft configuration and the quorum roster. */
+  #knownNames(): ReadonlySet<string> {
+    const { knownVoters, members, quorum, replicas } = this.#options;
+    return new Set([
+      ...members.nodes().map(({ id }) => id),
+      ...knownVoters.all(),
+      ...(replicas.data?.log.status().learners ?? []),
+      ...(quorum?.view.missing ?? []),
+    ]);
+  }
+
+  /** Makes a change that another node has forwarded to this one as the leader. */
+  async #serve({ log, change }: RosterRequest, signal: AbortSignal): Promise<void> {
+    const { context, quorum, replicas, requireRoster } = this.#options;
+    const roster = log === 'data' ? replicas.data && requireRoster('roster') : quorum?.roster;
+    if (!roster)
+      throw managerError('MANAGER_NOT_VOTER', `This node is not a member of the ${log} Raft group.`);
+    await roster.serve(change, { timeoutMs: context.config.attemptTimeoutMs, signal });
+  }
+
+  #deadline({ signal, timeoutMs }: CallOptions): Deadline {
+    const { clock, config } = this.#options.context;
+    return new Deadline(clock, timeoutMs ?? withStandardNames(config).membershipTimeoutMs, signal);
+  }
+}

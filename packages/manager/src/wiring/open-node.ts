@@ -1,0 +1,571 @@
+/**
+ * Opens the components of a node from its ports, each after those it depends on. After a failure, it closes those
+ * already open.
+ */
+import { Balancer } from '@cluster/balancer';
+import {
+  type Address,
+  ClusterError,
+  describeError,
+  formatAddress,
+  type Logger,
+  type MetricsRegistry,
+  type Tracer,
+} from '@cluster/core';
+import { askUser, callUser, encodeJson, onAbort, throwIfAborted } from '@cluster/core/support';
+import { HealthMonitor } from '@cluster/health';
+import { coordinationCodecHash, coordinationSettings } from '@cluster/leases';
+import { raftCodecHash, raftLabelCodecHash, raftRestCodecHash } from '@cluster/raft';
+import { sessionCodecHash } from '@cluster/sessions';
+import type { SwimConfigInput } from '@cluster/swim';
+import { type Database, type StateMachine, volatileStateMachine } from '@cluster/transactions';
+import type { Transport } from '@cluster/transport';
+import { engineOf } from '@cluster/transport/engine';
+import type { Components, OnComponentFailed, TakeBackup } from './components.ts';
+import type { MembershipPort } from '../network/membership/ports.ts';
+import { componentDefaults } from '../base/defaults.ts';
+import { hasOpenConnection, type MessengerComponent } from '../network/messaging/ports.ts';
+import { managerError } from '../base/errors.ts';
+import type { Environment } from './environment.ts';
+import type { Shard } from '../replication/shard.ts';
+import { isWildcard, type ManagerConfig } from '../base/config.ts';
+import { FairScheduler, withFairScheduling } from '../network/messaging/fair-scheduler.ts';
+import { guardedTracing } from '../network/tracing/guarded-tracing.ts';
+import { tracedMessenger } from '../network/tracing/tracing.ts';
+import { tagNames } from '../network/membership/node-info.ts';
+import { messageCodecHash } from '../network/messaging/codec.ts';
+import type { ReplicaMap } from '../base/types.ts';
+import { balancerComponent } from '../data/queries/balancer-adapter.ts';
+import { farFrom, MemberDirectory } from '../network/membership/directory.ts';
+import { Loopback } from '../network/messaging/loopback.ts';
+import { membershipComponent } from '../network/membership/swim-adapter.ts';
+import { messengerComponent } from '../network/messaging/transport-adapter.ts';
+import { announceAddresses } from '../network/membership/announce-addresses.ts';
+import type { NodePorts, ProtocolPorts } from './node-ports.ts';
+import { openCoordination } from '../replication/coordination/open-coordination.ts';
+import { waitForOldLeases } from '../replication/coordination/old-leases.ts';
+import { watchStatelessVoters } from '../replication/coordination/stateless-voters.ts';
+import { decodeClaim } from '../topology/bootstrap/log-claim.ts';
+import { openLocalLogs } from '../topology/bootstrap/open-local-logs.ts';
+import { replaceableQuorum } from '../topology/bootstrap/replaceable-quorum.ts';
+import { ownMembers } from '../topology/bootstrap/own-members.ts';
+import { acknowledgedBytes, MeasuredPaths, pathProber, trainOver } from '../operations/health/paths.ts';
+import { openQuorum } from '../replication/quorum/open-quorum.ts';
+import { applicationChannels } from '../replication/application-channel-adapter.ts';
+import { warnOfShardCount } from '../replication/databases.ts';
+import { DiskProblems } from '../replication/disk-problems.ts';
+import { GroupFoundings } from '../replication/founding/group-foundings.ts';
+import { LeadershipTransfers } from '../replication/leadership-transfers.ts';
+import { ShardLineages } from '../replication/lineage/shard-lineages.ts';
+import { ShardTargets } from '../replication/targets/shard-targets.ts';
+import { watchLeaderFitness } from '../replication/leadership/leader-fitness.ts';
+import { waitsOf } from '../operations/health/database-waits.ts';
+import { queuedMsOf } from '../base/database-load.ts';
+import { EventLoopWatch } from '../base/event-loop-watch.ts';
+import { LatencyWatch } from '../base/latency-watch.ts';
+import { guardAdmission } from '../topology/removals/admission-adapter.ts';
+import { openTombstoneFile } from '../topology/removals/tombstone-file.ts';
+import { raftChannel } from '../replication/raft-channel.ts';
+import { openRevocations } from '../replication/coordination/revocations.ts';
+import { Relays } from '../operations/health/relays.ts';
+import { packageLogger } from '../base/package-logger.ts';
+import { scopedMetrics } from '../base/scoped-metrics.ts';
+import { mainGroup, raftGroups, shardsIn } from '../replication/durable-state.ts';
+import { CatalogueFile } from '../replication/catalogue/catalogue-file.ts';
+import { PeerReplicas } from '../replication/catalogue/peer-replicas.ts';
+import { NodeCatalogue } from '../replication/catalogue/node-catalogue.ts';
+
+/** Where one of these is smaller than its default, a sender may have to wait for acknowledgements. */
+const senderBounds = [
+  'windowMessages',
+  'inFlightBytesMin',
+  'queueMessagesMax',
+  'queueBytesMax',
+  'streamWindowBytes',
+];
+
+/** What a node is made of, apart from its ports. */
+export interface NodeParts extends Pick<Environment, 'participants' | 'placement' | 'tracing'> {
+  readonly nodeId: string;
+  readonly config: ManagerConfig;
+  readonly database: Database | undefined;
+  /** All replicated databases, the main one first. */
+  readonly shards: readonly Shard[];
+  /** `shards.count`; undefined if the shards were given as an array. */
+  readonly shardCount?: number | undefined;
+  /** Applies the main group's Raft log if there is no database. */
+  readonly stateMachine: StateMachine | undefined;
+  readonly replicas?: ReplicaMap | undefined;
+  readonly logger: Logger;
+  readonly metrics: MetricsRegistry;
+  readonly tracer: Tracer | undefined;
+}
+
+/** The part of a manager's environment that is the same everywhere. Its type is inferred, so that `create()` can check that nothing is missing. */
+export function composeNode(parts: NodeParts, ports: NodePorts) {
+  const { nodeId, config, database = null, shards, participants, logger, metrics, tracer } = parts;
+  const tracing = parts.tracing && guardedTracing(parts.tracing, logger);
+  const { clock, wallClock } = ports;
+  warnOfShardCount(shards, logger);
+  const diskProblems = new DiskProblems(clock, logger, metrics);
+  const eventLoop = new EventLoopWatch(clock, config.stallToleranceMs);
+  const latency = new LatencyWatch({
+    nodeId,
+    clock,
+    logger,
+    tracer,
+    stallToleranceMs: config.stallToleranceMs,
+    stalledMs: (sinceMs, nowMs) => eventLoop.stalledMs(sinceMs, nowMs),
+    databases: new Map(shards.map((shard) => [shard.group, waitsOf(shard, nodeId)])),
+    queuedMs: () => shards.reduce((ms, shard) => Math.max(ms, queuedMsOf(shard.database)), 0),
+    isPaused: () => diskProblems.isAny,
+  });
+  diskProblems.onChange(() => latency.restartStopwatches());
+  let ids = 0;
+  return {
+    uniqueId: () => `${ports.bootId}.${(ids++).toString(36)}`,
+    diskProblems,
+    eventLoop,
+    latency,
+    nodeId,
+    config,
+    database,
+    shards,
+    shardCount: parts.shardCount,
+    participants,
+    placement: parts.placement,
+    clock,
+    wallClock,
+    logger,
+    metrics,
+    tracer,
+    tracing,
+    hasStateMachine: parts.stateMachine !== undefined,
+    open: (signal, onFailed) => {
+      const stopListening = onAbort(signal, () => abortInstalls(parts));
+      return openNode(
+        { ...parts, tracing, diskProblems, eventLoop, latency },
+        ports,
+        signal,
+        onFailed,
+      ).finally(stopListening);
+    },
+  } satisfies Partial<Environment>;
+}
+
+/** Compared in the transport's handshake. */
+export const codecHashes = {
+  manager: messageCodecHash,
+  raft: raftCodecHash,
+  raftLabels: raftLabelCodecHash,
+  raftRest: raftRestCodecHash,
+  coordination: coordinationCodecHash,
+  sessions: sessionCodecHash,
+};
+
+const scopes = { gossip: { part: 'gossip' }, transport: { part: 'transport' } };
+
+function abortInstalls({ logger, shards, stateMachine }: NodeParts): void {
+  for (const machine of [stateMachine, ...shards.map(({ database }) => database.stateMachine)])
+    callUser(logger, 'abortInstall()', () => machine?.abortInstall?.());
+}
+
+async function openNode(
+  parts: NodeParts & {
+    readonly diskProblems: DiskProblems;
+    readonly eventLoop: EventLoopWatch;
+    readonly latency: LatencyWatch;
+  },
+  ports: NodePorts,
+  signal: AbortSignal,
+  onFailed: OnComponentFailed,
+): Promise<Required<Components>> {
+  const { config, logger, metrics, nodeId, shards: databases, tracer } = parts;
+  const machines =
+    parts.database === undefined
+      ? [{ group: mainGroup, stateMachine: parts.stateMachine ?? volatileStateMachine() }, ...databases]
+      : databases;
+  const { bootId, clock, wallClock } = ports;
+  const closers: (() => Promise<void> | void)[] = [];
+  const onError = (error: unknown): void => {
+    if (ClusterError.is(error)) onFailed(error);
+    else logger.log('error', describeError(error));
+  };
+  const protocol = (scope: Readonly<Record<string, string>>): ProtocolPorts => ({
+    logger: packageLogger(logger),
+    metrics: scopedMetrics(metrics, scope),
+    tracer,
+    onFailure: onFailed,
+  });
+  try {
+    const folder = await ports.takeFolder(databases);
+    closers.push(() => folder.release());
+    throwIfAborted(signal);
+
+    const declared = {
+      count: parts.shardCount ?? null,
+      ...(parts.placement && { replicas: parts.placement.replicas }),
+      shards: databases.flatMap(({ group, name }) => (group === mainGroup ? [] : { group, name })),
+    };
+    const catalogueFile = await CatalogueFile.open(folder, declared, logger);
+    const claim = async (): Promise<void> =>
+      folder.databases?.claim(databases.flatMap(({ group, isCounted }) => (isCounted ? group : [])));
+    // Only the main log decides about such a directory. Once recorded, it would pass the next start.
+    const claimsLater = catalogueFile.unprovenReplaced.length > 0;
+    if (!claimsLater) await claim();
+    if (parts.placement !== undefined) await folder.raiseFormat?.();
+    const tombstones = await openTombstoneFile(folder.disk, logger, bootId);
+    const directory = new MemberDirectory(config.peers);
+    const transport = await ports.startTransport(
+      {
+        ackDelayMs: senderBounds.some((name) => config.messaging[name] !== undefined)
+          ? 100
+          : componentDefaults.messaging.ackDelayMs,
+        ...config.messaging,
+        ...(config.relay === undefined ? {} : { relay: config.relay }),
+        nodeId,
+        clusterName: config.clusterName,
+        bind: config.transport.bind ?? { host: config.bind.host, port: 0 },
+        codecHashes,
+      },
+      { ...protocol(scopes.transport), directory },
+    );
+    closers.push(() => transport.stop());
+    // Most handlers need the Raft logs, which can take long to open.
+    engineOf(transport).isStarting = true;
+    const { tracing } = parts;
+    const { datacenterOf } = directory;
+    const isFar = farFrom(config.datacenter, datacenterOf);
+    const plain = messengerComponent(
+      transport,
+      metrics,
+      scopes.transport,
+      new Loopback(nodeId, clock),
+      isFar,
+    );
+    const peerReplicas = new PeerReplicas(parts.placement?.replicas, logger);
+    const namesakes = guardAdmission(transport, {
+      extension: peerReplicas,
+      nodeId,
+      bootTag: bootId,
+      stored: tombstones.initial,
+      isOpen: (id) => hasOpenConnection(plain, id),
+      member: (id) => directory.member(id),
+      onReplaced: onFailed,
+    });
+    const fair =
+      ports.nextTurn === undefined
+        ? plain
+        : withFairScheduling(plain, new FairScheduler(clock, ports.nextTurn));
+    const messenger = tracing === undefined ? fair : tracedMessenger(fair, tracing);
+    const foundings = new GroupFoundings({
+      nodeId,
+      clock,
+      logger,
+      tracer,
+      messenger,
+      mayBePlaced: parts.placement !== undefined,
+      onBug: onError,
+    });
+    closers.push(() => foundings.stop());
+    let isProvisional = (): boolean => true;
+    const catalogue = new NodeCatalogue({
+      nodeId,
+      clock,
+      logger,
+      tracer,
+      messenger,
+      declared,
+      file: catalogueFile,
+      peerReplicas,
+      foundings,
+      isProvisional: () => isProvisional(),
+      onError,
+    });
+    closers.push(() => catalogue.stop());
+    throwIfAborted(signal);
+
+    const swim = await ports.startSwim(
+      membershipSettings(parts, tagsOf(config, bootId, tombstones.initial.storageId, transport.local)),
+      protocol(scopes.gossip),
+    );
+    closers.push(() => swim.stop());
+    const membership = membershipComponent(swim, clock, metrics, scopes.gossip, onError);
+    directory.member = (id) => membership.member(id);
+    directory.learnAll(membership.members());
+    membership.onEvent((change) => {
+      if (change.type === 'Overflow') directory.learnAll(membership.members());
+      else directory.learn(change);
+    });
+    announceAddresses(transport, membership, clock, (alive) => ownMembers(nodeId, alive));
+    throwIfAborted(signal);
+
+    // The Raft groups run before the balancer exists.
+    let router: Balancer | null = null;
+    const transfers = new LeadershipTransfers({
+      nodeId,
+      clock,
+      logger,
+      membership,
+      messenger,
+      catalogue,
+      balancer: { endpoints: () => router?.endpoints() ?? [] },
+    });
+    const expectsPlacement = parts.placement !== undefined;
+    const lineages = expectsPlacement
+      ? new ShardLineages({ nodeId, clock, tracer, wallClock, messenger, catalogue, onBug: onError })
+      : null;
+    const targets =
+      declared.count === null
+        ? null
+        : new ShardTargets({ clock, messenger, catalogue, expectsPlacement }, lineages);
+    const { disk } = folder;
+    parts.diskProblems.watch(databases);
+    closers.push(() => parts.diskProblems.stop());
+    const { logs, opened, shardHost, localLogs, isolation } = await openLocalLogs(disk, catalogue, {
+      ...parts,
+      logger: packageLogger(logger),
+      machines,
+      ports,
+      folder,
+      foundings,
+      transfers,
+      targets,
+      channel: raftChannel(transport, isFar),
+      stalls: parts.eventLoop.meter,
+      beforeRestoredStart: () => waitForOldLeases({ config, clock, logger }, signal),
+      onError,
+    });
+    isProvisional = () => isolation.isProvisional;
+    foundings.setHost({ members: () => membership.members(), open: (group) => shardHost.open(group) });
+    const log = opened.get(mainGroup) ?? null;
+    closers.push(
+      () => log?.stop(),
+      () => shardHost.stop(),
+    );
+    if (claimsLater) await claim();
+    const shards = new Map(shardsIn(opened));
+    throwIfAborted(signal);
+    const quorum = await replaceableQuorum(
+      () => openQuorum({ ...parts, clock, bootId, swim, messenger, logs, data: log, onError }),
+      isolation,
+    );
+    if (quorum !== null) closers.push(() => quorum.stop());
+    throwIfAborted(signal);
+
+    const coordination = await openCoordination({
+      nodeId,
+      config,
+      clock,
+      wallClock,
+      commandVersion: () => askUser(logger, 'rules.current()', () => parts.database?.rules?.current()) ?? 0,
+      randomId: ports.randomId,
+      logger,
+      tracer,
+      logs,
+      foundings,
+      isolation,
+      openEtcd: ports.openEtcd,
+      data: log,
+      messenger,
+      membership,
+      mayBeVoter: ({ tags }) => (decodeClaim(tags[tagNames.log])?.type ?? 'kept') === 'kept',
+      onError,
+    });
+    if (coordination !== null) closers.push(() => coordination.stop());
+    if (coordination !== null && coordinationSettings(config.coordination)?.etcd === undefined)
+      watchStatelessVoters({
+        clock,
+        logger,
+        membership,
+        messenger,
+        nodeId,
+        lease: coordination.coordination.lease,
+        voterOf: ({ tags }) => {
+          const claim = decodeClaim(tags[tagNames.log]);
+          return claim?.type === 'kept' ? claim : null;
+        },
+      });
+    const revocations =
+      coordination &&
+      (await openRevocations({
+        disk,
+        coordination: coordination.coordination,
+        nowMs: () => wallClock.nowMs(),
+        refuse: (names) => transport.revoke(names),
+        onError,
+      }));
+
+    let takeBackup: TakeBackup = () => {
+      throw managerError('MANAGER_BACKUP_FAILED', 'This node is still starting.');
+    };
+    const endBackups = await ports.serveBackups?.(async function* (aborted, request) {
+      yield* takeBackup({ ...request, signal: aborted });
+    });
+    if (endBackups !== undefined) closers.push(endBackups);
+
+    const { datacenter, rack, strategy } = config;
+    const balancer = new Balancer(
+      {
+        nodeId,
+        strategy,
+        ...(datacenter === '' ? {} : { datacenter }),
+        ...(rack === '' ? {} : { rack }),
+        ...config.balancer,
+      },
+      { clock, seed: ports.seed(), metrics, logger: packageLogger(logger), tracer, replicas: parts.replicas },
+    );
+    closers.push(() => balancer.stop());
+    router = balancer;
+    const paths = openPaths(parts, ports, { transport, messenger, membership, directory });
+    const fitness = watchLeaderFitness({
+      nodeId,
+      clock,
+      logger,
+      catalogue,
+      disk,
+      membership,
+      transfers,
+      problems: parts.diskProblems,
+      logs: () => [...opened, [raftGroups.controlStore.groupId, coordination?.log() ?? null]],
+      applyLag: {
+        nodeId,
+        clock,
+        logger,
+        messenger,
+        maxStalenessMs: config.maxStalenessMs,
+        onTick: (listener) => parts.eventLoop.onSample(listener),
+      },
+    });
+    return {
+      membership,
+      messenger,
+      log,
+      shards,
+      shardHost,
+      targets,
+      localLogs,
+      quorum,
+      coordination,
+      revocations,
+      tombstones,
+      namesakes,
+      balancer: balancerComponent(balancer, paths, clock),
+      paths,
+      datacenterOf,
+      raftChannel: applicationChannels({ transport, messenger: plain, isFar, clock, logger }),
+      catalogue,
+      foundingProblem: () => catalogue.problem ?? catalogue.placementProblem ?? foundings.problem,
+      serveBackups: (take) => void (takeBackup = take),
+      markStarted: () => void (engineOf(transport).isStarting = false),
+      release: async () => {
+        foundings.stop();
+        fitness.stop();
+        parts.diskProblems.stop();
+        await endBackups?.();
+        await catalogueFile.written;
+        // A new node must be able to start again with the corrected setting.
+        if (catalogue.isMismatched)
+          await folder.databases?.unclaim((group) => (opened.get(group)?.status().lastIndex ?? 0) === 0);
+        await folder.release();
+      },
+    };
+  } catch (error) {
+    for (const close of closers.toReversed()) {
+      try {
+        await close();
+      } catch (cause) {
+        logger.log('warn', 'a component did not close cleanly', { error: describeError(cause) });
+      }
+    }
+    throw error;
+  }
+}
+
+interface Connected {
+  readonly transport: Transport;
+  readonly messenger: MessengerComponent;
+  readonly membership: MembershipPort;
+  readonly directory: MemberDirectory;
+}
+
+function openPaths(
+  { config, nodeId, logger, metrics, tracer }: NodeParts,
+  { clock, seed }: NodePorts,
+  { transport, messenger, membership, directory }: Connected,
+): MeasuredPaths {
+  const isDirect = (peer: string): boolean =>
+    transport.channels().some(({ peer: to, connection }) => to === peer && connection?.isRelayed === false);
+  const idleDatagrams =
+    config.health?.['datagrams'] === undefined ? componentDefaults.health.idleDatagrams : undefined;
+  const monitor = new HealthMonitor(
+    { nodeId, idleDatagrams, ...config.health },
+    {
+      clock,
+      prober: pathProber(membership, messenger, isDirect, () => directory.liveCount),
+      seed: seed(),
+      acknowledgedBytes: acknowledgedBytes(transport, clock),
+      sendTrain: trainOver(messenger),
+      tell: (report) => paths.tell(report),
+      metrics,
+      logger,
+      tracer,
+    },
+  );
+  const paths = new MeasuredPaths({ monitor, messenger, pings: membership, registry: metrics });
+  if (config.relay === true) {
+    const relays = new Relays(clock, monitor);
+    relays.learnAll(membership.members());
+    membership.onEvent((change) => {
+      if (change.type === 'Overflow') relays.learnAll(membership.members());
+      else relays.memberChanged(change);
+    });
+    transport.onEvent((change) => relays.peerChanged(change));
+    directory.relays = relays;
+    monitor.onEvent(({ type, peer }) => {
+      if (type === 'Relayed' || type === 'Direct') transport.renew(peer);
+    });
+  }
+  return paths;
+}
+
+function membershipSettings({ config, nodeId }: NodeParts, tags: Record<string, string>): SwimConfigInput {
+  const { advertise, bind, dataDir } = config;
+  return {
+    // The label keeps the members of other clusters out, which may be reached by mistake.
+    label: config.clusterName,
+    datacenterTag: tagNames.datacenter,
+    ...componentDefaults.swim,
+    ...config.swim,
+    name: nodeId,
+    // Gossip only binds to addresses; only seeds may be names.
+    bind: bind.host === 'localhost' ? { host: '127.0.0.1', port: bind.port } : bind,
+    tags,
+    ...(advertise === undefined ? {} : { advertise }),
+    ...(dataDir === undefined ? {} : { dataDir }),
+  };
+}
+
+/** Of the 512 bytes for tags. Beyond it, the storage ID is added later, so that it cannot make the start fail. */
+const roomyTagBytes = 400;
+
+function tagsOf(
+  config: ManagerConfig,
+  bootId: string,
+  storageId: string,
+  local: Address,
+): Record<string, string> {
+  const { advertise } = config;
+  const host = isWildcard(local.host) ? (advertise?.host ?? local.host) : local.host;
+  const tags: Record<string, string> = {
+    ...config.metadata,
+    [tagNames.transport]: formatAddress(config.transport.advertise ?? { host, port: local.port }),
+    [tagNames.boot]: bootId,
+  };
+  if (config.datacenter !== '') tags[tagNames.datacenter] = config.datacenter;
+  if (config.rack !== '') tags[tagNames.rack] = config.rack;
+  if (config.capacity !== 1) tags[tagNames.capacity] = String(config.capacity);
+  if (config.version !== '') tags[tagNames.version] = config.version;
+  if (encodeJson(tags).length <= roomyTagBytes) tags[tagNames.storage] = storageId;
+  return tags;
+}

@@ -1,0 +1,148 @@
+/** The types that both `@cluster/manager` and `@cluster/manager/node` export. */
+export type { Address, BrokenConstraint, CallOptions, Clients } from '@cluster/core';
+export type {
+  FencingToken,
+  HeldLease,
+  Jobs,
+  LeaseHolder,
+  Locks,
+  NamedLeases,
+  OnceKey,
+  OnceOptions,
+  OnceResult,
+  OnceRun,
+  SingletonRun,
+} from '@cluster/leases';
+export type {
+  ListenOptions,
+  OpenSession,
+  SessionCall,
+  SessionEvent,
+  SessionHandler,
+  SessionInfo,
+  SessionManager,
+  Sessions,
+} from '@cluster/sessions';
+export type {
+  AppliedEntry,
+  AsObjects,
+  AsyncParticipant,
+  Database,
+  DatabaseChannel,
+  DatabaseHost,
+  DatabaseManager,
+  DatabaseRules,
+  ReplicaChecksums,
+  DatabaseTransactions,
+  Holder,
+  HoldingStore,
+  Participant,
+  QueryResult,
+  QueryRows,
+  RowObjects,
+  SessionChange,
+  SessionMark,
+  SessionRecord,
+  SqlParams,
+  SqlValue,
+  StateImages,
+  StateMachine,
+  Statement,
+  ShardKey,
+  ShardOptions,
+  ShardSelector,
+  StatementOptions,
+  TransactionOptions,
+  StatementResult,
+  Transaction,
+  TransactionEntry,
+  TransactionManager,
+  TransactionOutcome,
+  Transactions,
+  Vote,
+  WriteSharing,
+} from '@cluster/transactions';
+export type { ChangeOptions } from '../data/changes/change-feed.ts';
+export type { ClientQueryOptions } from '../client/client.ts';
+export type { QuorumView } from '../replication/quorum/ports.ts';
+export type { Route } from '../data/queries/ports.ts';
+export type { ShardInfo } from '../replication/catalogue/catalogue.ts';
+export type { CountedShards, ShardInput, ShardPlace, ShardsSetting } from '../replication/databases.ts';
+export type { ManagerConfig } from '../base/config.ts';
+export type { ManagerErrorCode, ManagerErrorDetails } from '../base/errors.ts';
+export type { ManagerConfigInput } from '../generated/options.ts';
+export type { HealthSummary } from '../operations/health/all-metrics.ts';
+export type { ClusterStatus, NodeStatus } from '../operations/health/cluster-status.ts';
+export type { DrainStatus } from '../topology/reconfiguration/drain/drains.ts';
+export type { ShardHost, ShardMove, ShardStatus } from '../operations/health/shard-status.ts';
+export type { DatacenterSurvival, Survival } from '../operations/health/survival.ts';
+export type { HealthCheck, HealthCheckName } from '../operations/health/checks/check.ts';
+export type { HealthReport } from '../operations/health/health-check.ts';
+export type { AllMetrics, MetricValues } from '../base/metrics.ts';
+export type { SlowResource } from '../base/latency-watch.ts';
+export type { NodeActivity, NodeHealth } from '../network/messaging/health-schemas.ts';
+export type { RaftChannel } from '../replication/application-channel-adapter.ts';
+export type { Leadership, LeadershipStatus } from '../replication/leadership/leadership.ts';
+export type {
+  BroadcastOutcome,
+  BroadcastResult,
+  MessageHandler,
+  SendMessageOptions,
+} from '../network/messaging/dispatcher.ts';
+export type {
+  ClusterMessage,
+  ClusterMessageInput,
+  MessageKind,
+  MessageOf,
+  QueryEnvelope,
+} from '../network/messaging/messages.ts';
+export type {
+  Consistency,
+  ProposeOptions,
+  ProposeResult,
+  QueryOptions,
+  ReadOptions,
+  RouteOptions,
+} from '../data/queries/options.ts';
+export type { RowsOptions } from '../data/queries/reads/row-streams.ts';
+export type { RollingRestartOptions } from '../operations/restart/service.ts';
+export type { SqlStreams } from '../data/transactions/sql-streams.ts';
+export type {
+  ClusterEvent,
+  Direction,
+  FailoverEvent,
+  LeaveCutShortEvent,
+  LifecycleEvent,
+  LifecycleState,
+  LoadReport,
+  MeasuredPath,
+  MembershipEvent,
+  MetadataEvent,
+  NameLostEvent,
+  NodeFailoverEvent,
+  NodeInfo,
+  NodePath,
+  NodeState,
+  OverflowEvent,
+  PartitionEvent,
+  PathMatrix,
+  PeerEvent,
+  Priority,
+  QuorumChange,
+  RaftRole,
+  ReplicaMap,
+  RestartEvent,
+  RestartProgress,
+  RosterEvent,
+  RoutingChange,
+  RoutingEvent,
+  RoutingStrategy,
+  SessionsEvent,
+  StorageEvent,
+  IntegrityEvent,
+} from '../base/types.ts';
+export type {
+  ShardRecoveryOptions,
+  ShardRecoveryPlan,
+  ShardSurvivor,
+} from '../recovery/shard-recovery/recovery-plan.ts';

@@ -1,0 +1,82 @@
+import { failure, ManualClock, rejection } from '@cluster/sim/testing';
+import { describe, expect, it } from 'vitest';
+import { Deadline } from '../../../src/base/deadline.ts';
+import { type ClusterMessageInput, queryResultSchema } from '../../../src/network/messaging/messages.ts';
+import { OwnWrites } from '../../../src/data/queries/own-writes.ts';
+import { SentQueries } from '../../../src/data/queries/sent-queries.ts';
+import { Writer } from '../../../src/replication/proposals/writer.ts';
+import { FakeDatabase } from '../../fakes.ts';
+
+function setUp(answer: () => Partial<ClusterMessageInput> = () => ({})) {
+  const clock = new ManualClock();
+  const sent: ClusterMessageInput[] = [];
+  let opened = 0;
+  const writer = new Writer(clock, async () => ++opened * 100);
+  const queries = new SentQueries({
+    own: new OwnWrites(),
+    database: new FakeDatabase(),
+    holdsData: (id) => id !== 'gateway',
+    withMark: (deadline, work) => writer.use(deadline, work),
+    send: async (to, message) => {
+      sent.push(message);
+      return queryResultSchema.parse({ kind: 'QueryResult', nodeId: to, ...answer() });
+    },
+  });
+  const send = (to: string, query: Partial<Extract<ClusterMessageInput, { kind: 'Query' }>>) =>
+    queries.send(to, { kind: 'Query', sql: 'read a', ...query }, {}, new Deadline(clock, 5000, undefined));
+  return { send, sent };
+}
+
+describe('a query that an application sends to a node', () => {
+  it('is executed there if it is a replica, and may be forwarded by a gateway', async () => {
+    const { send, sent } = setUp();
+    await send('n2', {});
+    await send('gateway', {});
+    await send('n2', { routed: false, timeoutMs: 7 });
+    expect(sent).toMatchObject([
+      { routed: true, timeoutMs: 5000 },
+      { routed: false },
+      { routed: false, timeoutMs: 7 },
+    ]);
+    expect(sent[0]).not.toHaveProperty('session');
+  });
+
+  it('gets its own session mark when it writes, unless the caller supplies one', async () => {
+    const { send, sent } = setUp();
+    await send('n2', { sql: 'write a' });
+    await send('n2', { sql: 'write b' });
+    await send('n2', { sql: 'write c', session: { clientId: 7, sequence: 3 } });
+    // An unparsable statement is left for the receiving node to report.
+    await send('n2', { sql: 'nonsense' });
+    expect(sent.map((message) => (message.kind === 'Query' ? message.session : null))).toEqual([
+      { clientId: 100, sequence: 1 },
+      { clientId: 100, sequence: 2 },
+      { clientId: 7, sequence: 3 },
+      undefined,
+    ]);
+  });
+
+  it('sees earlier writes, unless it specifies its own freshness', async () => {
+    const { send, sent } = setUp(() => ({ index: 7 }));
+    await send('n2', { sql: 'write a' });
+    await send('n3', {});
+    await send('n3', { minIndex: 0 });
+    await send('n3', { consistency: 'linearizable' });
+    expect(sent.slice(1)).toMatchObject([
+      { consistency: 'stale', minIndex: 7 },
+      { minIndex: 0 },
+      { consistency: 'linearizable' },
+    ]);
+  });
+
+  it('is retried in a new session when the old one has expired and nothing was applied', async () => {
+    const { code, fault, message, advice, retry, stateChanged } = failure('MANAGER_SESSION_EXPIRED', 'safe');
+    const expired = { failure: { code, fault, message, advice, retry, stateChanged } };
+    let attempts = 0;
+    const { send, sent } = setUp(() => (++attempts === 1 ? expired : {}));
+    expect(await send('n2', { sql: 'write a' })).toMatchObject({ nodeId: 'n2', failure: null });
+    expect(sent).toMatchObject([{ session: { clientId: 100 } }, { session: { clientId: 200 } }]);
+    const never = setUp(() => expired);
+    expect(await rejection(never.send('n2', { sql: 'write a' }))).toMatchObject({ code });
+  });
+});

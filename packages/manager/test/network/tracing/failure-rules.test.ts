@@ -1,0 +1,112 @@
+import type { StateDefinition } from '@cluster/core';
+import { definitionOf, failureRulesOf, findFailureRule } from '@cluster/core/support';
+import * as leases from '@cluster/leases/machines';
+import * as sessions from '@cluster/sessions/machines';
+import * as transactions from '@cluster/transactions/machines';
+import { expect, test } from 'vitest';
+import type { AnyStateMachine } from 'xstate';
+import * as manager from '../../../src/machines.ts';
+
+/** The transitions that are not failures, as `EVENT` or `state:EVENT`. Any other one needs a rule in the `failures()` of its machine. */
+const routine: Readonly<Record<string, string>> = {
+  failover: 'NONE_ORPHANED, after headStart, ALL_ACKNOWLEDGED, EVEN',
+  // LOST: another node took over, as after every leader election.
+  office: 'WANTED, CLAIMED, UNWANTED, LEARNED, LOST',
+  claim:
+    'WRITTEN, RELEASED, writing:ENDED, withdrawing:FAILED, withdrawing:ENDED, FIRST, ERA_RAISED, waiting:ENDED, waiting:REMOVED, requeuing:REMOVED, requeuing:ENDED, leaving:REMOVED, leaving:ENDED',
+  // CANCELLED: the call is rejected.
+  once: 'WON, REFUSED, CANCELLED, TAKEN, after backoff',
+  // CLAIM_FAILED, LOST: its claim records them.
+  singleton:
+    'ACQUIRED, CLAIM_FAILED, STOP, RETURNED, LOST, aborting:THREW, after backoff, stopping:THREW, RELEASED',
+  suspicion: 'COMMITTED, REFUSED',
+  life: 'NEEDED, TAKEN, RELEASED, BEAT_CONFIRMED, ending:ENDED',
+  'leases.fencingFloor': 'FLOOR_SET, ERA_READ, PEERS_ANSWERED, WRITTEN, after retryPause, after upgradePoll',
+  'manager.transaction':
+    'PREPARE, ABORT, ALL_YES, DECIDED, ALL_ACKNOWLEDGED, committing:LIFE_LOST, aborting:LIFE_LOST, aborting:DEADLINE',
+  'transactions.interactive':
+    'LOCK_NEEDED, COMMIT, ROLLBACK, LOCK_GRANTED, STATEMENT_FAILED, after catchUpDelay, CONFIRMED, SEALED, APPLIED, committing:REJECTED, committing:ABORT',
+  'manager.participation': 'PREPARED, ABORTED, COMMITTED, DONE',
+  // LOCK_FAILED, CONFLICT: the transaction that fails records it.
+  'transactions.writeQueue':
+    'REQUESTED, LOCK_ACQUIRED, LOCK_FAILED, CONTENDED, after keepTime, DRAINED, after lockTimeout, CONFLICT, after timeSlice, COMMIT_DELAYED, GROUP_COMPLETE, after commitDelay',
+  // BLOCKED: a drain waits for its moves, and `status()` shows why.
+  'manager.drain': 'RECORDED, PASSED, BLOCKED, after retry',
+  'manager.leavePermits': 'ELECTED, PERMIT_REQUESTED, DEPOSED, after earlierPermitsExpire',
+  // DENIED, LEADER_MISSING: retried, and the last reason is recorded when the wait times out.
+  'manager.leave':
+    'LEAVE_REQUESTED, DRAIN_REQUESTED, PERMITTED, WAIVED, LEADER_MISSING, DENIED, after retry, CALLS_FINISHED, after permitTtl, SESSIONS_DRAINED, LEADERSHIP_TRANSFERRED, LEASE_RELEASED, ANNOUNCED',
+  'manager.commandVersion': 'UPGRADE_POSSIBLE, VERSION_REPORTED',
+  'manager.catalogue': 'SETTLED, UNSETTLED, SURVEYED, FETCHED, CONFIRMED, after retry',
+  'manager.comparison': 'CHECK_DUE, MEMBERS_REPORTED, STEP_APPLIED, after pause, after settle',
+  // REFUSED: the replica is kept, and the attempt is repeated. UNPROVABLE: setting it aside logs an error.
+  'manager.deletion':
+    'SUSPECTED, DISMISSED, after backoff, DRY_RUN_PASSED, CLOSED, CONFIRMED, UNPROVABLE, REFUSED, REOPENED, DELETED',
+  'manager.divergence': 'MISMATCH, comparing:CHECKSUM_REPORTED, after poll',
+  'manager.founding': 'SETTLED, UNSETTLED, SURVEYED, CONFIRMED, after retry',
+  // LOCK_FAILED, UNCONFIRMED: the attempt is repeated. FENCE_CHECKED: the coordinator records a refusal.
+  'manager.generation':
+    'SUSPECTED, after backoff, LOCKED, LOCK_FAILED, UNCONFIRMED, COMPARED, FENCE_CHECKED, DISCARDED, CLOSED, STOP_REQUESTED, RESUME_REQUESTED, after pauseTimeout, SET_ASIDE, DELETED, INSTALLED, OPENED, UNLOCKED',
+  'manager.leaderBalance':
+    'GROUPS_CHANGED, after poll, NO_SURPLUS, SURVEYED, OFFER_RETURNED, TRANSFERRED, after pause',
+  // REFUSED: the sender's next message is verified again, as after any lost response.
+  'manager.leaderGate': 'CONTACTED, PROVED, REFUSED, after retry',
+  // STRANDED: `manager.deletion` sets the replica aside.
+  'manager.lineage': 'OPENED, CLOSED, ENDED, CHANGED, after recheck, CHECKED, STRANDED, FLOOR_SENT',
+  // REFUSED: the step is retried.
+  'manager.move': 'SETTLED, STEP_DUE, OPENED, COMMITTED, VOTERS_RESPONDED, TRANSFERRED, REFUSED',
+  'manager.planner':
+    'ELECTED, DEPOSED, CHANGED, PLANNED, CONFIRMED, TARGETS_SENT, after progressPoll, after retry, after idlePoll',
+  'manager.replicaProgress': 'EPOCH_BEGAN, DATA_REPLACED, BARRIER_PASSED, POLL_DUE, REPORTED',
+  // PROMISE_REFUSED: contention during an ordinary start.
+  'manager.bootstrap':
+    'SURVEYED, PEER_REPORTED, after discoveryTimeout, PROMISE_REQUESTED, after settleTime, PROMISE_REFUSED, PROMISES_GRANTED, LOG_REPLACED, after pollInterval, after announcementTime, after gracePeriod',
+  'manager.tombstones': 'OUTDATED, ACKNOWLEDGED, after backoff',
+  'manager.autopilot': 'OBSERVED, CHANGE_COMMITTED, after backoff',
+  'manager.lifecycle': 'START, JOIN, LEAVE, STOP, OPENED, MEMBER_SEEN, JOINED, LEFT, CLOSED',
+  'manager.rollingRestart': 'BEGUN, RESUMED, READY, DRAINED, RESTARTED, RETURNED, HEALTHY, after pause',
+  'manager.shardRecovery':
+    'CONFIRMED, PLANNED, HELD, REVOKED, FENCED, STAGED, PAUSED, STOPPED, CANCELLED, RECORDED, INSTALLED',
+  'manager.slot': 'OWNED, MOVED, WANTED, COPIED, UNWANTED, QUIET',
+};
+
+interface Transition {
+  readonly event: string;
+  readonly from: string;
+  readonly to: string;
+}
+
+const transitionsOf = ({ states, transitions }: StateDefinition, from = ''): readonly Transition[] => [
+  ...transitions.map(({ event, targets }) => ({ event, from, to: targets[0] ?? from })),
+  ...states.flatMap((state) => transitionsOf(state, from === '' ? state.key : `${from}.${state.key}`)),
+];
+
+const all = new Set(
+  [leases, sessions, transactions, manager].flatMap((one) => Object.values<AnyStateMachine>(one)),
+);
+const machines = [...all].map((machine) => ({
+  id: machine.id,
+  rules: failureRulesOf(machine) ?? [],
+  transitions: transitionsOf(definitionOf(machine).root),
+}));
+
+test.each(machines)(
+  'each transition of $id has a failure reason or is listed as routine',
+  ({ id, rules, transitions }) => {
+    const listed = new Set(routine[id]?.split(', '));
+    const unexplained = transitions
+      .filter((one) => findFailureRule(rules, one.event, one) === undefined)
+      .filter(({ event, from }) => !listed.has(event) && !listed.has(`${from}:${event}`));
+    expect(unexplained).toEqual([]);
+  },
+);
+
+test.each(machines)('each failure reason of $id belongs to a transition', ({ rules, transitions }) => {
+  const unused = rules.flatMap((rule) =>
+    Object.keys(rule.on).filter(
+      (event) =>
+        !transitions.some((one) => one.event === event && findFailureRule(rules, event, one) === rule),
+    ),
+  );
+  expect(unused).toEqual([]);
+});

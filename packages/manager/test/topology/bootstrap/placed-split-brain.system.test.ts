@@ -1,0 +1,47 @@
+// Learners of the main group take no part in a split brain, but may hold the quorum of a placed shard.
+import { expect, it } from 'vitest';
+import { PlacedCluster } from '../../placed-cluster.ts';
+
+/** A shard on both learners of five hosts, and a second cluster with these voters, which they have not met. */
+async function twoClusters(...others: readonly string[]) {
+  const cluster = await PlacedCluster.started(5, { count: 2, replicas: 3 }, { voters: { expect: 3 } });
+  const voters = cluster.voters('n1').split(',');
+  const learners = ['n1', 'n2', 'n3', 'n4', 'n5'].filter((id) => !voters.includes(id));
+  const group = cluster.groups.find((one) => learners.every((id) => cluster.hostsOf(one).includes(id)));
+  const shard = (sql: string): Promise<unknown> =>
+    cluster.queryShard(learners[0] as string, group as number, sql, 2000);
+  expect(await shard('ADD a 1')).toBe(1);
+  await cluster.query('n1', 'SET a 1');
+  await cluster.startAll(others, { voters: { expect: others.length } });
+  expect(await cluster.query('n6', 'SET a 1')).toBe('ok');
+  const meet = async (): Promise<void> => {
+    await cluster.join('n6', ...learners).catch(() => undefined);
+    await cluster.world.pass(6000);
+  };
+  return { cluster, meet, shard, voters };
+}
+
+const refused = expect.stringMatching(/^MANAGER_/);
+
+it('the shards of a fenced cluster take no calls, until the fence is lifted', async () => {
+  const others = ['n6', 'n7', 'n8', 'n9'];
+  const { cluster, meet, shard, voters } = await twoClusters(...others);
+  await meet();
+  for (const id of voters) expect(await cluster.query(id, 'GET a')).toBe('MANAGER_SPLIT_BRAIN');
+  expect([await shard('ADD a 1'), await shard('GET a')]).toEqual([refused, refused]);
+  expect(await cluster.queryShard('n6', 3, 'ADD b 1')).toBe(1);
+  for (const id of others) cluster.world.crash(id);
+  await cluster.world.pass(10_000);
+  for (const id of voters)
+    for (const other of others) await cluster.outcome(cluster.at(id).removeNode(other));
+  await cluster.until('the shard is served again', async () => (await shard('GET a')) === 1);
+});
+
+it('hosts without a main quorum stop serving their shards when they meet another cluster', async () => {
+  const { cluster, meet, shard, voters } = await twoClusters('n6');
+  for (const id of voters) cluster.world.crash(id);
+  await cluster.world.pass(3000);
+  expect(await shard('ADD a 1')).toBe(2);
+  await meet();
+  expect([await shard('ADD a 1'), await shard('GET a')]).toEqual([refused, refused]);
+});
