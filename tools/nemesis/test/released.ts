@@ -24,6 +24,7 @@ export const releases: readonly Release[] = [
   { version: '0.6', commit: '7ce9fdcd', binding: 'current' },
   { version: '0.7', commit: 'cc24f555', binding: 'current' },
   { version: '0.8', commit: '4cad956a', binding: 'current' },
+  { version: '0.9', commit: '445692a0', binding: 'current' },
 ];
 
 export type Packages = typeof Manager & Partial<Pick<typeof Sql, 'sqlite'>>;
