@@ -172,14 +172,31 @@ it('a simulated gateway sends its writes straight to the leader', async () => {
   expect([nodeId, rows]).toEqual([leaderId, [[3]]]);
 });
 
-it('a restarted simulated node finds its peers by itself, and is a member immediately', async () => {
+async function stateAfterRestart({
+  uptimeMs,
+  waitMs,
+}: {
+  uptimeMs: number;
+  waitMs: number;
+}): Promise<string> {
   const { world, running } = await cluster();
+  await world.pass(uptimeMs);
   world.crash('n2');
   world.restart('n2');
   const again = running.get('n2') as Manager;
   await world.settle(again.start());
-  await world.pass(100);
-  expect(again.state).toBe('running.member');
+  await world.pass(waitMs);
+  return again.state;
+}
+
+it('a restarted simulated node finds its peers by itself, and is a member immediately', async () => {
+  // Gossip saves the member list 500 ms after a change.
+  expect(await stateAfterRestart({ uptimeMs: 2000, waitMs: 100 })).toBe('running.member');
+});
+
+it('a node that crashed before it saved the member list is found by its peers', async () => {
+  // Each peer probes it within three probe periods.
+  expect(await stateAfterRestart({ uptimeMs: 0, waitMs: 3500 })).toBe('running.member');
 });
 
 /** A cluster after its last write. Its program has not queried the leadership. */
