@@ -43,9 +43,17 @@ function constraintIn(message: string): BrokenConstraint | null {
   return null;
 }
 
-/** The constraint that a statement violated, or null for any other error. Also accepts errors of `@libsql/client`. */
+/**
+ * The constraint that a statement violated, or null for any other error. Also accepts errors of `@libsql/client`, and the
+ * `DriverAdapterError` of Prisma's libSQL adapter.
+ */
 export function brokenConstraint(error: unknown): BrokenConstraint | null {
-  const { code, message } = (error ?? {}) as { readonly code?: unknown; readonly message?: unknown };
+  const { code, message, name, cause } = (error ?? {}) as Readonly<Record<string, unknown>>;
+  if (name === 'DriverAdapterError') {
+    // Prisma drops the error of `@libsql/client`, but keeps its message, which starts with the code.
+    const { originalMessage: text } = (cause ?? {}) as Readonly<Record<string, unknown>>;
+    return typeof text === 'string' && text.startsWith('SQLITE_CONSTRAINT') ? constraintIn(text) : null;
+  }
   const isRefusal =
     code === 'SQL_REJECTED' || (typeof code === 'string' && code.startsWith('SQLITE_CONSTRAINT'));
   return isRefusal && typeof message === 'string' ? constraintIn(message) : null;

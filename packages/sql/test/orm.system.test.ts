@@ -251,7 +251,7 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
   });
 });
 
-it('serves Prisma in-process, which recognises a duplicate key', async () => {
+it('serves Prisma in-process, which recognises a duplicate key, as brokenConstraint() does over HTTP too', async () => {
   class InProcess extends PrismaLibSql {
     override createClient(): Client {
       return libsqlClient(manager);
@@ -264,6 +264,18 @@ it('serves Prisma in-process, which recognises a duplicate key', async () => {
   await expect(adapter.executeRaw(insert)).rejects.toMatchObject({
     cause: { kind: 'UniqueConstraintViolation', table: 'mails', constraint: { fields: ['address'] } },
   });
+  const remote = await new PrismaLibSql({ url: server.url, authToken: token }).connect();
+  for (const prisma of [adapter, remote]) {
+    const violated = (sql: string): Promise<unknown> =>
+      prisma.executeRaw({ ...insert, sql }).catch(brokenConstraint);
+    expect(await violated(insert.sql)).toMatchObject({
+      kind: 'unique',
+      table: 'mails',
+      columns: ['address'],
+    });
+    expect(await violated('SELECT * FROM "UNIQUE constraint failed: mails.address"')).toBeNull();
+  }
+  await remote.dispose();
 });
 
 it('serves Prisma through its adapter, with types and transactions', async () => {

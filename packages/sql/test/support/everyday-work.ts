@@ -77,9 +77,18 @@ const clients: Readonly<Record<string, InTransaction>> = {
 };
 
 /** An ORM may wrap the error as its `cause`. */
+const causesOf = (error: unknown): readonly Error[] =>
+  error instanceof Error ? [error, ...causesOf(error.cause)] : [];
+
 const isDuplicate = (error: unknown): boolean =>
-  brokenConstraint(error)?.table === 'transfers' ||
-  (error instanceof Error && error.cause !== undefined && isDuplicate(error.cause));
+  causesOf(error).some((cause) => brokenConstraint(cause)?.table === 'transfers');
+
+/** The server promises that nothing was applied. */
+const isBusy = (error: unknown): boolean =>
+  causesOf(error).some((cause) => 'code' in cause && cause.code === 'SQLITE_BUSY');
+
+/** Far more than a leader election takes. */
+const attemptsMax = 1000;
 
 export interface EverydayWork {
   /** How many transfers each program knows to have committed. */
@@ -91,6 +100,7 @@ export interface EverydayWork {
 /**
  * @param urls the current servers. A program fails over to the next one after an error.
  * @param isOver checked before each transfer.
+ * @throws Error if a transfer keeps failing, or has committed although its program was told that it had not.
  */
 export async function workEveryday(
   urls: () => readonly string[],
@@ -101,15 +111,24 @@ export async function workEveryday(
   const work = async ([program, inTransaction]: [string, InTransaction], at: number): Promise<void> => {
     let server = at;
     for (let number = 1; !isOver(number - 1); number++) {
-      for (;;) {
+      let isInDoubt = false;
+      for (let attempt = 1; ; attempt++) {
         const all = urls();
+        let isCommitting = false;
         try {
-          await inTransaction(all[server % all.length] ?? '', (statement) =>
-            transfer(statement, program, number),
-          );
+          await inTransaction(all[server % all.length] ?? '', async (statement) => {
+            await transfer(statement, program, number);
+            isCommitting = true;
+          });
           break;
         } catch (error) {
-          if (isDuplicate(error)) break;
+          const what = `Transfer ${number} of ${program}`;
+          if (isDuplicate(error)) {
+            if (isInDoubt) break;
+            throw new Error(`${what} has committed, but no commit had an unknown outcome.`, { cause: error });
+          }
+          if (attempt === attemptsMax) throw new Error(`${what} failed ${attempt} times.`, { cause: error });
+          isInDoubt ||= isCommitting && !isBusy(error);
           const text = (error as Error).message.replaceAll(/\d[\w.]*/g, '…').slice(0, 160);
           repeated.set(text, (repeated.get(text) ?? 0) + 1);
           server++;
