@@ -31,6 +31,7 @@ export const calls = new CallChecks('BALANCER_ARGUMENT_INVALID', {
         accepts: (value: unknown) => typeof value === 'number' && value > 0,
         expected: 'a positive number of milliseconds',
       },
+      idempotent: rules.flag,
       isEndpointError: rules.callable,
       signal: rules.signal,
       // Validated by `pick`. Listed here so that a misspelt name is refused.

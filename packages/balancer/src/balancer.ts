@@ -290,7 +290,8 @@ export class Balancer {
 
   /**
    * Sends one request: picks an endpoint, calls `send`, and records the latency and outcome. If `send` throws, it is retried on another
-   * endpoint, so it must be idempotent unless `attempts` is 1. A `ClusterError` with `retry: 'unsafe'` is never retried.
+   * endpoint, so it must be idempotent unless `attempts` is 1. A `ClusterError` with `retry: 'unsafe'` is retried only with
+   * `idempotent: true`.
    * @returns what `send` returns.
    * @throws the error of the last attempt; ClusterError `BALANCER_NO_ENDPOINT`, `BALANCER_ABORTED` or `BALANCER_STOPPED`; or what `pick`
    * throws.

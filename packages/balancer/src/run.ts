@@ -30,6 +30,11 @@ export interface RunOptions extends PickRequest {
   /** An attempt that takes longer fails with `BALANCER_ATTEMPT_TIMEOUT`, and is retried. Default: no timeout. */
   readonly attemptTimeoutMs?: number | undefined;
   /**
+   * Declares that the request may be applied twice, so a `ClusterError` with `retry: 'unsafe'` is retried too, such as that of a server
+   * that died before it responded. Default: false.
+   */
+  readonly idempotent?: boolean | undefined;
+  /**
    * Whether an error is the endpoint's fault. If not, it is rethrown without a retry and does not count towards ejection.
    * Default: every error except a `ClusterError` with `fault: 'caller'`.
    */
@@ -63,7 +68,7 @@ export class Runner {
   }
 
   async run<T>(send: (attempt: Attempt) => T | PromiseLike<T>, options: RunOptions): Promise<T> {
-    const { attempts = attemptsDefault, signal } = options;
+    const { attempts = attemptsDefault, idempotent = false, signal } = options;
     if (signal?.aborted) throw aborted(signal);
     this.#budget = Math.min(budgetMax, this.#budget + budgetPerRequest);
     let route = this.#pick(options);
@@ -74,8 +79,8 @@ export class Runner {
       if (result.ok) return result.value;
       const { error } = result;
       if (number > 1) this.#budget = Math.max(0, this.#budget - 1);
-      const mayHaveApplied = ClusterError.is(error) && error.retry === 'unsafe';
-      if (number >= attempts || mayHaveApplied || this.#budget < 1) throw error;
+      const isUnsafe = !idempotent && ClusterError.is(error) && error.retry === 'unsafe';
+      if (number >= attempts || isUnsafe || this.#budget < 1) throw error;
       exclude.push(route.nodeId);
       route = this.#pick({ ...options, exclude });
       if (route === null) throw error;

@@ -2,7 +2,7 @@ import { ClusterError } from '@cluster/core';
 import { failure, rejection, settle } from '@cluster/sim/testing';
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import type { Attempt } from '../src/index.ts';
+import type { Attempt, RunOptions } from '../src/index.ts';
 import { workbench } from './support/bench.ts';
 
 const nodes = ['a', 'b', 'c', 'd'];
@@ -90,6 +90,24 @@ describe('run', () => {
     expect(balancer.endpoints().filter(({ errorStreak }) => errorStreak > 0)).toHaveLength(blamed);
   });
 
+  it('retries an idempotent request whose outcome is unknown, within the same limits', async () => {
+    const error = failure('OUTCOME_UNKNOWN', 'unsafe');
+    const attemptsOf = async (options: RunOptions, isStreaming = false): Promise<number> => {
+      const { balancer } = workbench(nodes);
+      const send = ({ streaming }: Attempt): never => {
+        if (isStreaming) streaming();
+        throw error;
+      };
+      expect(await rejection(balancer.run(send, options))).toBe(error);
+      return balancer.totals().queries_routed;
+    };
+    expect(await attemptsOf({ idempotent: true })).toBe(3);
+    expect(await attemptsOf({ idempotent: true, attempts: 2 })).toBe(2);
+    expect(await attemptsOf({ idempotent: true, isEndpointError: () => false })).toBe(1);
+    expect(await attemptsOf({ idempotent: true }, true)).toBe(1);
+    expect(await attemptsOf({ idempotent: false })).toBe(1);
+  });
+
   it('aborts an attempt that times out, and retries even if it ignores its signal', async () => {
     const { balancer, clock } = workbench(nodes);
     const signals: AbortSignal[] = [];
@@ -124,7 +142,13 @@ describe('run', () => {
   it('rejects with a typed error if it cannot start', async () => {
     const { balancer } = workbench([]);
     await expect(balancer.run(never)).rejects.toMatchObject({ code: 'BALANCER_NO_ENDPOINT' });
-    for (const options of [{ attempts: 0 }, { attemptTimeoutMs: -1 }, { sesionId: 'x' }, { exclude: 'a' }])
+    for (const options of [
+      { attempts: 0 },
+      { attemptTimeoutMs: -1 },
+      { sesionId: 'x' },
+      { exclude: 'a' },
+      { idempotent: 'no' },
+    ])
       await expect(balancer.run(never, options as object)).rejects.toMatchObject({
         code: 'BALANCER_ARGUMENT_INVALID',
       });
