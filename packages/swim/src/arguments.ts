@@ -57,6 +57,7 @@ export const calls = new CallChecks('SWIM_ARGUMENT_INVALID', {
     forget: { redial: rules.flag },
     leave: signal,
     sendEvent: { coalesce: rules.flag },
+    syncEndpoints: { names: rules.flag, excludeSelf: rules.flag },
     ping: { ...signal, count: rules.whole(1, 1000), timeoutMs: rules.timeoutMs },
     query: {
       ...signal,

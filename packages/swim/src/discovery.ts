@@ -13,6 +13,14 @@ export interface EndpointList {
   setEndpoints(endpoints: readonly string[]): unknown;
 }
 
+/** Which endpoints {@link syncEndpoints} lists. */
+export interface SyncEndpointsOptions {
+  /** Lists the names of the members instead of the tag's values, as a transport with {@link memberDirectory} needs. Default: false. */
+  readonly names?: boolean | undefined;
+  /** Leaves out this member. A transport cannot call itself. Default: false. */
+  readonly excludeSelf?: boolean | undefined;
+}
+
 /** The shape of the transport's `directory`. */
 export interface MemberDirectory {
   lookup(nodeId: string): Address | undefined;
@@ -42,20 +50,41 @@ export function memberDirectory(swim: Pick<Swim, 'members'>, tag: string): Membe
 
 /**
  * Sets the endpoints of a balancer or health monitor to the tag's values, now and after each change. It includes this member and suspects,
- * but no member that is dead, has left or lacks the tag. A bare port becomes `host:port`.
+ * but no member that is dead, has left or lacks the tag. A bare port becomes `host:port`. The options list names instead, or leave out this
+ * member.
  * @returns a function that stops the updates.
  * @throws ClusterError `SWIM_ARGUMENT_INVALID`, or the error of the first update. Later errors are logged.
  */
 export function syncEndpoints(
+  swim: Pick<Swim, 'members' | 'onEvent' | 'self'>,
+  tag: string,
+  target: EndpointList,
+  options: SyncEndpointsOptions | undefined,
+): () => void;
+// The released signature comes last, because `Parameters<typeof syncEndpoints>` resolves to the last overload.
+/** Without options, the endpoints are the tag's values, including that of this member. */
+export function syncEndpoints(
   swim: Pick<Swim, 'members' | 'onEvent'>,
   tag: string,
   target: EndpointList,
+): () => void;
+export function syncEndpoints(
+  swim: Pick<Swim, 'members' | 'onEvent'> & Partial<Pick<Swim, 'self'>>,
+  tag: string,
+  target: EndpointList,
+  options: SyncEndpointsOptions = {},
 ): () => void {
-  calls.check('syncEndpoints', { swim, tag, target });
+  calls.check('syncEndpoints', { swim, tag, target }, options);
+  const excluded = options.excludeSelf === true ? swim.self?.name : undefined;
+  const listed = (member: Member): string | readonly [] => {
+    const endpoint = endpointOf(member, tag);
+    if (endpoint === undefined || member.name === excluded) return [];
+    return options.names === true ? member.name : endpoint;
+  };
   let last: string | undefined;
   const update = (): void => {
     const live = swim.members().filter(({ state }) => state === 'Alive' || state === 'Suspect');
-    const endpoints = [...new Set(live.flatMap((member) => endpointOf(member, tag) ?? []))].toSorted();
+    const endpoints = [...new Set(live.flatMap(listed))].toSorted();
     const current = JSON.stringify(endpoints);
     if (current !== last) target.setEndpoints(endpoints);
     last = current;

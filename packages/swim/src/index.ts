@@ -14,7 +14,13 @@ export {
   parseDatacenterConfig,
 } from './datacenter/config.ts';
 export { Datacenter, type DatacenterPorts } from './datacenter/datacenter.ts';
-export { type EndpointList, type MemberDirectory, memberDirectory, syncEndpoints } from './discovery.ts';
+export {
+  type EndpointList,
+  type MemberDirectory,
+  memberDirectory,
+  syncEndpoints,
+  type SyncEndpointsOptions,
+} from './discovery.ts';
 export type { Query, QueryAnswer, QueryHandler, QuerySink } from './engine/serf-layer.ts';
 export { diskIncarnations, diskKeys, diskPeers } from './stores.ts';
 export type {

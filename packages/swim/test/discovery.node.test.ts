@@ -1,7 +1,7 @@
 import { type ClusterError, formatAddress } from '@cluster/core';
 import { rejection, until } from '@cluster/sim/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { memberDirectory, type Swim, syncEndpoints } from '../src/index.ts';
+import { memberDirectory, type Swim, syncEndpoints, type SyncEndpointsOptions } from '../src/index.ts';
 import { startSwim, type SwimOptions } from '../src/node.ts';
 
 async function start(options: SwimOptions): Promise<Swim> {
@@ -90,4 +90,30 @@ it('provides the members as a directory and as endpoints', async () => {
     ['127.0.0.1:7001', '[::1]:7002', 'http://carl'],
     ['127.0.0.1:7001', 'http://carl'],
   ]);
+});
+
+it('lists members by name, and without itself', async () => {
+  const ann = await start({ nodeId: 'ann', tags: { rpc: '7001' } });
+  const listsOf = (options: SyncEndpointsOptions): (readonly string[])[] => {
+    const lists: (readonly string[])[] = [];
+    syncEndpoints(ann, 'rpc', { setEndpoints: (list) => lists.push(list) }, options);
+    return lists;
+  };
+  const names = listsOf({ names: true });
+  const otherNames = listsOf({ names: true, excludeSelf: true });
+  const otherAddresses = listsOf({ excludeSelf: true });
+  const bob = await start({ nodeId: 'bob', join: ann.self.address, tags: { rpc: '7002' } });
+  await start({ nodeId: 'carl', join: ann.self.address });
+  await until(() => ann.alive().length === 3);
+  bob.setTags({ rpc: '7003' });
+  await until(() => otherAddresses.length === 3);
+  bob.setTags({});
+  await until(() => otherAddresses.length === 4);
+  expect(names).toEqual([['ann'], ['ann', 'bob'], ['ann']]);
+  expect(otherNames).toEqual([[], ['bob'], []]);
+  expect(otherAddresses).toEqual([[], ['127.0.0.1:7002'], ['127.0.0.1:7003'], []]);
+  for (const options of [{ name: true }, { names: 'yes' }, 'names'])
+    expect(() => listsOf(options as never)).toThrow(
+      expect.objectContaining({ code: 'SWIM_ARGUMENT_INVALID' }),
+    );
 });
