@@ -40,6 +40,7 @@ export const calls = new CallChecks('BALANCER_ARGUMENT_INVALID', {
       key: rules.any,
       preferred: rules.any,
       prefersReplicas: rules.any,
+      priority: rules.any,
       readOnly: rules.any,
       sessionId: rules.any,
       statement: rules.any,

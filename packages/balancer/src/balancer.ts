@@ -504,7 +504,7 @@ export class Balancer {
 
   /** Writes the restrictions from the request, the hot keys and the sessions to `#restrictions`. @returns the time. */
   #restrict(request: PickRequest): number {
-    const { key, candidates, exclude, sessionId, statement } = request;
+    const { key, candidates, exclude, priority, sessionId, statement } = request;
     checkNames('candidates', candidates);
     checkNames('exclude', exclude);
     checkNames('preferred', request.preferred);
@@ -527,6 +527,8 @@ export class Balancer {
     restrictions.isStrict = pinned === undefined ? undefined : this.config.affinity.strict;
     restrictions.newSession = sessionId;
     restrictions.statement = statement;
+    // Other values are not refused: released programs may pass an object with a `priority` of their own.
+    restrictions.isUrgent = priority === 'High' || priority === 'Critical' ? true : undefined;
     return nowMs;
   }
 

@@ -31,6 +31,7 @@ import { hangingShare, isLatency, observeLateness, observeLatency, observeLoad }
 import { takeOutliers } from './outliers.ts';
 import { OpenRoutes, slotIn, routeId, usesIn } from './open-routes.ts';
 import { PickReasons } from './pick-reason.ts';
+import { ProbeDeferral } from './probe-deferral.ts';
 import { homeOf } from './rendezvous.ts';
 import { StatementCosts } from './statement-costs.ts';
 import { takeSubset } from './subset.ts';
@@ -65,6 +66,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   readonly #machines: MachineTable<typeof endpointMachine, BalancerEffect>;
   readonly #table = new EndpointTable();
   readonly #failover: Failover;
+  readonly #deferral: ProbeDeferral;
   readonly #routes = new OpenRoutes();
   readonly #costs = new StatementCosts();
   readonly #learning = new Learning();
@@ -110,6 +112,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   constructor(config: BalancerConfig, seed: number) {
     this.#config = config;
     this.#failover = new Failover(this.#table, config.ejection);
+    this.#deferral = new ProbeDeferral(this.#table, config.ejection);
     this.#strategy = config.strategy;
     this.#subsetSize = config.subsetSize;
     this.#prng = Prng.fromSeed(seed, 'balancer');
@@ -229,6 +232,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     inFlight[slot] = (inFlight[slot] as number) + 1;
     this.#changed?.add(slot);
     if (this.#reason === 'probe') probe[slot] = route + 1;
+    if (this.#deferral.isActive) this.#deferral.commit(this.#reason === 'probe' ? slot : -1, nowMs);
     if (this.#retried !== -1) this.#failover.countRetry(this.#retried);
     if (this.#failing > 0)
       this.#failover.countPick(this.#failingCandidates, this.#reason === 'probe' ? slot : -1, nowMs);
@@ -418,6 +422,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#retried = -1;
     this.#isDetour = false;
     this.#failingCandidates.clear();
+    if (this.#deferral.isActive) this.#deferral.begin(false);
     let pinned = -1;
     if (restrictions.pinned !== undefined) {
       pinned = this.#pinnedSlot(restrictions.pinned, restrictions);
@@ -480,9 +485,12 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     if ((halfOpen !== -1 || hasFailing) && (this.#retried === -1 || failover.allFail(among))) {
       // A session probes its own endpoint, even if it would hash to another one by now.
       const own = restrictions.pinned === undefined ? undefined : this.#table.slotOf(restrictions.pinned);
+      if (restrictions.isUrgent === true && this.#strategy === 'adaptive')
+        this.#deferral.begin(this.#reason !== 'panic' && failover.hasHealthy(among));
+      const due = this.#deferral.isActive ? this.#undeferredHalfOpen(own, nowMs) : halfOpen;
       const probe =
-        halfOpen !== -1 && (usesEjected || halfOpen === own || this.#isHome(halfOpen, session))
-          ? halfOpen
+        due !== -1 && (usesEjected || due === own || this.#isHome(due, session))
+          ? due
           : this.#failingToProbe(session, pinned, failsEverywhere, nowMs);
       if (probe !== -1) {
         this.#reason = 'probe';
@@ -496,14 +504,33 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return undecided;
   }
 
+  /** A half-open candidate that no other request has probed in time, the session's own if possible; -1 for none. */
+  #undeferredHalfOpen(own: number | undefined, nowMs: number): number {
+    let due = -1;
+    for (const slot of this.#unhealthy.slots())
+      if (this.#awaitsProbe(slot) && !this.#deferral.defers(slot, nowMs) && (due === -1 || slot === own))
+        due = slot;
+    return due;
+  }
+
+  /** Whether the endpoint is half-open, and the current pick could probe it. */
+  #awaitsProbe(slot: number): boolean {
+    const { mode, probe } = this.#table.columns;
+    return mode[slot] === probingMode && probe[slot] === 0 && this.#table.isPreferred(slot);
+  }
+
+  #takesProbe(slot: number, isPanic: boolean, nowMs: number): boolean {
+    return this.#failover.isProbeDue(slot, isPanic, nowMs) && !this.#deferral.defers(slot, nowMs);
+  }
+
   /** A failing candidate whose probe is due, and which the request could get if it were healthy; -1 for none. */
   #failingToProbe(session: number | undefined, pinned: number, isPanic: boolean, nowMs: number): number {
-    if (pinned !== -1 && this.#failover.isProbeDue(pinned, isPanic, nowMs)) return pinned;
+    if (pinned !== -1 && this.#takesProbe(pinned, isPanic, nowMs)) return pinned;
     const table = this.#table;
     const hasPreferred = !isPanic && this.#among.slots().some((slot) => table.isPreferred(slot));
     for (const slot of this.#failingCandidates.slots()) {
       if (hasPreferred && !table.isPreferred(slot)) continue;
-      if (this.#failover.isProbeDue(slot, isPanic, nowMs) && this.#isHome(slot, session)) return slot;
+      if (this.#takesProbe(slot, isPanic, nowMs) && this.#isHome(slot, session)) return slot;
     }
     return -1;
   }
@@ -522,6 +549,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #isFailover(session: number, pinned: string | undefined, chosen: number, nowMs: number): boolean {
     if (this.#reason === 'panic' || this.#retried !== -1) return true;
     if (this.#failover.allFail(this.#among)) return true;
+    if (pinned !== undefined && this.#deferral.hasDeferred(this.#table.slotOf(pinned))) return true;
     if (this.#failingCandidates.count === 0 && this.#unhealthy.count === 0) return false;
     const awaited = this.#unhealthy.slots().filter((slot) => this.#failover.keepsSessions(slot, nowMs));
     if (awaited.some((slot) => this.#table.nameOf(slot) === pinned)) return true;
@@ -630,15 +658,14 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     pinned: string | undefined,
     probe: number,
   ): number {
-    const { seenBy, mode, probe: probes } = this.#table.columns;
+    const { seenBy, mode } = this.#table.columns;
     if (seenBy[slot] === this.#picks) return probe;
     if (exclude !== undefined && exclude.includes(this.#table.nameOf(slot))) return probe;
     seenBy[slot] = this.#picks;
     if (mode[slot] === healthyMode) this.#usable.add(slot);
     else if (!isDrained(mode[slot])) this.#unhealthy.add(slot);
     if (this.#failing > 0 && this.#failover.isFailing(slot)) this.#failingCandidates.add(slot);
-    const mayProbe = mode[slot] === probingMode && probes[slot] === 0 && this.#table.isPreferred(slot);
-    return mayProbe && (probe === -1 || this.#table.nameOf(slot) === pinned) ? slot : probe;
+    return this.#awaitsProbe(slot) && (probe === -1 || this.#table.nameOf(slot) === pinned) ? slot : probe;
   }
 
   #setEndpoints(inputs: readonly EndpointInput[], nowMs: number, out: Out): void {
@@ -694,6 +721,9 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     const tookMs = isLatency(latencyMs) ? latencyMs : nowMs - openedAtMs;
     // The time of a stream is not a latency.
     const wasAborted = abortedBy !== undefined && !this.#routes.isStream(route);
+    // A route that was merely closed has probed nothing.
+    if (wasProbe && (ok !== null || abortedBy !== undefined || latencyMs !== undefined))
+      this.#deferral.reset(slot);
     let isUsable = true;
     if (ok === true) {
       // Its latency from before the ejection is out of date.
@@ -814,6 +844,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       if (this.#failover.isFailing(slot)) this.#failing++;
       else if (mode === 'healthy') healthy.add(slot);
       if (mode === 'probing') this.#probing++;
+      else if (!this.#failover.isFailing(slot)) this.#deferral.reset(slot);
     }
     this.#spare = Math.max(0, healthy.count - this.#subsetSize);
     if (this.#spare > 0) takeSubset(this.#table, healthy, this.#subsetSize);

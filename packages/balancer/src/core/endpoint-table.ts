@@ -81,6 +81,8 @@ const columnNames = [
   'warmAtMs',
   /** The slot of the probe's route, counted from 1; 0 = no probe is in flight. */
   'probe',
+  /** Until when urgent requests leave its due probe to others (see `ProbeDeferral`); 0 = none has yet. */
+  'probeDeferredUntilMs',
   /** When it was last chosen by round-robin, counted in choices. */
   'turn',
   /** Its balance in weighted round-robin. */

@@ -68,6 +68,14 @@ export class Failover {
     return true;
   }
 
+  /** Whether one of these endpoints is in service, and neither marked as failing nor about to be. */
+  hasHealthy(slots: SlotList): boolean {
+    const { mode } = this.#table.columns;
+    return slots
+      .slots()
+      .some((slot) => mode[slot] === healthyMode && !this.isFailing(slot) && !this.#hasStreak(slot));
+  }
+
   /** Like `allFail`, but callers' timeouts do not count. */
   allFailWithErrors({ list, count }: SlotList): boolean {
     for (let i = 0; i < count; i++) if (!this.#hasErrorStreak(list[i] as number)) return false;

@@ -22,6 +22,8 @@ export interface Restrictions {
   readonly sessionHash?: number | undefined;
   /** Its SQL statement: adaptive learns what it costs at each node. */
   readonly statement?: string | undefined;
+  /** Its priority is High or Critical: adaptive leaves probes to other queries. */
+  readonly isUrgent?: boolean | undefined;
 }
 
 /** A query for which an endpoint is chosen. */

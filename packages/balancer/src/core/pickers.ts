@@ -33,6 +33,11 @@ export interface PickRequest {
    * endpoint.
    */
   readonly statement?: string | undefined;
+  /**
+   * With `adaptive`, a `High` or `Critical` request does not probe an ejected or failing endpoint while a healthy one can serve it, unless
+   * no other request does so within `ejection.baseMs`. Default `Normal`.
+   */
+  readonly priority?: 'Critical' | 'High' | 'Normal' | 'Low' | undefined;
 }
 
 /** One strategy: chooses among the endpoints that may take a query. */

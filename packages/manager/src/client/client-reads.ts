@@ -93,14 +93,14 @@ export class ClientReads {
       budget: triesAll ? this.#budget.forShard(clock.nowMs()) : this.#budget,
       metrics: this.#metrics,
       choice,
-      pick: ({ key, only, sessionId, sql }, exclude) => {
+      pick: ({ key, only, priority, sessionId, sql }, exclude) => {
         if (only !== undefined)
           return balancer.pick({ candidates: only.filter((id) => !exclude.includes(id)).slice(0, 1) });
         this.view.refresh();
         // A client gets no heartbeats with log positions. A lagging replica waits instead, which its latency then shows.
-        const route = choice.pick({ readOnly: true, sql, key, sessionId, exclude });
+        const route = choice.pick({ readOnly: true, sql, key, sessionId, exclude, priority });
         if (route !== null || !triesAll) return route;
-        return balancer.pick({ candidates: this.view.untried(), exclude });
+        return balancer.pick({ candidates: this.view.untried(), exclude, priority });
       },
       ping: (to, call) => messenger.ping(to, call),
       onUnreachable: (nodeId) => this.view.unreachable(nodeId),

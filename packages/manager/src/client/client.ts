@@ -220,7 +220,7 @@ export class PortableClient implements AsyncDisposable {
    */
   async explainRoute(
     sql: string,
-    options: Pick<QueryOptions, 'group' | 'key' | 'sessionId' | 'shardKey'> = {},
+    options: Pick<QueryOptions, 'group' | 'key' | 'priority' | 'sessionId' | 'shardKey'> = {},
   ): Promise<string> {
     calls.check('client.explainRoute', { sql }, options);
     this.assertOpen();

@@ -201,7 +201,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     },
     'client.query': { ...querying, local: rules.flag },
     'client.rows': streaming,
-    'client.explainRoute': { ...shard, key: rules.text, sessionId: rules.text },
+    'client.explainRoute': { ...shard, key: rules.text, sessionId: rules.text, priority },
     'client.openSession': { ...waitRules, ...shard },
     'client.paths': waitRules,
   },

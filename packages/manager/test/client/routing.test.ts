@@ -115,6 +115,27 @@ describe('client reads', () => {
     expect(client.getAllMetrics().loadBalancer['queries_routed']).toBeGreaterThan(30);
   });
 
+  it('of priority Critical do not probe an ejected node, until no other read does', async () => {
+    const { client, clock, nodes, queries, readFor } = await setUp({
+      settings: { ejection: { consecutiveErrors: 1 } },
+    });
+    const critical = { priority: 'Critical' } as const;
+    const criticalFor = async (ms: number): Promise<string[]> => {
+      queries.length = 0;
+      for (let at = 0; at < ms; at += 100)
+        await Promise.all([client.query('SELECT 1', critical), clock.advance(100)]);
+      return queries.map(({ to }) => to);
+    };
+    nodes.a.error = new ClusterError({ code: 'DISK_IO', fault: 'environment', message: '', advice: '' });
+    await readFor(200);
+    delete nodes.a.error;
+    await clock.advance(5000);
+    expect(await client.explainRoute('SELECT 1')).toBe('a: probe after an ejection');
+    expect(await client.explainRoute('SELECT 1', critical)).toMatch(/^[bc]:/);
+    expect(await criticalFor(4000)).not.toContain('a');
+    expect(await criticalFor(2000)).toContain('a');
+  });
+
   it('leave a slow node within seconds', async () => {
     const { nodes, readFor } = await setUp();
     nodes.a.queryMs = 100;

@@ -81,8 +81,8 @@ export class GroupQueries {
     this.#router = new ReadRouter({
       ...options,
       choice: this.choice,
-      pick: ({ key, minIndex, ownerId, sessionId, sql }, exclude) =>
-        this.pick({ readOnly: true, sql, key, sessionId, ownerId, minIndex, exclude }),
+      pick: ({ key, minIndex, ownerId, priority, sessionId, sql }, exclude) =>
+        this.pick({ readOnly: true, sql, key, sessionId, ownerId, minIndex, exclude, priority }),
       local: {
         nodeId,
         read: (request, deadline) => this.local.read(request, deadline),

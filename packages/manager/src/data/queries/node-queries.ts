@@ -131,7 +131,7 @@ export class NodeQueries {
   }
 
   #routeRequest(text: string, options: RouteOptions): RouteRequest {
-    const { group = mainGroup, key, sessionId } = options;
+    const { group = mainGroup, key, priority, sessionId } = options;
     const database = this.#options.replicas.databaseOf(group);
     const { sql, params } =
       database === null || options.params === undefined
@@ -139,7 +139,7 @@ export class NodeQueries {
         : withNumbers(text, options.params, 'options.params');
     const readOnly =
       options.readOnly ?? (database === null || classifyStatement(database, sql, params).readOnly);
-    return { key, sql, params, readOnly, sessionId, ownerId: this.#ownerOf(sessionId) };
+    return { key, sql, params, readOnly, priority, sessionId, ownerId: this.#ownerOf(sessionId) };
   }
 
   #query(sql: string, options: QueryOptions): Promise<QueryResult> {

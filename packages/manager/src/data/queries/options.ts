@@ -48,7 +48,7 @@ export interface QueryOptions extends CallOptions {
 
 /** The query for which `routeQuery()` chooses a node. */
 export interface RouteOptions {
-  /** Does not affect the choice of node. Pass the same priority to `sendMessage`. */
+  /** With `adaptive`, `High` and `Critical` queries leave the probing of failed nodes to others. Pass the same priority to `sendMessage`. */
   readonly priority?: Priority;
   /** Routes to the owner of this session if it has one, and otherwise makes the routing sticky. */
   readonly sessionId?: string;

@@ -1,6 +1,6 @@
 /** The load balancer port, which `balancer-adapter.ts` implements with `@cluster/balancer`. */
 import type { ClusterError } from '@cluster/core';
-import type { LoadReport, RoutingChange, RoutingStrategy } from '../../base/types.ts';
+import type { LoadReport, Priority, RoutingChange, RoutingStrategy } from '../../base/types.ts';
 
 /** The node that was chosen for a query. */
 export interface Route extends Disposable {
@@ -44,6 +44,8 @@ export interface PickRequest {
   readonly sessionId?: string | undefined;
   /** The SQL statement. The balancer may choose by its cost on each node. */
   readonly statement?: string | undefined;
+  /** `High` and `Critical` queries should not probe a node that fails. */
+  readonly priority?: Priority | undefined;
 }
 
 /** The balancer, as the manager uses it. */

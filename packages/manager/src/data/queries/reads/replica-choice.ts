@@ -13,6 +13,7 @@
  */
 import type { Clock } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
+import type { Priority } from '../../../base/types.ts';
 import type { BalancerPort, PickRequest, Route } from '../ports.ts';
 import type { CompleteLog } from '../../../replication/ports.ts';
 import type { ReplicaReport } from '../../../network/messaging/control-schemas.ts';
@@ -46,6 +47,7 @@ export interface RouteRequest {
   /** The log index that the read must see; 0 = none. */
   readonly minIndex?: number;
   readonly exclude?: readonly string[];
+  readonly priority?: Priority | undefined;
 }
 
 /** How long a replica that is behind gets no queries. */
@@ -85,6 +87,7 @@ export class ReplicaChoice {
       ask({
         readOnly,
         exclude,
+        priority: request.priority,
         statement: readOnly ? sql : undefined,
         key: isKeyed ? key : undefined,
         // With a database, every replica has the data of every key. The replica map only says which have it at hand.
