@@ -193,3 +193,24 @@ describe('a relay', () => {
     expect(last).toContain('the target node ID is invalid');
   });
 });
+
+// The simulator has the same two cases, in the manager's simulated-streams.test.ts.
+it('a relay connects to its target directly, but may itself be reached through a relay', async () => {
+  const [ofA, ofB, ofX]: Directory[] = [new Map(), new Map(), new Map()] as [Directory, Directory, Directory];
+  const [a, b, x] = [await start('a', ofA), await start('b', ofB), await start('x', ofX)];
+  const c = await start('c', new Map());
+  c.handle(64, (bytes) => bytes);
+  const closed = await closedPort();
+  const via = (through: string, to: string): Place => ({
+    ...closed,
+    relay: { through, to, isPreferred: true },
+  });
+  ofA.set('b', b.local).set('x', via('b', 'x')).set('c', via('b', 'c'));
+  ofB.set('x', x.local).set('c', via('x', 'c'));
+  ofX.set('c', c.local);
+  expect(await ask(b, 'one hop')).toBe('one hop');
+  await expect(ask(a, 'two hops')).rejects.toThrow('the relay cannot reach the node');
+  const d = await start('d', ofA.set('c', via('x', 'c')));
+  expect(await ask(d, 'nested')).toBe('nested');
+  expect([relayTo(d, 'x'), relayTo(d, 'c')]).toEqual(['b', 'x']);
+});

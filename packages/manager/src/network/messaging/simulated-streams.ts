@@ -72,7 +72,9 @@ export class SimulatedStreams implements SecureStreamPort {
         if (place === undefined) return from.destroy();
         const early: Uint8Array[] = [];
         from.handlers = { ...noHandlers, onData: (bytes) => void early.push(bytes) };
-        this.#options.streams.dial(place, into(from), relayTimeoutMs, (outcome) => {
+        // As on a real node, a relay connects to the target directly, and never through the relay that its own directory names.
+        const { host, port } = place;
+        this.#options.streams.dial({ host, port }, into(from), relayTimeoutMs, (outcome) => {
           if (!outcome.ok) return from.destroy();
           for (const bytes of early) outcome.value.write(bytes);
           from.handlers = into(outcome.value);
