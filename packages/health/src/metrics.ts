@@ -144,7 +144,10 @@ export class HealthMetrics {
       series = {
         checks: metrics.counter('health_checks', of('Probes sent')),
         failedChecks: metrics.counter('failed_health_checks', of('Failed probes')),
-        optimizations: metrics.counter('route_optimizations', of('Switches to or from a relay')),
+        optimizations: metrics.counter(
+          'route_optimizations',
+          of('Switches to or from a relay; only recommendations unless relays are on'),
+        ),
         latency: metrics.histogram('peer_latency_ms', of('Round-trip time of probes')),
         score: metrics.gauge('peer_quality_score', of('Quality of the path, 0 to 1')),
         loss: null,

@@ -6,7 +6,7 @@ import { codeOf, managerError } from '../../base/errors.ts';
 import type { ClusterMessageInput, MessageOf } from '../../network/messaging/messages.ts';
 import { AppliedWatch } from '../../replication/applied-watch.ts';
 import { mayBeOfEarlierHistory } from '../../replication/proposals/earlier-history.ts';
-import { anchorBytes, decodeChange, encodeAnchor, encodeChange } from './wire.ts';
+import { decodeChange, encodeAnchor, encodeChange, isAnchor } from './wire.ts';
 
 type LogMessage = Extract<ClusterMessageInput, { kind: 'ReplicationLog' }>;
 
@@ -45,7 +45,7 @@ export class ChangeSource {
     const patience = new Deadline(this.#clock, patienceMs, signal);
     const answer = { kind: 'ReplicationLog', group } as const;
     let next = fromIndex;
-    let anchor = entries.find(({ length }) => length === 0 || length === anchorBytes);
+    let anchor = entries.find(isAnchor);
     let hasAwaitedJump = false;
     for (;;) {
       const log = this.#logOf(group);

@@ -1,16 +1,18 @@
 /** Change data capture at a running node: serves its applied commands to readers, and reads them for `manager.changes()`. */
-import type { Clock } from '@cluster/core';
+import type { Clock, Logger } from '@cluster/core';
 import { LazySignal } from '@cluster/core/support';
 import type { AppliedEntry } from '@cluster/transactions';
 import { codeOf, managerError } from '../../base/errors.ts';
 import type { Dispatcher } from '../../network/messaging/dispatcher.ts';
+import { ignoredPayloadWarning } from '../../network/messaging/ignored-payload.ts';
 import type { ClusterMessage, MessageOf } from '../../network/messaging/messages.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import { type ChangeFeedOptions, type ChangeOptions, followChanges } from './change-feed.ts';
 import { ChangeSource, indexGone, patienceMs } from './change-source.ts';
+import { isAnchor } from './wire.ts';
 
 export interface NodeChangesOptions {
-  readonly context: { readonly nodeId: string; readonly clock: Clock };
+  readonly context: { readonly nodeId: string; readonly clock: Clock; readonly logger: Logger };
   readonly dispatcher: Dispatcher;
   readonly replicas: Replicas;
   readonly own: ChangeFeedOptions['own'];
@@ -19,6 +21,10 @@ export interface NodeChangesOptions {
 
 /** A replica refuses a lost index immediately. Any other request is a long poll. */
 const goneTimeoutMs = 500;
+
+/** A change feed sends at most one entry, its anchor, and no term. */
+const hasPayload = ({ entries, term }: MessageOf<'ReplicationLog'>): boolean =>
+  entries.some((entry, at) => at > 0 || term !== 0 || !isAnchor(entry));
 
 export class NodeChanges {
   readonly #options: NodeChangesOptions;
@@ -32,7 +38,9 @@ export class NodeChanges {
     const source = new ChangeSource(context.clock, (group) =>
       this.#isStopped ? null : (replicas.serving(group)?.log ?? null),
     );
-    dispatcher.setBuiltIn('ReplicationLog', async (request, _from, { role, signal }) => {
+    const warn = ignoredPayloadWarning(context.logger, 'ReplicationLog');
+    dispatcher.setBuiltIn('ReplicationLog', async (request, from, { role, signal }) => {
+      if (hasPayload(request)) warn(from);
       const { mayForward, replica } = replicas.route(request.group, 'pinned');
       if (role === 'client' && replica === null) {
         if (mayForward) return this.#forward(request, signal);

@@ -16,7 +16,7 @@ export function encodeChange({ index, term, session, command }: AppliedEntry): U
 
 /** Hashing all of a large command would slow the feed down. */
 const hashedBytesMax = 4096;
-export const anchorBytes: number = headerBytes + 8;
+const anchorBytes = headerBytes + 8;
 
 /**
  * The last change that a feed has read, with a hash in place of its command. A request carries it in `entries`, so that the replica
@@ -32,6 +32,8 @@ export function encodeAnchor(change: AppliedEntry): Uint8Array {
 
 /** The anchor of a feed that has read no change yet. It says only that a replica has issued the feed's position. */
 export const emptyAnchor: Uint8Array = new Uint8Array(0);
+
+export const isAnchor = ({ length }: Uint8Array): boolean => length === 0 || length === anchorBytes;
 
 /** @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
 export function decodeChange(bytes: Uint8Array): AppliedEntry {

@@ -3,6 +3,7 @@ import type { ClusterError } from '@cluster/core';
 import type { ManagerMetrics } from '../../base/metrics.ts';
 import type { CompleteContext } from '../../base/context.ts';
 import type { Dispatcher } from '../messaging/dispatcher.ts';
+import { ignoredPayloadWarning } from '../messaging/ignored-payload.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { NodeInfo } from '../../base/types.ts';
 import { Introductions, orderlyEnds } from './introductions.ts';
@@ -149,7 +150,7 @@ export class NodeMembership {
   /** `MetadataSync` returns the metadata of this node over mTLS, so the response is authenticated, unlike gossip. */
   #serveMetadata(): void {
     const {
-      context: { nodeId },
+      context: { logger, nodeId },
       dispatcher,
       membership: { metadata },
     } = this.#options;
@@ -157,11 +158,10 @@ export class NodeMembership {
     metadata.onChange((change) => {
       if (change.nodeId === nodeId) version++;
     });
-    dispatcher.setBuiltIn('MetadataSync', () => ({
-      kind: 'MetadataSync',
-      nodeId,
-      version,
-      entries: Object.fromEntries(metadata.entries(nodeId)),
-    }));
+    const warn = ignoredPayloadWarning(logger, 'MetadataSync');
+    dispatcher.setBuiltIn('MetadataSync', ({ entries }, from) => {
+      if (Object.keys(entries).length > 0) warn(from);
+      return { kind: 'MetadataSync', nodeId, version, entries: Object.fromEntries(metadata.entries(nodeId)) };
+    });
   }
 }
