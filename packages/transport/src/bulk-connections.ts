@@ -12,7 +12,7 @@
  * Streams and requests stay on the connection on which they began.
  */
 import type { LocalNode } from './local-node.ts';
-import { bulkKey } from './peer/lifecycle/identity.ts';
+import { bulkKey, isDrainingKey } from './peer/lifecycle/identity.ts';
 import { isShut } from './peer/lifecycle/state.ts';
 import { empty, type FrameListener, priorityIndex } from './peer/outgoing.ts';
 import type { Peer } from './peer/peer.ts';
@@ -107,8 +107,17 @@ export class BulkConnections {
   }
 
   /** The bulk connection could not be made, or its peer is forgotten. */
-  ended({ session }: Peer): void {
-    if (session.line === 'bulk' && !session.hasLostFrames) this.#leave(session.peer);
+  ended(peer: Peer): void {
+    const { session } = peer;
+    if (isDrainingKey(peer.key)) {
+      if (this.#openings.get(session.peer)?.bulk === peer) this.#openings.delete(session.peer);
+    } else if (session.line === 'bulk' && !session.hasLostFrames) this.#leave(session.peer);
+  }
+
+  /** The peer drains, and is about to get another key. Messages to its successor begin on control. */
+  setAside({ session, key }: Peer): void {
+    this.#congestedSinceMs.delete(key);
+    if (session.line === 'bulk') this.#inUse.delete(session.peer);
   }
 
   /** One of the two peers of a node is forgotten. If neither is left, there are no messages whose order matters. */
@@ -134,6 +143,8 @@ export class BulkConnections {
   #handleCongestion(control: Peer): void {
     const { peer: node, line, role } = control.session;
     if (!control.takesBulk || control.connection === null || role !== 'node' || line === 'bulk') return;
+    // A draining process neither dials nor listens.
+    if (control.isLeaving || this.#local.phase !== 'running') return;
     const nowMs = this.#local.clock.nowMs();
     const sinceMs = this.#congestedSinceMs.get(node) ?? nowMs;
     this.#congestedSinceMs.set(node, sinceMs);

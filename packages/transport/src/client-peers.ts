@@ -22,12 +22,13 @@ export class ClientPeers {
     if (known?.delete(peer) === true && known.size === 0) this.#byName.delete(name);
   }
 
-  /** The newest process that is connected, or else the newest. Undefined for nodes. */
+  /** The newest process that is connected, preferably one that is not draining, or else the newest. Undefined for nodes. */
   newest(name: string): Peer | undefined {
     const known = this.all(name);
     if (known === undefined) return undefined;
     const all = [...known];
-    return all.findLast(({ connection }) => connection !== null) ?? all.at(-1);
+    const connected = all.filter(({ connection }) => connection !== null);
+    return connected.findLast(({ isLeaving }) => !isLeaving) ?? connected.at(-1) ?? all.at(-1);
   }
 
   /** All processes of this name; undefined for nodes. */

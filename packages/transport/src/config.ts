@@ -267,7 +267,7 @@ const defineSchema = () =>
         .optional()
         .describe('Deprecated and ignored. The transport does not change garbage collection.'),
       drainTimeoutMs: ms(2000, 0, drainTimeoutMsMax).describe(
-        'How long stop() waits for handlers and acknowledgements.',
+        'How long stop() waits for handlers, streams and acknowledgements.',
       ),
     })
     .superRefine((config, context) => {

@@ -98,6 +98,8 @@ export class Connection implements FrameSink {
   isPinged = false;
   keepalivesSent = 0;
   isClosed = false;
+  /** The peer has sent GOAWAY on this connection. */
+  hasGoaway = false;
   /** The peer or the network has ended its stream. */
   hasEnded = false;
   /** The connection was refused or replaced by another one: frames that still arrive are ignored. */

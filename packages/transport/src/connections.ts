@@ -10,6 +10,7 @@ import {
   connectionIdle,
   duplicateCode,
   noAddress,
+  peerLeft,
   type Refusal,
   shutDown,
   tooManyConnections,
@@ -97,6 +98,11 @@ export class Connections {
         return;
       case 'sendGoaway':
         return this.#control(connection, encodeFrame(frameTypes.goaway, peer?.streams.lastTaken()));
+      case 'sendLastGoaway':
+        if (peer === null) return;
+        connection.writeControl(encodeFrame(frameTypes.ack, undefined, 0, peer.session.received));
+        connection.writeControl(encodeFrame(frameTypes.goaway, peer.streams.lastTaken()));
+        return connection.flushControl();
       case 'retire':
         connection.isRefused = true;
         return;
@@ -223,7 +229,16 @@ export class Connections {
       stream?.destroy();
     };
     return {
-      onData: (bytes) => this.#receive(connection, bytes),
+      onData: (bytes) => {
+        // A read counts as a handler, because a handler that it calls may stop the transport before it has returned.
+        const { drain } = this.#local;
+        drain.handlerStarted();
+        try {
+          this.#receive(connection, bytes);
+        } finally {
+          drain.handlerFinished();
+        }
+      },
       onEnd: () => ended(),
       onClose: (error) => ended(error === null ? undefined : sentence(error)),
       onDrain: () => {
@@ -316,8 +331,11 @@ export class Connections {
   ): void {
     const { log } = this.#local;
     if (refusal.code === duplicateCode || refusal.code === shutDown.code) return;
-    if (dialled) log.dialFailed(peer, refusal);
-    else log.connectionRejected(refusal, peer);
+    // It is routine that a draining peer has no successor yet.
+    if (refusal.code !== peerLeft.code) {
+      if (dialled) log.dialFailed(peer, refusal);
+      else log.connectionRejected(refusal, peer);
+    }
     if (peer !== null && address != null) this.#local.directory.missed?.(peerOf(peer), address);
   }
 

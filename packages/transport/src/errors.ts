@@ -129,6 +129,15 @@ export const transportClosed = (sent = false): ClusterError =>
     'Start a new transport.',
   );
 
+export const notConnectedInDrain = (peer: string): ClusterError =>
+  error(
+    'TRANSPORT_CLOSED',
+    'caller',
+    'safe',
+    `The transport is stopping, and has no connection to ${peer}.`,
+    'A stopping transport does not dial. Connect to the peers that handlers need beforehand, for example with ping().',
+  );
+
 export function tooManyStreams(peer: string, max: number): ClusterError {
   const message = `Cannot open a stream to ${peer}: its limit of ${max} open streams is reached.`;
   return error('TRANSPORT_TOO_MANY_STREAMS', 'caller', 'safe', message);

@@ -15,6 +15,7 @@ import {
   type Use,
 } from './config.ts';
 import { guardDirectory } from './directory.ts';
+import { Drain } from './drain.ts';
 import type { TransportConfigInput } from './generated/options.ts';
 import { type EngineHandler, Handlers } from './handlers.ts';
 import { EventLog } from './logs.ts';
@@ -54,6 +55,7 @@ export class LocalNode {
   readonly touched = new Set<string>();
   admission: AdmissionPolicy | null = null;
   phase: 'running' | 'draining' | 'closed' = 'running';
+  readonly drain = new Drain();
   readonly #closing = new AbortController();
 
   /**
@@ -127,6 +129,7 @@ export class LocalNode {
 
   stop(): void {
     this.phase = 'closed';
+    this.drain.stop();
     this.#driver.stop();
     this.deadlines.clear();
     this.#closing.abort();

@@ -40,6 +40,8 @@ export interface PeerStatus {
   readonly streams: number;
   /** Code of the last failure; null while the peer is healthy. */
   readonly lastFailure: string | null;
+  /** Set if this process of the peer is shutting down. Its successor is listed separately, before it. */
+  readonly isDraining?: true;
 }
 
 /** A connection and its traffic counters. */
@@ -114,7 +116,10 @@ export interface ChannelStatus extends Counts {
 }
 
 /** @param state what the core knows of the peer. */
-export const peerStatus = ({ session, streams, load }: Peer, state: PeerState | undefined): PeerStatus => ({
+export const peerStatus = (
+  { session, streams, load, isLeaving }: Peer,
+  state: PeerState | undefined,
+): PeerStatus => ({
   peer: session.peer,
   line: session.line,
   role: session.role,
@@ -126,6 +131,7 @@ export const peerStatus = ({ session, streams, load }: Peer, state: PeerState | 
   queuedBytes: session.bytes,
   streams: streams.size + load.streams.size,
   lastFailure: session.refusal?.code ?? null,
+  ...(isLeaving && { isDraining: true }),
 });
 
 export function channelStatus(peer: Peer): ChannelStatus {

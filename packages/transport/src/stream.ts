@@ -91,6 +91,8 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
   /** Created when the signal is first used. */
   #broken: AbortController | null = null;
   #brokenBy: ClusterError | null = null;
+  /** Created when `draining` is first used. */
+  #draining: AbortController | null = null;
   readonly #inbox = new Inbox();
   #ended = false;
   /** This side stopped reading before the end. */
@@ -150,6 +152,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
         this.#refusal = null;
         this.#drain({ ok: false, error });
       },
+      onDraining: (reason) => this.#draining?.abort(reason),
       onGone: () => {
         stopWaiting();
         deadline?.cancel();
@@ -172,6 +175,16 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
     this.#broken ??= new AbortController();
     if (this.#brokenBy !== null) this.#broken.abort(this.#brokenBy);
     return this.#broken.signal;
+  }
+
+  /**
+   * Aborts when either node begins to stop while the stream is open. The stream keeps working: end it soon, or the drain lasts for all
+   * of `drainTimeoutMs`. The reason is `TRANSPORT_CLOSED` if this node stops, and `TRANSPORT_PEER_LEFT` if the peer does.
+   */
+  get draining(): AbortSignal {
+    this.#draining ??= new AbortController();
+    if (this.#of.drainReason !== null) this.#draining.abort(this.#of.drainReason);
+    return this.#draining.signal;
   }
 
   /**

@@ -13,7 +13,15 @@ import { BulkConnections } from './bulk-connections.ts';
 import { ClientPeers } from './client-peers.ts';
 import type { TransportConfig } from './config.ts';
 import { Connections } from './connections.ts';
-import { aborted, bug, peerUnknown, refusalError, streamReset, transportClosed } from './errors.ts';
+import {
+  aborted,
+  bug,
+  notConnectedInDrain,
+  peerUnknown,
+  refusalError,
+  streamReset,
+  transportClosed,
+} from './errors.ts';
 import type { TransportConfigInput } from './generated/options.ts';
 import { type EngineHandler, type HandlerOptions, Handlers } from './handlers.ts';
 import { LocalNode } from './local-node.ts';
@@ -22,11 +30,13 @@ import type { ByteStream, StreamHandlers } from './peer/byte-stream.ts';
 import type { Call, CallOptions, CallPlan } from './peer/calls.ts';
 import { FormerLoads } from './peer/handler-load.ts';
 import type { PeerLimits } from './wire/messages.ts';
-import { isClient, lineOf, peerOf } from './peer/lifecycle/identity.ts';
+import { drainingKey, isClient, isDrainingKey, lineOf, peerOf, usualKey } from './peer/lifecycle/identity.ts';
 import type { Attachment, PeerEffect, TransportEffect } from './peer/lifecycle/protocol.ts';
 import {
   connectionIdle,
+  drainTimedOut,
   keysExhausted,
+  peerDraining,
   peerLeft,
   type Refusal,
   sessionOver,
@@ -36,7 +46,7 @@ import {
 import { isShut } from './peer/lifecycle/state.ts';
 import { type Priority, priorityIndex } from './peer/outgoing.ts';
 import { PeerLinks } from './links.ts';
-import { Peer } from './peer/peer.ts';
+import { Peer, type PeerParts } from './peer/peer.ts';
 import type { NodeStreams, StreamAcceptor } from './peer/streams.ts';
 import type { TransportPorts } from './ports.ts';
 import { type ChannelStatus, channelStatus, type LineEvent, type PeerStatus, peerStatus } from './status.ts';
@@ -52,8 +62,8 @@ const orderlyEnds: ReadonlySet<string> = new Set(
 /** A call, or a wait for room. */
 export type Cancellable = Pick<Call, 'peer' | 'sent' | 'cancel'>;
 
-/** All processes of a client share a load. */
-const loadKeyOf = (key: string): string => (isClient(key) ? peerOf(key) : key);
+/** All processes of a client or node share a load. */
+const loadKeyOf = (key: string): string => (isClient(key) ? peerOf(key) : usualKey(key));
 
 /** A transport with callbacks: the core, its peers and their connections. */
 export class TransportEngine {
@@ -89,6 +99,10 @@ export class TransportEngine {
   readonly #listeners = new Set<(event: LineEvent) => void>();
   #listener: DuplexListener | null = null;
   readonly #whenClosed: (() => void)[] = [];
+  /** The drain has closed the last connection. Handlers may still be running. */
+  #isDisconnected = false;
+  /** Counts the peers that were created beside a draining predecessor. */
+  #successors = 0;
 
   /** @throws ClusterError `TRANSPORT_CONFIG_INVALID`. */
   constructor(config: TransportConfigInput, ports: TransportPorts) {
@@ -185,7 +199,7 @@ export class TransportEngine {
   }
 
   #post(key: string, typeId: number, flags: number, body: Uint8Array): boolean {
-    const peer = this.#reachable(key);
+    const peer = this.#postable(key);
     if (
       peer === null ||
       body.length > peer.session.messageBytesMax ||
@@ -283,12 +297,12 @@ export class TransportEngine {
 
   peers(): readonly PeerStatus[] {
     const { core } = this.#local;
-    return Array.from(this.#peers.values(), (peer) => peerStatus(peer, core.peer(peer.key)));
+    return this.#listed().map((peer) => peerStatus(peer, core.peer(peer.key)));
   }
 
   /** The state of each peer, its connection and its streams. */
   channels(): readonly ChannelStatus[] {
-    return Array.from(this.#peers.values(), channelStatus);
+    return this.#listed().map(channelStatus);
   }
 
   /** Notifies the peers, lets handlers finish and acknowledgements arrive within `drainTimeoutMs`, then closes. Idempotent. */
@@ -299,8 +313,20 @@ export class TransportEngine {
     if (phase !== 'running') return;
     this.#local.phase = 'draining';
     this.#listener?.close();
-    for (const peer of this.#all()) peer.close(transportClosed());
+    const { clock, drain } = this.#local;
+    drain.start(clock, this.config.drainTimeoutMs, () => this.#finishDrain());
+    for (const peer of this.#all()) {
+      if (drain.isIdle || peer.connection === null) peer.close(transportClosed());
+      if (peer.connection !== null) continue;
+      // A draining node never dials, because it could displace its successor at the peer.
+      peer.streams.lost(shutDown);
+      this.#bulk.ended(peer);
+    }
     this.#local.dispatch({ type: 'SHUTDOWN' });
+    for (const peer of this.#all()) {
+      peer.acknowledge();
+      peer.streams.draining(transportClosed());
+    }
     this.#writes.flush();
     for (const peer of this.#all()) peer.closeIfDrained();
   }
@@ -312,6 +338,11 @@ export class TransportEngine {
     return [...this.#peers.values()];
   }
 
+  /** Draining processes come last, so that a search by name finds the successor. */
+  #listed(): readonly Peer[] {
+    return [...this.#peers.values()].sort((a, b) => Number(a.isLeaving) - Number(b.isLeaving));
+  }
+
   #get(key: string): Peer | undefined {
     if (this.#last?.key !== key) this.#last = this.#peers.get(key);
     return this.#last;
@@ -320,14 +351,20 @@ export class TransportEngine {
   #getOrAdd(key: string): Peer {
     const known = this.#get(key);
     if (known !== undefined) return known;
-    const load = this.#clients.newest(peerOf(key))?.load ?? this.#formerLoads.take(loadKeyOf(key));
-    const peer = new Peer(key, load, {
+    const predecessor = this.#local.core.draining(peerOf(key)).find((one) => usualKey(one.key) === key);
+    const sibling =
+      predecessor === undefined ? this.#clients.newest(peerOf(key)) : this.#peers.get(predecessor.key);
+    const load = sibling?.load ?? this.#formerLoads.take(loadKeyOf(key));
+    // The streams of the predecessor keep their keys, and the successor numbers its own from the start.
+    const streamScope = predecessor === undefined ? key : drainingKey(key, ++this.#successors);
+    const parts: PeerParts = {
       local: this.#local,
       writes: this.#writes,
       streams: this.#streams,
       queued: (which, priority) => this.#bulk.queued(which, priority),
       progressed: (which) => this.#bulk.progressed(which),
-    });
+    };
+    const peer = new Peer(key, load, parts, streamScope);
     this.#peers.set(key, peer);
     this.#clients.add(peer);
     this.#last = peer;
@@ -354,10 +391,10 @@ export class TransportEngine {
   /** Null for a peer that is unknown or cannot be reached. */
   #reachable(key: string): Peer | null {
     const { core, config, phase } = this.#local;
-    if (phase !== 'running') return null;
+    if (phase !== 'running' && !this.#callsDuringDrain) return null;
     const known = this.#get(key);
     if (known !== undefined && known.connection !== null) return known.isLeaving ? null : known;
-    if (key === config.nodeId) return null;
+    if (phase !== 'running' || key === config.nodeId || isDrainingKey(key)) return null;
     const state = core.peer(key);
     if (state !== undefined && isShut(state)) {
       // Tells the breaker that a caller needs the peer, so that it is redialled as soon as the breaker allows it.
@@ -369,18 +406,32 @@ export class TransportEngine {
     return this.#local.isListed(key) ? this.#getOrAdd(key) : null;
   }
 
+  /** A handler is still running, and may need other nodes to finish. */
+  get #callsDuringDrain(): boolean {
+    return this.#local.phase === 'draining' && !this.#local.drain.isIdle;
+  }
+
+  /** As `#reachable`, but a post does not wait for the dial of a successor that may not exist: its sender would not learn of the loss. */
+  #postable(key: string): Peer | null {
+    const peer = this.#reachable(key);
+    if (peer?.connection !== null || !this.#local.core.awaitsSuccessor(peer.session.peer)) return peer;
+    peer.wake();
+    return null;
+  }
+
   #whyUnreachable(to: string, priority: number): ClusterError {
-    if (this.#local.phase !== 'running') return transportClosed();
+    const { core, phase } = this.#local;
+    if (phase !== 'running' && !this.#callsDuringDrain) return transportClosed();
     const known = this.#get(this.#keyOf(to, priority));
-    if (known?.isLeaving === true)
-      return refusalError(to, { code: peerLeft.code, reason: 'it is shutting down' });
+    if (known?.isLeaving === true || core.awaitsSuccessor(to)) return refusalError(to, peerDraining);
+    if (phase !== 'running') return notConnectedInDrain(to);
     return known?.session.refusal == null ? peerUnknown(to) : refusalError(to, known.session.refusal);
   }
 
   /** The peer of one of a node's connections: one that is not ready, if there is any. */
   #leastReady(to: string): Peer | null {
     const key = this.#keyOf(to, priorityIndex.Normal);
-    const peer = this.#reachable(key);
+    const peer = this.#postable(key);
     const control =
       key !== to && !isClient(key) && peer?.session.isReady === true ? this.#reachable(to) : null;
     return control?.session.isReady === false ? control : peer;
@@ -401,6 +452,7 @@ export class TransportEngine {
         return this.#peerDown(effect.peer, effect.refusal);
       case 'detach':
       case 'drain':
+      case 'setAside':
       case 'lose':
       case 'giveUp':
       case 'awaitPeer':
@@ -414,7 +466,8 @@ export class TransportEngine {
         return stream?.owner.perform(stream, effect.action);
       }
       case 'stopped':
-        return this.#stop();
+        this.#isDisconnected = true;
+        return this.#stopIfDrained();
       case 'sendHello':
       case 'sendHelloAck': {
         const session = effect.resumes ? this.#peers.get(effect.peer)?.session : undefined;
@@ -424,6 +477,7 @@ export class TransportEngine {
       case 'sendRefused':
       case 'sendPing':
       case 'sendGoaway':
+      case 'sendLastGoaway':
       case 'retire':
       case 'closeStream':
       case 'handshakeFailed':
@@ -438,6 +492,14 @@ export class TransportEngine {
         return peer.detach();
       case 'drain':
         if (this.#local.phase === 'running') peer.isLeaving = true;
+        return;
+      case 'setAside':
+        bulk.setAside(peer);
+        this.#peers.delete(peer.key);
+        this.#peers.set(effect.to, peer);
+        if (this.#local.isRecorded) this.#local.touched.add(effect.to);
+        peer.key = peer.session.key = effect.to;
+        peer.isLeaving = true;
         return;
       case 'lose':
         return peer.lose(effect.why, effect.keepQueued, effect.refusal);
@@ -504,6 +566,21 @@ export class TransportEngine {
   }
 
   // Shutdown.
+
+  /** The last handler has finished, or the drain has timed out. Calls fail now, and connections close once they are flushed. */
+  #finishDrain(): void {
+    const { running } = this.#local.drain;
+    if (running > 0)
+      this.#local.log.warn('stopping with unfinished handlers', drainTimedOut, { handlers: running });
+    for (const peer of this.#all()) peer.close(transportClosed());
+    for (const peer of this.#all()) peer.closeIfDrained();
+    this.#stopIfDrained();
+  }
+
+  #stopIfDrained(): void {
+    const { drain, phase } = this.#local;
+    if (phase === 'draining' && this.#isDisconnected && drain.isIdle) this.#stop();
+  }
 
   #stop(): void {
     this.#local.stop();

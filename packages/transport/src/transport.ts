@@ -323,7 +323,10 @@ export class Transport {
     return this.#recording.dump(path, options);
   }
 
-  /** Notifies the peers, waits up to `drainTimeoutMs` for running handlers, and closes all connections. Idempotent. */
+  /**
+   * Notifies the peers, waits up to `drainTimeoutMs` for running handlers and open streams, and closes all connections. Until the last
+   * handler has finished, calls to connected peers still work. Idempotent.
+   */
   stop(): Promise<void> {
     // A subclass may know only the old name.
     return this.close();

@@ -99,7 +99,7 @@ describe('a connection', () => {
     ['open.probing', { type: 'RETIRED' }, 'retired', ['finish', 'retire']],
     ['retired', { type: 'CLOSED' }, 'closed', closing],
     ['retired', { type: 'GOAWAY' }, 'retired', []],
-    ['draining', { type: 'DRAINED' }, 'closed', closing],
+    ['draining', { type: 'DRAINED' }, 'closed', ['sendLastGoaway', ...closing]],
     ['draining', { type: 'BROKEN' }, 'closed', closing],
     ['draining', { type: 'CLOSED' }, 'closed', closing],
     ['draining', { type: 'SUPERSEDED' }, 'closed', closing],

@@ -756,10 +756,12 @@ describe('closing', () => {
     let closed = 0;
     b.engine.close(() => closed++);
     world.run(100);
-    expect(call(b, 'a')).toMatchObject(failure('TRANSPORT_CLOSED'));
-    expect(call(a, 'b')).toMatchObject(failure('TRANSPORT_PEER_LEFT'));
+    const tooLate = call(a, 'b');
+    world.run(20);
+    expect(tooLate).toMatchObject(failure('TRANSPORT_PEER_LEFT'));
     expect(closed).toBe(0);
-    world.run(300);
+    world.run(280);
+    expect(call(b, 'a')).toMatchObject(failure('TRANSPORT_CLOSED'));
     expect(outcomes).toMatchObject([{ ok: true }]);
     expect(closed).toBe(1);
     world.run(100);

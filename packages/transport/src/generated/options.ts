@@ -111,6 +111,6 @@ export type TransportConfigInput = {
   ackDelayMs?: TransportConfigInputValues['ackDelayMs'];
   /** Deprecated and ignored. The transport does not change garbage collection. */
   youngCollections?: TransportConfigInputValues['youngCollections'];
-  /** How long stop() waits for handlers and acknowledgements. Default `2000` ms, 0 to 600000. */
+  /** How long stop() waits for handlers, streams and acknowledgements. Default `2000` ms, 0 to 600000. */
   drainTimeoutMs?: TransportConfigInputValues['drainTimeoutMs'];
 };

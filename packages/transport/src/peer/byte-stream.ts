@@ -23,6 +23,8 @@ export interface StreamHandlers {
   onDrain?(): void;
   /** The peer has stopped reading before this side ended: queued data is dropped. The other direction continues. */
   onUnread?(error: ClusterError): void;
+  /** Either node has begun to drain. The stream stays open. Not called if `drainReason` is set from the start. */
+  onDraining?(reason: ClusterError): void;
   /** The stream is closed, and everything received has been read. */
   onGone?(): void;
 }
@@ -43,6 +45,8 @@ export interface StreamOwner {
   stoppedReading(stream: ByteStream): void;
   /** The stream is closed, everything has been read, and its handler has finished. */
   vacated(stream: ByteStream): void;
+  /** The handler of a stream has started (true) or finished. */
+  handling?(isRunning: boolean): void;
   tell(stream: ByteStream, event: StreamEvent): void;
   /** Executes an action of the stream's machine. */
   perform(stream: ByteStream, action: ActionOf<typeof streamMachine>): void;
@@ -100,6 +104,8 @@ export class ByteStream implements StreamOpening {
   #isClosed = false;
   /** The reader has stopped reading: incoming data is dropped. */
   hasStoppedReading = false;
+  /** Set once either node has begun to drain. */
+  drainReason: ClusterError | null = null;
   #hasActiveHandler = false;
   #isGone = false;
 
@@ -131,13 +137,24 @@ export class ByteStream implements StreamOpening {
 
   /** A handler has begun to use the stream. Until `released`, it counts against the limits, even after it has closed. */
   attended(): void {
+    if (this.#hasActiveHandler) return;
     this.#hasActiveHandler = true;
+    this.owner.handling?.(true);
   }
 
   /** The handler has finished. */
   released(): void {
+    if (!this.#hasActiveHandler) return;
     this.#hasActiveHandler = false;
     this.#checkGone();
+    this.owner.handling?.(false);
+  }
+
+  /** Either node has begun to drain. */
+  draining(reason: ClusterError): void {
+    if (this.drainReason !== null) return;
+    this.drainReason = reason;
+    this.notify((handlers) => handlers.onDraining?.(reason));
   }
 
   /**

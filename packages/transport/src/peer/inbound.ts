@@ -107,8 +107,6 @@ export class InboundMessages {
   #lastOneWay: InboundMessage | null = null;
   /** The handler of the last message, if that was one-way, and the next of its kind needs no check of its own. */
   #lastHandler: Registration<EngineHandler> | null = null;
-  /** The handler of a request has not returned yet. It may stop the transport, which must then wait for its response. */
-  #isCalling = false;
 
   constructor(local: LocalNode, session: PeerSession, load: HandlerLoad) {
     this.#local = local;
@@ -118,7 +116,7 @@ export class InboundMessages {
 
   /** Requests whose caller still waits. */
   get size(): number {
-    return this.#requests.size + Number(this.#isCalling);
+    return this.#requests.size;
   }
 
   /**
@@ -161,9 +159,7 @@ export class InboundMessages {
       message.traceparent = readTrace(body);
       body = body.subarray(traceBytes);
     }
-    this.#isCalling = isRequest;
     run(taken.handler, body, message);
-    this.#isCalling = false;
     if (taken.borrows) this.#local.payloads.give(payload);
     if (!message.isFinished) this.#trackRunning(message, cost);
     else {
@@ -215,6 +211,7 @@ export class InboundMessages {
   /** The handler has returned, and not finished. Only such requests have to be found again, when they are cancelled. */
   #trackRunning(message: InboundMessage, cost: number): void {
     message.cost = cost;
+    this.#local.drain.handlerStarted();
     this.#load.begin(cost, message.request !== null);
     if (message.live) this.#requests.set(message.stream, message);
     // Its object must not be reused for other messages.
@@ -271,10 +268,11 @@ export class InboundMessages {
     message.isFinished = true;
     if (wasAtWork) this.#release(message);
     if (!outcome.ok) this.#failed(message.typeId, outcome.error);
-    if (message.request === null) return;
-    this.#reply(message, outcome);
-    // Otherwise this is in the middle of a read, after which the peer checks what is due.
-    if (wasAtWork) this.#session.events.progressed();
+    if (message.request !== null) this.#reply(message, outcome);
+    // In the middle of a read, after which the peer checks what is due.
+    if (!wasAtWork) return;
+    if (message.request !== null) this.#session.events.progressed();
+    this.#local.drain.handlerFinished();
   };
 
   /** A running handler has finished, so the peer may send more. */

@@ -36,7 +36,7 @@ import type { HandlerLoad } from './handler-load.ts';
 import { InboundMessages } from './inbound.ts';
 import { batchCapability, bulkCapability } from './lifecycle/identity.ts';
 import type { Attachment } from './lifecycle/protocol.ts';
-import { type Refusal, sessionOver, type Violation, violation } from './lifecycle/refusal.ts';
+import { peerDraining, type Refusal, sessionOver, type Violation, violation } from './lifecycle/refusal.ts';
 import type { SessionEnd } from './lifecycle/session.machine.ts';
 import { empty } from './outgoing.ts';
 import { PeerSession } from './session.ts';
@@ -67,7 +67,8 @@ const isResponseType = (type: FrameType): boolean =>
   type === frameTypes.response || type === frameTypes.error;
 
 export class Peer implements ConnectedPeer {
-  readonly key: string;
+  /** It changes when a node begins to drain. */
+  key: string;
   readonly session: PeerSession;
   /** This side's calls that wait for a response. */
   readonly calls = new CallTable<Call>();
@@ -75,7 +76,7 @@ export class Peer implements ConnectedPeer {
   readonly streams: PeerStreams;
   readonly load: HandlerLoad;
   connection: Connection | null = null;
-  /** Either side has announced its shutdown. */
+  /** The peer has announced its shutdown. */
   isLeaving = false;
   /** The peer accepts a second connection for bulk. */
   takesBulk = false;
@@ -107,7 +108,8 @@ export class Peer implements ConnectedPeer {
     payload: empty,
   };
 
-  constructor(key: string, load: HandlerLoad, parts: PeerParts) {
+  /** @param streamScope names the peer in the keys of its streams. */
+  constructor(key: string, load: HandlerLoad, parts: PeerParts, streamScope: string = key) {
     const { local } = parts;
     this.key = key;
     this.#parts = parts;
@@ -123,7 +125,7 @@ export class Peer implements ConnectedPeer {
       flooded: (label, refusal) => this.connection?.flooded(label, refusal),
     });
     this.inbound = new InboundMessages(local, this.session, load);
-    this.streams = new PeerStreams(local, parts.streams, this.session, load);
+    this.streams = new PeerStreams(local, parts.streams, this.session, load, streamScope);
     this.#assembly = new Assembly(local.payloads);
   }
 
@@ -214,9 +216,10 @@ export class Peer implements ConnectedPeer {
     this.closeIfDrained();
   }
 
-  /** While the transport closes: ends the connection when neither side waits for anything any more. */
+  /** While the transport closes: ends the connection when no handler may need it, and neither side waits for anything any more. */
   closeIfDrained(): void {
-    if (this.#local.phase === 'draining' && this.connection !== null && this.isDrained)
+    const { phase, drain } = this.#local;
+    if (phase === 'draining' && drain.isIdle && this.connection !== null && this.isDrained)
       this.#local.dispatch({ type: 'DRAINED', connection: this.connection.id });
   }
 
@@ -414,12 +417,29 @@ export class Peer implements ConnectedPeer {
       const call = this.calls.get(stream);
       if (call?.plan.until === 'pong') call.succeed(empty);
     } else if (type === frameTypes.goaway) {
-      this.isLeaving = true;
-      this.streams.goaway(payload);
-      this.#local.dispatch({ type: 'GOAWAY', connection: connection.id });
+      if (connection.hasGoaway) this.#lastGoaway();
+      else this.#goaway(connection, payload);
     } else if (type === frameTypes.unhandled) this.#unhandled(frame);
     else return unexpectedHandshakeFrame;
     return null;
+  }
+
+  /** The peer has begun to drain. Calls that were not sent yet would only prolong that, and can safely go elsewhere. */
+  #goaway(connection: Connection, lastStreams: Uint8Array): void {
+    connection.hasGoaway = true;
+    this.isLeaving = true;
+    this.#local.dispatch({ type: 'GOAWAY', connection: connection.id });
+    this.streams.goaway(lastStreams);
+    const error = (): ClusterError => refusalError(this.session.peer, peerDraining);
+    for (const call of this.calls.all()) if (call.frame !== null && !call.sent) call.withdraw(error());
+    this.#notifyWaiting(error());
+    this.streams.draining(error());
+  }
+
+  /** The peer closes the connection, and has ignored all frames that it has not acknowledged. So their calls are safe to retry. */
+  #lastGoaway(): void {
+    for (const call of this.calls.all())
+      if (call.frame !== null && call.sent) call.fail(refusalError(this.session.peer, peerDraining));
   }
 
   #writeQueued(): void {

@@ -56,7 +56,7 @@ export interface SessionEvents {
 
 export class PeerSession {
   /** The name of the connection to the peer (control, or bulk) in the core and in traces. */
-  readonly key: string;
+  key: string;
   /** The node or client at the other end. */
   readonly peer: string;
   readonly line: Line;

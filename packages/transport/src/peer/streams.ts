@@ -5,7 +5,7 @@
  * the queue, later data of other streams would have to wait for it. Grants, ends and resets that the peer triggers are counted until
  * they are acknowledged, so that their number is bounded.
  */
-import type { ActionOf } from '@cluster/core';
+import type { ActionOf, ClusterError } from '@cluster/core';
 import { reasonLabel, streamReset, tooManyStreams } from '../errors.ts';
 import type { Handlers } from '../handlers.ts';
 import type { LocalNode } from '../local-node.ts';
@@ -89,8 +89,19 @@ export class PeerStreams implements StreamOwner {
   #isSendingBlocked = false;
   /** `#sendBlocked` was called while it was running. */
   #mustRepeat = false;
+  /** Set once either node has begun to drain. */
+  #drainReason: ClusterError | null = null;
+  readonly #scope: string;
 
-  constructor(local: LocalNode, node: NodeStreams, session: PeerSession, load: HandlerLoad) {
+  /** @param scope names the peer in the keys of the streams' machines. */
+  constructor(
+    local: LocalNode,
+    node: NodeStreams,
+    session: PeerSession,
+    load: HandlerLoad,
+    scope: string = session.key,
+  ) {
+    this.#scope = scope;
     this.#local = local;
     this.#node = node;
     this.#session = session;
@@ -159,6 +170,12 @@ export class PeerStreams implements StreamOwner {
     for (const stream of this.#ours.values())
       if (ahead(stream.id, view.getUint32(4 * (stream.id & 3))) > 0)
         this.tell(stream, { type: 'LOST', refusal: peerLeft });
+  }
+
+  /** Either node has begun to drain: the open streams are notified, and so are later ones of this session. */
+  draining(reason: ClusterError): void {
+    this.#drainReason ??= reason;
+    for (const stream of this.all()) stream.draining(reason);
   }
 
   /** The payload of a GOAWAY frame: the last accepted stream of each priority. */
@@ -248,6 +265,11 @@ export class PeerStreams implements StreamOwner {
   /** The stream is closed, everything has been read, and its handler has finished. */
   vacated(stream: ByteStream): void {
     this.#load.removeStream(stream);
+  }
+
+  handling(isRunning: boolean): void {
+    if (isRunning) this.#local.drain.handlerStarted();
+    else this.#local.drain.handlerFinished();
   }
 
   tell(stream: ByteStream, event: StreamEvent): void {
@@ -460,7 +482,9 @@ export class PeerStreams implements StreamOwner {
   }
 
   #make(at: StreamOpening, handlers: StreamHandlers): ByteStream {
-    return new ByteStream(this.#session.key, at, handlers, this, this.#local.clock.nowMs());
+    const stream = new ByteStream(this.#scope, at, handlers, this, this.#local.clock.nowMs());
+    stream.drainReason = this.#drainReason;
+    return stream;
   }
 
   #add(stream: ByteStream): void {
@@ -493,6 +517,7 @@ export class PeerStreams implements StreamOwner {
     this.windows = new StreamWindows(this.#local.config);
     this.#heldBytes.fill(0);
     this.#limits = null;
+    this.#drainReason = null;
     this.#lastTheirs.fill(0);
     this.#lastOurs.fill(0);
   }

@@ -43,6 +43,8 @@ export interface NodeView {
 /** What flow control charges for a message in addition to its bytes. */
 const overheadBytes = 256;
 const frameBytes = 16;
+/** How many connections the draining processes of one peer may keep. */
+const drainingMax = 8;
 const isUsual = (pool: string, breaker: string): boolean =>
   breaker === 'closed' && pool !== 'yielding' && pool !== 'renewing';
 /** A prime number, so that every node is checked from time to time. */
@@ -269,8 +271,12 @@ export class TransportChecker {
     const peers = view?.peers() ?? [];
     const { queueMessagesMax, queueBytesMax, callsMax, peersMax } = this.#bounds;
     let known = 0;
-    for (const { line } of peers) if (line === 'control') known++;
-    if (known > peersMax || peers.length > 2 * peersMax)
+    let draining = 0;
+    for (const { line, isDraining } of peers) {
+      if (isDraining === true) draining++;
+      else if (line === 'control') known++;
+    }
+    if (known > peersMax || peers.length - draining > 2 * peersMax || draining > drainingMax * peersMax)
       this.#world.fail(
         'tables are bounded',
         `${name} knows ${known}, on ${peers.length} lines`,

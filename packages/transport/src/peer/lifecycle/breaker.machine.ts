@@ -15,6 +15,8 @@ export type BreakerEvent =
     }
   /** There is a connection, dialled by either side. */
   | { readonly type: 'SUCCEEDED' }
+  /** The failures so far say nothing about the next dial, because the peer was draining. */
+  | { readonly type: 'RESET' }
   /** A caller needs the peer. */
   | { readonly type: 'ASKED' };
 
@@ -101,6 +103,7 @@ export const breakerMachine = setup({
       },
       on: {
         ASKED: { actions: 'noteAsked' },
+        RESET: { target: 'closed', actions: 'forgetFailures' },
         SUCCEEDED: { target: 'closed', actions: 'forgetFailures' },
       },
     },
@@ -109,6 +112,7 @@ export const breakerMachine = setup({
       initial: 'ready',
       on: {
         FAILED: { target: 'open', actions: 'countFailure' },
+        RESET: { target: 'closed', actions: 'forgetFailures' },
         SUCCEEDED: { target: 'closed', actions: 'forgetFailures' },
       },
       states: {

@@ -95,8 +95,10 @@ export const connectionMachine = setup({
     admit: effect(),
     sendPing: effect(),
     sendGoaway: effect(),
-    /** Both sides finish what has begun, and begin nothing new. */
+    /** Both sides finish what has begun. The side that stops gets no new calls. */
     drain: effect(),
+    /** Sends the last acknowledgement and a second GOAWAY, so that the peer may safely retry later calls (as in RFC 9113, 6.8). */
+    sendLastGoaway: effect(),
     sendRefused: effect(),
     /** Frames that still arrive are ignored, because they are sent again on the next connection. */
     retire: effect(),
@@ -203,7 +205,7 @@ export const connectionMachine = setup({
     },
     peerDraining: {
       description:
-        'The peer has sent GOAWAY. Calls in flight finish, and no new call starts. The peer times the drain and closes the socket.',
+        'The peer has sent GOAWAY. Calls in flight finish, and new calls go to its successor. The peer times the drain and closes the socket.',
       entry: 'drain',
       initial: 'live',
       after: {
@@ -235,12 +237,17 @@ export const connectionMachine = setup({
     },
     draining: {
       description:
-        'This side has sent GOAWAY. Calls in flight finish within drainTimeoutMs, no new call starts, and then the socket closes.',
+        'This side has sent GOAWAY. Its handlers finish within drainTimeoutMs and may still call the peer. Then the socket closes.',
       entry: 'drain',
       after: {
         drainTimeout: endsWith('closed', drainTimedOut),
       },
-      on: { DRAINED: 'closed', BROKEN: 'closed', CLOSED: 'closed', SUPERSEDED: 'closed' },
+      on: {
+        DRAINED: { target: 'closed', actions: 'sendLastGoaway' },
+        BROKEN: 'closed',
+        CLOSED: 'closed',
+        SUPERSEDED: 'closed',
+      },
     },
     retired: {
       description:

@@ -107,8 +107,16 @@ export const relayedCapability = 'relayed';
 /** The key of the bulk connection to a peer. No node or client can have such a name. */
 export const bulkKey = (key: string): string => bulkPrefix + key;
 export const lineOf = (key: string): Line => (key.startsWith(bulkPrefix) ? 'bulk' : 'control');
+
+/** The key of a draining process of a node, which has left the usual key to its successor. No name contains a tilde. */
+export const drainingKey = (key: string, serial: number): string => `${key}~${serial}`;
+export const isDrainingKey = (key: string): boolean => key.includes('~');
+/** The key that a peer had before it began to drain. */
+export const usualKey = (key: string): string => (isDrainingKey(key) ? key.slice(0, key.indexOf('~')) : key);
+
 /** The node or client at the other end of a connection, whose key this is. */
-export function peerOf(key: string): string {
+export function peerOf(anyKey: string): string {
+  const key = usualKey(anyKey);
   if (key.startsWith(bulkPrefix)) return key.slice(bulkPrefix.length);
   return isClient(key) ? (key.split('@', 1)[0] as string) : key;
 }

@@ -2,9 +2,18 @@
 import type { Sink } from '@cluster/core';
 import { backoffDelayMs } from './backoff.ts';
 import { type CoreState, isOver, type PeerMachines, PeerState, type TransportCoreConfig } from './state.ts';
-import { isClient, type Line, lineOf, peerOf, type PeerRole } from './identity.ts';
+import {
+  bulkKey,
+  drainingKey,
+  isClient,
+  isDrainingKey,
+  type Line,
+  lineOf,
+  peerOf,
+  type PeerRole,
+} from './identity.ts';
 import type { TransportEffect } from './protocol.ts';
-import { duplicateCode, isDefinitive, type Refusal, unreachable } from './refusal.ts';
+import { duplicateCode, isDefinitive, peerLeft, type Refusal, unreachable } from './refusal.ts';
 
 type Out = Sink<TransportEffect>;
 export class Pool {
@@ -33,7 +42,7 @@ export class Pool {
     if (!isClient(key)) return true;
     const name = peerOf(key);
     // Departed peers stay for their failures until they are evicted, so over time they take all slots that are free.
-    const active = [...this.#peers.values()].filter((peer) => !isOver(peer));
+    const active = [...this.#peers.values()].filter((peer) => !isOver(peer) && !isDrainingKey(peer.key));
     const own = active.filter((peer) => peerOf(peer.key) === name).length;
     return own === 0 || own < this.#config.peersMax - active.length;
   }
@@ -44,12 +53,54 @@ export class Pool {
     if (known !== undefined) return known;
     const line = lineOf(key);
     if (this.#isTaken(line) && !this.#evict(line, out)) return null;
+    return this.#add(key, role, nowMs, out);
+  }
+
+  #add(key: string, role: PeerRole, nowMs: number, out: Out): PeerState {
     const peer = new PeerState(key, role, this.#machinesOf(key));
     this.#peers.set(key, peer);
     peer.entry.start(this.#config, nowMs, out);
     peer.breaker.start(this.#config, nowMs, out);
     peer.session.start(this.#config, nowMs, out);
     return peer;
+  }
+
+  /**
+   * Moves a draining node and the session on its connection to another key. The usual key is then free, so a successor is dialled
+   * or admitted like any restarted node. @returns the new key.
+   */
+  setAside(old: PeerState, connection: number, nowMs: number, out: Out): string {
+    const { key, role, bootId, sessionId } = old;
+    this.#remove(old, out);
+    const moved = this.#add(drainingKey(key, connection), role, nowMs, out);
+    Object.assign(moved, { open: connection, bootId, sessionId });
+    moved.entry.send({ type: 'ATTACHED' }, nowMs, out);
+    moved.session.send({ type: 'MOVED' }, nowMs, out);
+    const node = peerOf(key);
+    this.#state.draining.set(node, [...(this.#state.draining.get(node) ?? []), moved.key]);
+    out.emit({ type: 'setAside', peer: key, to: moved.key });
+    return moved.key;
+  }
+
+  /** The draining processes of a node, one for each of their connections, the oldest first. */
+  draining(node: string): readonly PeerState[] {
+    return this.#state.draining.get(node)?.flatMap((key) => this.#peers.get(key) ?? []) ?? [];
+  }
+
+  /** Whether the node drains, and no successor has connected yet. */
+  awaitsSuccessor(node: string): boolean {
+    return this.#state.draining.has(node) && this.draining(node).some(({ hasSuccessor }) => !hasSuccessor);
+  }
+
+  /** The connection of a draining process has ended. */
+  drained({ key, hasSuccessor }: PeerState, nowMs: number, out: Out): void {
+    const node = peerOf(key);
+    const others = this.#state.draining.get(node)?.filter((other) => other !== key) ?? [];
+    if (others.length > 0) this.#state.draining.set(node, others);
+    else this.#state.draining.delete(node);
+    if (hasSuccessor || this.awaitsSuccessor(node)) return;
+    for (const usual of [node, bulkKey(node)])
+      this.#peers.get(usual)?.breaker.send({ type: 'RESET' }, nowMs, out);
   }
 
   fire(timer: string, nowMs: number, out: Out): void {
@@ -87,7 +138,14 @@ export class Pool {
       return;
     }
     const { isPortClosed = false } = refusal;
-    breaker.send({ type: 'FAILED', definitive: isDefinitive(refusal), draw, isPortClosed }, nowMs, out);
+    // No successor listens yet. Calls fail now instead of waiting for more dials, and the backoff stays short.
+    const isDraining = refusal.code === peerLeft.code;
+    if (isDraining) breaker.send({ type: 'RESET' }, nowMs, out);
+    breaker.send(
+      { type: 'FAILED', definitive: isDraining || isDefinitive(refusal), draw, isPortClosed },
+      nowMs,
+      out,
+    );
     const { delayMs } = breaker.context;
     entry.send({ type: 'DIAL_FAILED', again: breaker.in('closed'), delayMs }, nowMs, out);
   }
@@ -116,7 +174,7 @@ export class Pool {
   }
 
   #of(line: Line): readonly PeerState[] {
-    return [...this.#peers.values()].filter(({ key }) => lineOf(key) === line);
+    return [...this.#peers.values()].filter(({ key }) => lineOf(key) === line && !isDrainingKey(key));
   }
 
   #isTaken(line: Line): boolean {
@@ -134,9 +192,13 @@ export class Pool {
     return false;
   }
 
-  #forget({ key, entry, breaker, session }: PeerState, out: Out): void {
+  #forget(peer: PeerState, out: Out): void {
+    this.#remove(peer, out);
+    out.emit({ type: 'forget', peer: peer.key });
+  }
+
+  #remove({ key, entry, breaker, session }: PeerState, out: Out): void {
     for (const machine of [entry, breaker, session]) machine.stop(out);
     this.#peers.delete(key);
-    out.emit({ type: 'forget', peer: key });
   }
 }

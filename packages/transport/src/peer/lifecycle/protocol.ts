@@ -78,7 +78,7 @@ export type TransportInput =
 export type ConnectionEffect = { readonly connection: number } & (
   | { readonly type: 'dial'; readonly peer: string }
   | { readonly type: 'sendRefused'; readonly refusal: Refusal }
-  | { readonly type: 'sendPing' | 'sendGoaway' | 'retire' | 'closeStream' }
+  | { readonly type: 'sendPing' | 'sendGoaway' | 'sendLastGoaway' | 'retire' | 'closeStream' }
   /** A connection ended before it was admitted. */
   | {
       readonly type: 'handshakeFailed';
@@ -119,6 +119,8 @@ export type PeerEffect = { readonly peer: string } & (
   | Attachment
   | { readonly type: 'detach' }
   | { readonly type: 'drain'; readonly connection: number }
+  /** The peer drains. It has the key `to` from now on, and its successor gets the present one. */
+  | { readonly type: 'setAside'; readonly to: string }
   | {
       readonly type: 'lose';
       readonly why: SessionEnd;

@@ -50,6 +50,8 @@ export const resentTooOften: Refusal = {
 };
 export const peerLeft: Refusal = { code: 'TRANSPORT_PEER_LEFT', reason: 'the peer shut down' };
 
+export const peerDraining: Refusal = { code: peerLeft.code, reason: 'it is shutting down' };
+
 export const sessionOver: Refusal = {
   code: 'TRANSPORT_PEER_UNREACHABLE',
   reason: 'the session has ended',

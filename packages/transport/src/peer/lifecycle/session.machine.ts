@@ -9,6 +9,8 @@ export type SessionEvent =
   | { readonly type: 'STARTED' }
   /** A connection was admitted, and continues this session. */
   | { readonly type: 'RESUMED' }
+  /** The peer drains, and its session moves here from the machine that its successor will use. */
+  | { readonly type: 'MOVED' }
   | { readonly type: 'INTERRUPTED' }
   /** The connection ended after a GOAWAY, or because the peer flooded it. */
   | { readonly type: 'ENDED' };
@@ -46,7 +48,7 @@ export const sessionMachine = setup({
   states: {
     absent: {
       description: 'There is no session: none has started, or the last one has ended.',
-      on: { STARTED: { target: 'up', actions: 'begin' } },
+      on: { STARTED: { target: 'up', actions: 'begin' }, MOVED: 'up' },
     },
     up: {
       description: 'A connection carries the session.',

@@ -67,6 +67,8 @@ export class PeerState implements PeerMachines {
   lastRefusal: Refusal | null = null;
   /** The session has been extended, because the peer was responding to a HELLO that offers it. */
   isExtended = false;
+  /** The peer drains, and its successor has connected. It has been reported as down. */
+  hasSuccessor = false;
 
   constructor(key: string, role: PeerRole, { entry, breaker, session }: PeerMachines) {
     this.key = key;
@@ -81,6 +83,8 @@ export class PeerState implements PeerMachines {
 export class CoreState implements PastSessionsState {
   connections = new Map<number, ConnectionState>();
   peers = new Map<string, PeerState>();
+  /** By node: the keys of its draining processes among `peers`, the oldest first. */
+  draining = new Map<string, readonly string[]>();
   endedMs: PastSessionsState['endedMs'] = new Map();
   lastBoots: PastSessionsState['lastBoots'] = new Map();
   /** The last connection that was dialled. */

@@ -5,6 +5,8 @@
  * either side. A *session* carries the messages, and may outlive its connection. When two nodes dial each other simultaneously, the
  * connection of the lower node ID is used. This is decided when the other side's HELLO arrives, because then each side knows of both
  * connections.
+ *
+ * A node that has sent GOAWAY is set aside under another key, with its session. Its successor can then connect while it drains.
  */
 import {
   MachineInstance,
@@ -32,7 +34,7 @@ import {
   outOfPlace,
   tooManyPeers,
 } from './handshake.ts';
-import { bulkKey, lineOf, peerKey, peerOf } from './identity.ts';
+import { bulkKey, isDrainingKey, lineOf, peerKey, peerOf } from './identity.ts';
 import { PastSessions } from './past-sessions.ts';
 import { Pool } from './pool.ts';
 import { poolEntryMachine } from './pool-entry.machine.ts';
@@ -44,7 +46,17 @@ import type {
   TransportInput,
   Verdict,
 } from './protocol.ts';
-import { connectionIdle, controlFlood, peerLeft, type Refusal, shutDown, superseded } from './refusal.ts';
+import {
+  connectionIdle,
+  controlFlood,
+  duplicateCode,
+  isDefinitive,
+  peerDraining,
+  peerLeft,
+  type Refusal,
+  shutDown,
+  superseded,
+} from './refusal.ts';
 import { sessionMachine } from './session.machine.ts';
 import {
   ConnectionState,
@@ -64,6 +76,9 @@ const entryStepper = new Stepper(poolEntryMachine);
 const breakerStepper = new Stepper(breakerMachine);
 const sessionStepper = new Stepper(sessionMachine);
 const streamStepper = new Stepper(streamMachine);
+
+/** How many connections the draining processes of one node may keep. Beyond that, the oldest is closed. */
+const drainingConnectionsMax = 8;
 
 /** What a checkpoint contains. */
 type Checkpoint = Omit<CoreState, 'connections' | 'peers'> & {
@@ -177,6 +192,16 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     return this.#state.peers.get(key);
   }
 
+  /** The draining processes of a node. */
+  draining(node: string): readonly PeerState[] {
+    return this.#pool.draining(node);
+  }
+
+  /** Whether the node drains, and no successor has connected yet. */
+  awaitsSuccessor(node: string): boolean {
+    return this.#pool.awaitsSuccessor(node);
+  }
+
   checkpoint(): Uint8Array {
     const { connections, peers } = this.#state;
     return packPlain({
@@ -217,7 +242,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
   }
 
   #need(key: string, nowMs: number, out: Out): void {
-    if (this.#state.isStopping) return;
+    if (this.#state.isStopping || isDrainingKey(key)) return;
     const peer = this.#pool.getOrAdd(key, 'node', nowMs, out);
     if (peer !== null) this.#pool.need(peer, nowMs, out);
     else out.emit({ type: 'giveUp', peer: key, refusal: tooManyPeers(this.#state.peers.size) });
@@ -227,7 +252,8 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
   #renew(id: number, nowMs: number, out: Out): void {
     const connection = this.#state.connections.get(id);
     const peer = connection?.peer == null ? undefined : this.#state.peers.get(connection.peer);
-    if (peer?.open !== id || peer.role !== 'node' || this.#state.isStopping) return;
+    if (peer?.open !== id || peer.role !== 'node' || this.#state.isStopping || isDrainingKey(peer.key))
+      return;
     peer.entry.send({ type: 'AGED' }, nowMs, out);
   }
 
@@ -273,6 +299,8 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     };
     const refusal = judgeAdmission(connection, hello, peer, party);
     if (refusal !== null || key === null) return refusal;
+    // The process sent this HELLO before it began to drain.
+    if (this.draining(peerOf(key)).some(({ bootId }) => bootId === hello.bootId)) return peerDraining;
     if (verdict !== undefined && identity?.role === 'node') {
       if (verdict !== 'reinstate') return verdict;
       for (const one of [identity.id, bulkKey(identity.id)]) this.#past.reinstate(one, hello.bootId);
@@ -352,15 +380,35 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
         connection.refusal ??= action.params.refusal;
         return;
       case 'drain':
-        return out.emit({ type: 'drain', connection: id, peer: connection.peer ?? '' });
+        out.emit({ type: 'drain', connection: id, peer: connection.peer ?? '' });
+        return this.#setAside(connection, nowMs, out);
       case 'finish':
         return this.#finish(connection, nowMs, out);
       case 'sendPing':
       case 'sendGoaway':
+      case 'sendLastGoaway':
       case 'retire':
       case 'closeStream':
         return out.emit({ type: action.type, connection: id });
     }
+  }
+
+  /**
+   * Makes room for the successor of a node that has sent GOAWAY. Both of its connections move together: otherwise a new message
+   * could take the other one, and overtake earlier messages. The processes of a client already have keys of their own.
+   */
+  #setAside({ peer: key, identity, hello }: ConnectionState, nowMs: number, out: Out): void {
+    if (this.#state.isStopping || identity?.role !== 'node' || key === null || isDrainingKey(key)) return;
+    for (const usual of [identity.id, bulkKey(identity.id)]) {
+      const peer = this.peer(usual);
+      const connection = peer?.open == null ? undefined : this.#state.connections.get(peer.open);
+      if (peer === undefined || connection === undefined || peer.bootId !== hello?.bootId) continue;
+      if (peer.dialing !== null) this.#supersede(peer.dialing, false, nowMs, out);
+      this.#forgetSession(peer, nowMs);
+      connection.peer = this.#pool.setAside(peer, connection.id, nowMs, out);
+    }
+    for (const { open } of this.draining(identity.id).slice(0, -drainingConnectionsMax))
+      if (open !== null) this.#supersede(open, false, nowMs, out);
   }
 
   #admit(connection: ConnectionState, nowMs: number, out: Out): void {
@@ -396,6 +444,10 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       const answer = makeHello(this.#config, identity.id, lineOf(key), choice.sessionId, outdatedId);
       out.emit({ type: 'sendHelloAck', connection: id, peer: key, hello: answer, resumes });
     }
+    for (const predecessor of this.draining(peerOf(key))) {
+      if (!predecessor.hasSuccessor) out.emit({ type: 'peerDown', peer: predecessor.key, refusal: peerLeft });
+      predecessor.hasSuccessor = true;
+    }
     if (wasOpen && !resumes) out.emit({ type: 'peerDown', peer: key, refusal: superseded });
     peer.session.send({ type: resumes ? 'RESUMED' : 'STARTED' }, nowMs, out);
     this.#pool.attached(peer, nowMs, out);
@@ -415,7 +467,9 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
 
   /** Remembers that the session has ended, so that it cannot be continued or begun again. */
   #forgetSession({ key, bootId, sessionId }: PeerState, nowMs: number): void {
-    if (bootId !== null && sessionId !== null) this.#past.ended(key, bootId, sessionId, nowMs);
+    // That of a draining process was remembered when it was set aside.
+    if (bootId !== null && sessionId !== null && !isDrainingKey(key))
+      this.#past.ended(key, bootId, sessionId, nowMs);
   }
 
   #performSession(peer: PeerState, action: ActionOf<typeof sessionMachine>, nowMs: number, out: Out): void {
@@ -462,7 +516,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     if (connection.finished) return;
     connection.finished = true;
     const { id, dialled, admitted } = connection;
-    const refusal = connection.refusal ?? shutDown;
+    const refusal = this.#reasonForEnd(connection);
     const peer = connection.peer === null ? undefined : this.#state.peers.get(connection.peer);
     if (!admitted && refusal.code !== superseded.code) {
       out.emit({ type: 'handshakeFailed', connection: id, dialled, peer: connection.peer, refusal });
@@ -474,13 +528,16 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       peer.wasDialled = dialled;
       peer.lastRefusal = refusal;
       const orderly = refusal.code === peerLeft.code || refusal.code === shutDown.code;
+      // A draining process neither dials nor listens, so its session cannot be resumed.
+      const wasDraining = isDrainingKey(peer.key);
+      if (wasDraining) this.#pool.drained(peer, nowMs, out);
       // A connection that was closed as unused is dialled again only when it is needed.
-      const isWanted = !orderly && refusal.code !== connectionIdle.code;
+      const isWanted = !orderly && !wasDraining && refusal.code !== connectionIdle.code;
       const redial = connection.redial && peer.role === 'node' && isWanted && !this.#state.isStopping;
       // After a flood the session ends as well: otherwise its frames would wait for the next connection, and keep accumulating.
-      const isOver = orderly || refusal.code === controlFlood.code;
+      const isOver = orderly || wasDraining || refusal.code === controlFlood.code;
       peer.session.send({ type: isOver ? 'ENDED' : 'INTERRUPTED' }, nowMs, out);
-      out.emit({ type: 'peerDown', peer: peer.key, refusal });
+      if (!peer.hasSuccessor) out.emit({ type: 'peerDown', peer: peer.key, refusal });
       this.#pool.lost(peer, redial, draw, nowMs, out);
     } else if (peer.dialing === id) {
       peer.dialing = null;
@@ -489,6 +546,14 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       if (refusal.code === 'TRANSPORT_SESSION_ENDED') peer.proposedId = null;
       this.#pool.dialFailed(peer, refusal, draw, nowMs, out);
     }
+  }
+
+  /** A failed dial of a draining node means only that no successor listens yet. */
+  #reasonForEnd({ dialled, admitted, peer, refusal }: ConnectionState): Refusal {
+    if (refusal === null) return shutDown;
+    if (!dialled || admitted || peer === null || !this.awaitsSuccessor(peerOf(peer))) return refusal;
+    const isKept = [duplicateCode, superseded.code, 'TRANSPORT_SESSION_ENDED'].includes(refusal.code);
+    return isKept || isDefinitive(refusal) ? refusal : peerDraining;
   }
 
   #shutdown(nowMs: number, out: Out): void {
