@@ -34,6 +34,8 @@ export class Connections {
   readonly #receiving: (peer: string) => void;
   readonly #open = new Map<number, Connection>();
   readonly #watchEveryMs: number;
+  /** The callbacks of the dials in flight. */
+  readonly #dials = new Set<Done<SecureStream>>();
   #watchTimer: TimerHandle | null = null;
   /** The timer skips checks, because all connections were quiet. */
   #isWatchLate = false;
@@ -68,6 +70,8 @@ export class Connections {
   stop(): void {
     this.#watchTimer?.cancel();
     for (const connection of this.#open.values()) this.#close(connection);
+    for (const dialled of this.#dials) this.#local.ports.streams.cancelDial?.(dialled);
+    this.#dials.clear();
   }
 
   /** Executes the core's effects for a connection. */
@@ -177,7 +181,8 @@ export class Connections {
       return;
     }
     connection.address = address;
-    ports.streams.dial(address, this.#listenTo(connection), config.dialTimeoutMs, (outcome) => {
+    const dialled: Done<SecureStream> = (outcome) => {
+      this.#dials.delete(dialled);
       if (!outcome.ok) {
         const { code, cause } = outcome.error;
         const isPortClosed = (cause as { readonly code?: unknown } | undefined)?.code === 'ECONNREFUSED';
@@ -192,7 +197,9 @@ export class Connections {
       connection.isRelayed = outcome.value.relay !== undefined;
       connection.lastHeardMs = clock.nowMs();
       this.#local.dispatch({ type: 'DIALLED', connection: id, ...outcome.value.certified });
-    });
+    };
+    this.#dials.add(dialled);
+    ports.streams.dial(address, this.#listenTo(connection), config.dialTimeoutMs, dialled);
   }
 
   /** The address of a peer. A connection that only replaces another one does not use a relay, unless that is preferred. */

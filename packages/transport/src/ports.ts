@@ -74,6 +74,8 @@ export interface SecureStreamPort {
     done: Done<DuplexListener>,
   ): void;
   dial(remote: Place, handlers: DuplexHandlers, timeoutMs: number, done: Done<SecureStream>): void;
+  /** Ends the dial that was given this callback, and never calls it. Absent: a dial outlives `stop()` until its timeout. */
+  cancelDial?(done: Done<SecureStream>): void;
   /** Rejects these certificates from now on, also on open streams; see `revoke` of the transport. */
   revoke?(names: ReadonlySet<string>): void;
 }

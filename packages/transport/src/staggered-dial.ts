@@ -79,12 +79,12 @@ export function dialPlace<S>(
   { direct, relayed }: Ways<S>,
   clock: Clock,
   done: Done<S>,
-): void {
+): Stop {
   const other = relay === undefined ? undefined : relayed?.(relay);
   // A preferred relay replaces the direct path, so that is not tried at all.
   const isAlone = other !== undefined && relay?.isPreferred === true;
   const attempts = [isAlone ? undefined : direct, other].filter((attempt) => attempt !== undefined);
-  firstSuccess(clock, attempts, headStartMs, (outcome) =>
+  return firstSuccess(clock, attempts, headStartMs, (outcome) =>
     done(outcome.ok ? outcome : { ok: false, error: outcome.error[0] as ClusterError }),
   );
 }

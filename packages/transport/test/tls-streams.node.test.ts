@@ -1,8 +1,10 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { systemClock, systemRandom } from '@cluster/core/node';
 import type { Address } from '@cluster/core';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { Transport } from '@cluster/transport';
-import { TlsStreams } from '@cluster/transport/node';
+import { startTransport, TlsStreams } from '@cluster/transport/node';
 import { TestAuthority } from './certificates.ts';
 
 it('a manually assembled transport accepts its certificate as it is', async () => {
@@ -31,4 +33,18 @@ it('a manually assembled transport accepts its certificate as it is', async () =
   far.handle(64, (bytes) => bytes.slice());
   expect(await near.request('n2', 64, Uint8Array.of(7), { timeoutMs: 30_000 })).toEqual(Uint8Array.of(7));
   await Promise.all([near.close(), far.close()]);
+});
+
+it('stop() cancels a dial whose peer never answers, which would keep the process alive', async () => {
+  const server = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const peers = { mute: { host: '127.0.0.1', port: (server.address() as AddressInfo).port } };
+  const transport = await startTransport({ nodeId: 'n1', tls: 'development', dialTimeoutMs: 60_000, peers });
+  const ping = transport.ping('mute', { timeoutMs: 60_000 }).catch(({ code }: { code: string }) => code);
+  const [socket] = (await once(server, 'connection')) as [Socket];
+  const closed = new Promise((resolve) => socket.resume().on('error', resolve).on('close', resolve));
+  await transport.stop();
+  await closed;
+  expect(await ping).toBe('TRANSPORT_CLOSED');
 });

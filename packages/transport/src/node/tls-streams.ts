@@ -59,6 +59,8 @@ export class TlsStreams implements SecureStreamPort {
   readonly #open = new Set<TlsStream>();
   readonly #options: TlsStreamOptions;
   readonly #dials = new DialQueue();
+  /** Cancels each dial, by its callback. */
+  readonly #cancels = new WeakMap<Done<SecureStream>, Stop>();
   #revoked: ReadonlySet<string> = new Set();
   /** Opens a stream to a node through a relay; null: relays are off. */
   openRelayed: ((relay: Relay) => Duplex) | null = null;
@@ -173,11 +175,20 @@ export class TlsStreams implements SecureStreamPort {
   }
 
   dial(remote: Place, handlers: DuplexHandlers, timeoutMs: number, done: Done<SecureStream>): void {
+    let isCancelled = false;
+    this.#cancels.set(done, () => void (isCancelled = true));
+    const begin = (): void => {
+      if (!isCancelled) this.#cancels.set(done, this.#dial(remote, handlers, timeoutMs, done));
+    };
     // A socket keeps the async context of the call that opened it, and every handler on the connection would see that context.
-    withoutAsyncContext(() => this.#dials.add(() => this.#dial(remote, handlers, timeoutMs, done)));
+    withoutAsyncContext(() => this.#dials.add(begin));
   }
 
-  #dial(remote: Place, handlers: DuplexHandlers, timeoutMs: number, done: Done<SecureStream>): void {
+  cancelDial(done: Done<SecureStream>): void {
+    this.#cancels.get(done)?.();
+  }
+
+  #dial(remote: Place, handlers: DuplexHandlers, timeoutMs: number, done: Done<SecureStream>): Stop {
     const { openRelayed } = this;
     const where = `${remote.host}:${remote.port}`;
     const connect: Attempt<TLSSocket, Error> = (end) =>
@@ -200,7 +211,7 @@ export class TlsStreams implements SecureStreamPort {
             end,
           );
       };
-    dialPlace(remote, { direct, relayed: openRelayed && relayed(openRelayed) }, systemClock, done);
+    return dialPlace(remote, { direct, relayed: openRelayed && relayed(openRelayed) }, systemClock, done);
   }
 
   #relayed(open: () => Duplex): Attempt<TLSSocket, Error> {

@@ -55,6 +55,8 @@ export interface SimulatedStreamsOptions {
 /** The secure streams of a simulated node or client. */
 export class SimulatedStreams implements SecureStreamPort {
   readonly #options: SimulatedStreamsOptions;
+  /** Cancels each dial, by its callback. */
+  readonly #cancels = new WeakMap<Done<SecureStream>, () => void>();
   /** The transport that carries streams to relays; null if relays are off. */
   #transport: Transport | null = null;
 
@@ -145,7 +147,11 @@ export class SimulatedStreams implements SecureStreamPort {
         writeLine(stream, to);
         opened({ ok: true, value: stream });
       }, through);
-    dialPlace(remote, { direct, relayed: transport && relayed }, clock, done);
+    this.#cancels.set(done, dialPlace(remote, { direct, relayed: transport && relayed }, clock, done));
+  }
+
+  cancelDial(done: Done<SecureStream>): void {
+    this.#cancels.get(done)?.();
   }
 
   /** Sends this node's identity, and waits for that of the other end. Null: the stream ended first. */
