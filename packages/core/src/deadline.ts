@@ -1,5 +1,6 @@
 /** Combines a deadline and the caller's AbortSignal. */
 import { onAbort, withFirstAbort } from './abort.ts';
+import type { CallbackList } from './callback-list.ts';
 import type { ClusterError } from './errors.ts';
 import type { Clock } from './ports.ts';
 import { aborted, type ErrorDetails, type ErrorMaker } from './shared-errors.ts';
@@ -16,12 +17,28 @@ export const notBegun: ErrorDetails = {
   retry: 'safe',
 };
 
+/** The clock of an owner that ends the sleeps of its deadlines when it stops, so that their calls fail immediately, not at the next retry. */
+interface WakingClock extends Clock {
+  /** Each callback ends one {@link Deadline.sleep}. */
+  readonly sleepers?: CallbackList;
+}
+
+/** A clock on which every sleeping deadline is in `sleepers`. */
+export const wakingClock = (clock: Clock, sleepers: CallbackList): Clock => {
+  const waking: WakingClock = {
+    nowMs: () => clock.nowMs(),
+    setTimer: (delayMs, fire) => clock.setTimer(delayMs, fire),
+    sleepers,
+  };
+  return waking;
+};
+
 const timeIsUp = 'The call timed out.';
 
 /** The deadline and AbortSignal of a call. The creating package supplies its error codes. */
 export class Deadline<Code extends string> {
   readonly #fail: ErrorMaker<Code>;
-  readonly #clock: Clock;
+  readonly #clock: WakingClock;
   /** The expiry time on the clock. */
   readonly dueMs: number;
   #signal: AbortSignal | (() => AbortSignal) | undefined;
@@ -96,16 +113,26 @@ export class Deadline<Code extends string> {
 
   /** Resolves after the pause, at the deadline, on abort, or when `subscribe`'s listener is called, whichever is first. */
   sleep(delayMs: number, subscribe?: (wake: () => void) => () => void): Promise<void> {
+    return this.#wait(delayMs, subscribe, this.#clock.sleepers);
+  }
+
+  #wait(
+    delayMs: number,
+    subscribe?: (wake: () => void) => () => void,
+    sleepers?: CallbackList,
+  ): Promise<void> {
     return new Promise((resolve) => {
       let unsubscribe: (() => void) | undefined;
       let stopWaiting: (() => void) | undefined;
       const end = (): void => {
         timer.cancel();
+        if (sleeper !== undefined) sleepers?.delete(sleeper);
         unsubscribe?.();
         stopWaiting?.();
         resolve();
       };
       const timer = this.#clock.setTimer(Math.min(delayMs, this.leftMs), end);
+      const sleeper = sleepers?.add(end);
       stopWaiting = onAbort(this.signal, end);
       if (this.signal?.aborted !== true) unsubscribe = subscribe?.(end);
     });
@@ -116,7 +143,7 @@ export class Deadline<Code extends string> {
     // Needed even if the signal has aborted already: an unhandled rejection would end the process.
     work.catch(() => undefined);
     let settled = false;
-    await this.sleep(this.leftMs, (wake) => {
+    await this.#wait(this.leftMs, (wake) => {
       const end = (): void => {
         settled = true;
         wake();

@@ -3,6 +3,8 @@ export * from './package-support.ts';
 export { withStandardNames } from './aliases.ts';
 export { CachedResults } from './cached-results.ts';
 export { addCallerFrames, toCallPromise, withCallerFrames } from './caller-frames.ts';
+export { CancellableClock } from './cancellable-clock.ts';
+export { wakingClock } from './deadline.ts';
 export { diskSpaceOf, type FileSystemStats } from './disk-space.ts';
 export { formatDuration } from './duration.ts';
 export {

@@ -17,6 +17,7 @@ import {
   wait,
   type WallClock,
 } from '@cluster/core';
+import { CancellableClock } from '@cluster/core/support';
 import type { Cancellable, Commit, ControlStore, Entry, Put } from '../store/control-store.ts';
 import {
   claimRecord,
@@ -85,6 +86,8 @@ export class LeaseController {
   readonly #reconcilers: Reconciler[] = [];
   readonly #watch: Cancellable;
   readonly #context: ControllerContext;
+  /** For retries and batches of heartbeats. */
+  readonly #timers: CancellableClock;
   #record: OwnRecord | null = null;
   #term = '';
   /** Revision of the record that began this term. Older leases were read at that time, and no reconciler runs on an older revision. */
@@ -102,6 +105,7 @@ export class LeaseController {
   constructor(options: LeaseControllerOptions) {
     this.#options = options;
     const { nodeId, clock, tracer, timings, records, onBug } = options;
+    this.#timers = new CancellableClock(clock);
     this.#core = options.controllerCore ?? new LeaseControllerCore(timings);
     this.#driver = new Driver({
       node: nodeId,
@@ -147,12 +151,13 @@ export class LeaseController {
     this.#driver.dispatch({ type: 'BEAT', life: lease });
     this.#heartbeats.push({ lease, done });
     if (this.#heartbeats.length === 1)
-      this.#options.clock.setTimer(this.#options.timings.collectMs, () => this.#acknowledgeHeartbeats());
+      this.#timers.setTimer(this.#options.timings.collectMs, () => this.#acknowledgeHeartbeats());
   }
 
   stop(): void {
     this.#stopped = true;
     this.#watch.cancel();
+    this.#timers.stop();
     this.#driver.stop();
     this.#record?.stop();
     this.#leave();
@@ -188,10 +193,10 @@ export class LeaseController {
   }
 
   #claim(term: string): void {
-    const { controlStore, clock, nodeId } = this.#options;
+    const { controlStore, nodeId } = this.#options;
     const isCurrent = (): boolean =>
       !this.#stopped && this.#term === term && this.#core.election === 'claiming';
-    const retryLater = (): void => void clock.setTimer(pauseMs, () => this.#claim(term));
+    const retryLater = (): void => void this.#timers.setTimer(pauseMs, () => this.#claim(term));
     if (!isCurrent()) return;
     controlStore.read([controllerRecord.key()], (outcome) => {
       if (!isCurrent()) return;
@@ -223,13 +228,13 @@ export class LeaseController {
   }
 
   #learn(term: string): void {
-    const { controlStore, clock, logger } = this.#options;
+    const { controlStore, logger } = this.#options;
     const isCurrent = (): boolean =>
       !this.#stopped && this.#term === term && this.#core.election === 'learning';
     if (!isCurrent()) return;
     controlStore.read([controllerRecord.key(), nodeLeaseRecord.prefix], (outcome) => {
       if (!isCurrent()) return;
-      if (!outcome.ok) return void clock.setTimer(pauseMs, () => this.#learn(term));
+      if (!outcome.ok) return void this.#timers.setTimer(pauseMs, () => this.#learn(term));
       const { entries } = outcome.value;
       const own = entries.find(({ key }) => key === controllerRecord.key());
       if (controllerRecord.tryDecode(own)?.term !== term) return this.#driver.dispatch({ type: 'LOST' });
@@ -266,11 +271,11 @@ export class LeaseController {
 
   /** One commit ends the lease and begins its failover, so each ended lease has exactly one. */
   #endLease(lease: string, record = this.#record, wasRefused = false): void {
-    const { wallClock, logger, controlStore, clock } = this.#options;
+    const { wallClock, logger, controlStore } = this.#options;
     // A later term of this node measures silence from its own beginning, so an attempt of an earlier term must not continue in it.
     const isCurrent = (): boolean => record !== null && record === this.#record && !this.#stopped;
     // The outcome of this attempt must be known before anything else is done about the lease.
-    const retryLater = (): void => void clock.setTimer(pauseMs, () => this.#endLease(lease, record));
+    const retryLater = (): void => void this.#timers.setTimer(pauseMs, () => this.#endLease(lease, record));
     if (!isCurrent()) return;
     const key = nodeLeaseRecord.key(nodeOfLease(lease));
     controlStore.read([key], (now) => {

@@ -19,6 +19,7 @@ export class BurstLimiter {
   /** Number of changes since the last pause that were followed by an immediate scan. */
   #taken = 0;
   #isPostponed = false;
+  #isStopped = false;
   #pause: TimerHandle | null = null;
 
   /**
@@ -31,8 +32,9 @@ export class BurstLimiter {
     this.#itemCount = things;
   }
 
-  /** @returns whether to do the work now. Otherwise it runs soon. */
+  /** @returns whether to do the work now. Otherwise it runs soon, unless the limiter is stopped. */
   take(): boolean {
+    if (this.#isStopped) return false;
     if (this.#taken === 0) this.#beginPause();
     const allowed = Math.floor(immediateItems / Math.max(1, this.#itemCount()));
     if (this.#taken < Math.min(immediateMax, Math.max(1, allowed))) {
@@ -43,8 +45,9 @@ export class BurstLimiter {
     return false;
   }
 
-  /** Drops the postponed work. */
+  /** Drops the postponed work, and all later work. */
   stop(): void {
+    this.#isStopped = true;
     this.#pause?.cancel();
   }
 

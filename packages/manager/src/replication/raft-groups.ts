@@ -1,5 +1,5 @@
 /** Opens the Raft groups of a node. All of them share its connections. */
-import type { Disk, Logger, MetricsRegistry, Outcome, Tracer } from '@cluster/core';
+import type { Clock, Disk, Logger, MetricsRegistry, Outcome, Tracer } from '@cluster/core';
 import { withStandardNames } from '@cluster/core/support';
 import {
   type DiskWatch,
@@ -115,6 +115,8 @@ export interface LogsOptions {
   /** The initial voters of a main log that is still empty. Empty: it waits to be added. Null: the node hosts no groups. */
   readonly voters: readonly string[] | null;
   readonly channel: RaftChannel;
+  /** Times the heartbeats that wait to be coalesced. Default: the clock of `ports`. */
+  readonly batchClock?: Clock;
   readonly stalls?: RaftPorts['stalls'];
   /** Awaited before a restored or recovered main log starts, until its new cluster has committed a log ID. */
   readonly beforeRestoredStart?: () => Promise<void>;
@@ -217,7 +219,10 @@ export class Logs {
     // A single group has no messages of other groups to wait for.
     const lingerMs = config.quorum === undefined && machines.length === 1 ? 0 : undefined;
     this.#keepalives = new Keepalives(channel, { clock: ports.clock, logger, stalls: options.stalls });
-    this.channelOf = groupChannels(this.#keepalives.channel, { clock: ports.clock, lingerMs });
+    this.channelOf = groupChannels(this.#keepalives.channel, {
+      clock: options.batchClock ?? ports.clock,
+      lingerMs,
+    });
     this.#snapshotLimiter = new SnapshotRateLimiter(ports.clock);
   }
 

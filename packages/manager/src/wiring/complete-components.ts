@@ -5,6 +5,7 @@
 import { complete } from '@cluster/core/support';
 import { EventLoopWatch } from '../base/event-loop-watch.ts';
 import type { LocalLogsComponent } from '../topology/bootstrap/ports.ts';
+import { closeEach, type Closers } from './closing.ts';
 import type { Components } from './components.ts';
 import type { CompleteContext, NodeContext } from '../base/context.ts';
 import type {
@@ -17,7 +18,7 @@ import type { PathsComponent, PathsPort } from '../operations/health/ports.ts';
 import type { MembershipComponent, MembershipPort } from '../network/membership/ports.ts';
 import type { BalancerComponent, BalancerPort } from '../data/queries/ports.ts';
 import { completeStatus } from '../replication/complete-status.ts';
-import { mainGroup } from '../replication/durable-state.ts';
+import { mainGroup, shardsIn } from '../replication/durable-state.ts';
 import { noShardHost } from '../replication/hosting/ports.ts';
 import type { CompleteLog, LogComponent } from '../replication/ports.ts';
 import { emptyCatalogue } from '../replication/catalogue/ports.ts';
@@ -220,4 +221,18 @@ export const completeComponents = (given: Components): NodeComponents => ({
   serveBackups: (take) => given.serveBackups?.(take),
   markStarted: () => given.markStarted?.(),
   release: async () => given.release?.(),
+});
+
+/** For an environment without `closers`. */
+export const closersOf = (components: NodeComponents): Closers => ({
+  paths: () => components.paths.stop(),
+  balancer: () => components.balancer.stop(),
+  coordination: () => components.coordination?.stop(),
+  quorum: () => components.quorum?.stop(),
+  shardHost: () => components.shardHost.stop(),
+  shardLogs: () => closeEach(shardsIn(components.logs), ([, log]) => log.stop()),
+  mainLog: () => components.logs.get(mainGroup)?.stop(),
+  membership: () => components.membership.stop(),
+  messenger: () => components.messenger.close(),
+  dataDirectory: () => components.release(),
 });

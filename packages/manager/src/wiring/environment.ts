@@ -1,5 +1,6 @@
 /** The environment of a manager. `open-node.ts` builds it for real and simulated nodes; tests provide fakes. */
 import type { ClusterError, Recording } from '@cluster/core';
+import type { Closers } from './closing.ts';
 import type { Components, OnComponentFailed } from './components.ts';
 import type { NodeContext } from '../base/context.ts';
 import type { Shard } from '../replication/shard.ts';
@@ -35,7 +36,9 @@ export interface Environment extends NodeContext {
   readonly admin?: AdminServerPort | undefined;
   /** Absent: no spans are recorded. */
   readonly tracing?: Tracing | undefined;
-  /** Opens all components, or closes those that it has opened and rejects. */
+  /** Filled in by `open`, as each part opens. Absent: the components are closed by their own methods. @internal */
+  readonly closers?: Closers | undefined;
+  /** Opens all components. Before it rejects, it closes those that it has opened and not put into `closers`. */
   readonly open: (signal: AbortSignal, onFailed: OnComponentFailed) => Promise<Components>;
   /** Replaces the file atomically. */
   readonly writeBackup?: (path: string, pieces: AsyncIterable<Uint8Array>) => Promise<void>;

@@ -1,10 +1,8 @@
-/**
- * Opens the components of a node from its ports, each after those it depends on. After a failure, it closes those
- * already open.
- */
+/** Opens the components of a node from its ports, each after those it depends on, and records how to close them. */
 import { Balancer } from '@cluster/balancer';
 import {
   type Address,
+  type Clock,
   ClusterError,
   describeError,
   formatAddress,
@@ -12,7 +10,16 @@ import {
   type MetricsRegistry,
   type Tracer,
 } from '@cluster/core';
-import { askUser, callUser, encodeJson, onAbort, throwIfAborted } from '@cluster/core/support';
+import {
+  askUser,
+  CallbackList,
+  callUser,
+  CancellableClock,
+  encodeJson,
+  onAbort,
+  throwIfAborted,
+  wakingClock,
+} from '@cluster/core/support';
 import { HealthMonitor } from '@cluster/health';
 import { coordinationCodecHash, coordinationSettings } from '@cluster/leases';
 import { raftCodecHash, raftLabelCodecHash, raftRestCodecHash } from '@cluster/raft';
@@ -21,6 +28,7 @@ import type { SwimConfigInput } from '@cluster/swim';
 import { type Database, type StateMachine, volatileStateMachine } from '@cluster/transactions';
 import type { Transport } from '@cluster/transport';
 import { engineOf } from '@cluster/transport/engine';
+import { closeEach, type Closers } from './closing.ts';
 import type { Components, OnComponentFailed, TakeBackup } from './components.ts';
 import type { MembershipPort } from '../network/membership/ports.ts';
 import { componentDefaults } from '../base/defaults.ts';
@@ -105,7 +113,9 @@ export interface NodeParts extends Pick<Environment, 'participants' | 'placement
 export function composeNode(parts: NodeParts, ports: NodePorts) {
   const { nodeId, config, database = null, shards, participants, logger, metrics, tracer } = parts;
   const tracing = parts.tracing && guardedTracing(parts.tracing, logger);
-  const { clock, wallClock } = ports;
+  const { wallClock } = ports;
+  const sleepers = new CallbackList();
+  const clock: Clock = wakingClock(ports.clock, sleepers);
   warnOfShardCount(shards, logger);
   const diskProblems = new DiskProblems(clock, logger, metrics);
   const eventLoop = new EventLoopWatch(clock, config.stallToleranceMs);
@@ -121,8 +131,10 @@ export function composeNode(parts: NodeParts, ports: NodePorts) {
     isPaused: () => diskProblems.isAny,
   });
   diskProblems.onChange(() => latency.restartStopwatches());
+  const closers: Closers = { sleepingCalls: () => sleepers.runAll() };
   let ids = 0;
   return {
+    closers,
     uniqueId: () => `${ports.bootId}.${(ids++).toString(36)}`,
     diskProblems,
     eventLoop,
@@ -144,8 +156,8 @@ export function composeNode(parts: NodeParts, ports: NodePorts) {
     open: (signal, onFailed) => {
       const stopListening = onAbort(signal, () => abortInstalls(parts));
       return openNode(
-        { ...parts, tracing, diskProblems, eventLoop, latency },
-        ports,
+        { ...parts, tracing, diskProblems, eventLoop, latency, closers },
+        { ...ports, clock },
         signal,
         onFailed,
       ).finally(stopListening);
@@ -175,18 +187,18 @@ async function openNode(
     readonly diskProblems: DiskProblems;
     readonly eventLoop: EventLoopWatch;
     readonly latency: LatencyWatch;
+    readonly closers: Closers;
   },
   ports: NodePorts,
   signal: AbortSignal,
   onFailed: OnComponentFailed,
-): Promise<Required<Components>> {
-  const { config, logger, metrics, nodeId, shards: databases, tracer } = parts;
+): Promise<Required<Omit<Components, 'release'>>> {
+  const { closers, config, logger, metrics, nodeId, shards: databases, tracer } = parts;
   const machines =
     parts.database === undefined
       ? [{ group: mainGroup, stateMachine: parts.stateMachine ?? volatileStateMachine() }, ...databases]
       : databases;
   const { bootId, clock, wallClock } = ports;
-  const closers: (() => Promise<void> | void)[] = [];
   const onError = (error: unknown): void => {
     if (ClusterError.is(error)) onFailed(error);
     else logger.log('error', describeError(error));
@@ -197,289 +209,270 @@ async function openNode(
     tracer,
     onFailure: onFailed,
   });
-  try {
-    const folder = await ports.takeFolder(databases);
-    closers.push(() => folder.release());
-    throwIfAborted(signal);
+  const folder = await ports.takeFolder(databases);
+  closers.dataDirectory = () => folder.release();
+  throwIfAborted(signal);
 
-    const declared = {
-      count: parts.shardCount ?? null,
-      ...(parts.placement && { replicas: parts.placement.replicas }),
-      shards: databases.flatMap(({ group, name }) => (group === mainGroup ? [] : { group, name })),
-    };
-    const catalogueFile = await CatalogueFile.open(folder, declared, logger);
-    const claim = async (): Promise<void> =>
-      folder.databases?.claim(databases.flatMap(({ group, isCounted }) => (isCounted ? group : [])));
-    // Only the main log decides about such a directory. Once recorded, it would pass the next start.
-    const claimsLater = catalogueFile.unprovenReplaced.length > 0;
-    if (!claimsLater) await claim();
-    if (parts.placement !== undefined) await folder.raiseFormat?.();
-    const tombstones = await openTombstoneFile(folder.disk, logger, bootId);
-    const directory = new MemberDirectory(config.peers);
-    const transport = await ports.startTransport(
-      {
-        ackDelayMs: senderBounds.some((name) => config.messaging[name] !== undefined)
-          ? 100
-          : componentDefaults.messaging.ackDelayMs,
-        ...config.messaging,
-        ...(config.relay === undefined ? {} : { relay: config.relay }),
-        nodeId,
-        clusterName: config.clusterName,
-        bind: config.transport.bind ?? { host: config.bind.host, port: 0 },
-        codecHashes,
-      },
-      { ...protocol(scopes.transport), directory },
-    );
-    closers.push(() => transport.stop());
-    // Most handlers need the Raft logs, which can take long to open.
-    engineOf(transport).isStarting = true;
-    const { tracing } = parts;
-    const { datacenterOf } = directory;
-    const isFar = farFrom(config.datacenter, datacenterOf);
-    const plain = messengerComponent(
-      transport,
-      metrics,
-      scopes.transport,
-      new Loopback(nodeId, clock),
-      isFar,
-    );
-    const peerReplicas = new PeerReplicas(parts.placement?.replicas, logger);
-    const namesakes = guardAdmission(transport, {
-      extension: peerReplicas,
+  const declared = {
+    count: parts.shardCount ?? null,
+    ...(parts.placement && { replicas: parts.placement.replicas }),
+    shards: databases.flatMap(({ group, name }) => (group === mainGroup ? [] : { group, name })),
+  };
+  const catalogueFile = await CatalogueFile.open(folder, declared, logger);
+  closers.catalogueFile = () => catalogueFile.written;
+  const claim = async (): Promise<void> =>
+    folder.databases?.claim(databases.flatMap(({ group, isCounted }) => (isCounted ? group : [])));
+  // Only the main log decides about such a directory. Once recorded, it would pass the next start.
+  const claimsLater = catalogueFile.unprovenReplaced.length > 0;
+  if (!claimsLater) await claim();
+  if (parts.placement !== undefined) await folder.raiseFormat?.();
+  const tombstones = await openTombstoneFile(folder.disk, logger, bootId);
+  const directory = new MemberDirectory(config.peers);
+  const transport = await ports.startTransport(
+    {
+      ackDelayMs: senderBounds.some((name) => config.messaging[name] !== undefined)
+        ? 100
+        : componentDefaults.messaging.ackDelayMs,
+      ...config.messaging,
+      ...(config.relay === undefined ? {} : { relay: config.relay }),
       nodeId,
-      bootTag: bootId,
-      stored: tombstones.initial,
-      isOpen: (id) => hasOpenConnection(plain, id),
-      member: (id) => directory.member(id),
-      onReplaced: onFailed,
-    });
-    const fair =
-      ports.nextTurn === undefined
-        ? plain
-        : withFairScheduling(plain, new FairScheduler(clock, ports.nextTurn));
-    const messenger = tracing === undefined ? fair : tracedMessenger(fair, tracing);
-    const foundings = new GroupFoundings({
-      nodeId,
-      clock,
-      logger,
-      tracer,
-      messenger,
-      mayBePlaced: parts.placement !== undefined,
-      onBug: onError,
-    });
-    closers.push(() => foundings.stop());
-    let isProvisional = (): boolean => true;
-    const catalogue = new NodeCatalogue({
-      nodeId,
-      clock,
-      logger,
-      tracer,
-      messenger,
-      declared,
-      file: catalogueFile,
-      peerReplicas,
-      foundings,
-      isProvisional: () => isProvisional(),
-      onError,
-    });
-    closers.push(() => catalogue.stop());
-    throwIfAborted(signal);
+      clusterName: config.clusterName,
+      bind: config.transport.bind ?? { host: config.bind.host, port: 0 },
+      codecHashes,
+    },
+    { ...protocol(scopes.transport), directory },
+  );
+  closers.messenger = () => transport.stop();
+  // Raft heartbeats and address lists wait briefly to be sent in batches, which is pointless once the transport has closed.
+  const batchClock = new CancellableClock(clock);
+  closers.batchTimers = () => batchClock.stop();
+  // Most handlers need the Raft logs, which can take long to open.
+  engineOf(transport).isStarting = true;
+  const { tracing } = parts;
+  const { datacenterOf } = directory;
+  const isFar = farFrom(config.datacenter, datacenterOf);
+  const plain = messengerComponent(transport, metrics, scopes.transport, new Loopback(nodeId, clock), isFar);
+  const peerReplicas = new PeerReplicas(parts.placement?.replicas, logger);
+  const namesakes = guardAdmission(transport, {
+    extension: peerReplicas,
+    nodeId,
+    bootTag: bootId,
+    stored: tombstones.initial,
+    isOpen: (id) => hasOpenConnection(plain, id),
+    member: (id) => directory.member(id),
+    onReplaced: onFailed,
+  });
+  const fair =
+    ports.nextTurn === undefined
+      ? plain
+      : withFairScheduling(plain, new FairScheduler(clock, ports.nextTurn));
+  const messenger = tracing === undefined ? fair : tracedMessenger(fair, tracing);
+  const foundings = new GroupFoundings({
+    nodeId,
+    clock,
+    logger,
+    tracer,
+    messenger,
+    mayBePlaced: parts.placement !== undefined,
+    onBug: onError,
+  });
+  closers.foundings = () => foundings.stop();
+  let isProvisional = (): boolean => true;
+  const catalogue = new NodeCatalogue({
+    nodeId,
+    clock,
+    logger,
+    tracer,
+    messenger,
+    declared,
+    file: catalogueFile,
+    peerReplicas,
+    foundings,
+    isProvisional: () => isProvisional(),
+    onError,
+  });
+  closers.catalogue = () => catalogue.stop();
+  throwIfAborted(signal);
 
-    const swim = await ports.startSwim(
-      membershipSettings(parts, tagsOf(config, bootId, tombstones.initial.storageId, transport.local)),
-      protocol(scopes.gossip),
-    );
-    closers.push(() => swim.stop());
-    const membership = membershipComponent(swim, clock, metrics, scopes.gossip, onError);
-    directory.member = (id) => membership.member(id);
-    directory.learnAll(membership.members());
-    membership.onEvent((change) => {
-      if (change.type === 'Overflow') directory.learnAll(membership.members());
-      else directory.learn(change);
-    });
-    announceAddresses(transport, membership, clock, (alive) => ownMembers(nodeId, alive));
-    throwIfAborted(signal);
+  const swim = await ports.startSwim(
+    membershipSettings(parts, tagsOf(config, bootId, tombstones.initial.storageId, transport.local)),
+    protocol(scopes.gossip),
+  );
+  closers.membership = () => swim.stop();
+  const membership = membershipComponent(swim, clock, metrics, scopes.gossip, onError);
+  directory.member = (id) => membership.member(id);
+  directory.learnAll(membership.members());
+  membership.onEvent((change) => {
+    if (change.type === 'Overflow') directory.learnAll(membership.members());
+    else directory.learn(change);
+  });
+  announceAddresses(transport, membership, batchClock, (alive) => ownMembers(nodeId, alive));
+  throwIfAborted(signal);
 
-    // The Raft groups run before the balancer exists.
-    let router: Balancer | null = null;
-    const transfers = new LeadershipTransfers({
-      nodeId,
+  // The Raft groups run before the balancer exists.
+  let router: Balancer | null = null;
+  const transfers = new LeadershipTransfers({
+    nodeId,
+    clock,
+    logger,
+    membership,
+    messenger,
+    catalogue,
+    balancer: { endpoints: () => router?.endpoints() ?? [] },
+  });
+  const expectsPlacement = parts.placement !== undefined;
+  const lineages = expectsPlacement
+    ? new ShardLineages({ nodeId, clock, tracer, wallClock, messenger, catalogue, onBug: onError })
+    : null;
+  const targets =
+    declared.count === null
+      ? null
+      : new ShardTargets({ clock, messenger, catalogue, expectsPlacement }, lineages);
+  const { disk } = folder;
+  parts.diskProblems.watch(databases);
+  closers.diskProblems = () => parts.diskProblems.stop();
+  const { logs, opened, shardHost, localLogs, isolation } = await openLocalLogs(disk, catalogue, {
+    ...parts,
+    logger: packageLogger(logger),
+    machines,
+    ports,
+    folder,
+    foundings,
+    transfers,
+    targets,
+    channel: raftChannel(transport, isFar),
+    batchClock,
+    stalls: parts.eventLoop.meter,
+    beforeRestoredStart: () => waitForOldLeases({ config, clock, logger }, signal),
+    onError,
+  });
+  const log = opened.get(mainGroup) ?? null;
+  closers.mainLog = () => log?.stop();
+  closers.shardHost = () => shardHost.stop();
+  closers.shardLogs = () => closeEach(shardsIn(opened), ([, shard]) => shard.stop());
+  isProvisional = () => isolation.isProvisional;
+  foundings.setHost({ members: () => membership.members(), open: (group) => shardHost.open(group) });
+  if (claimsLater) await claim();
+  const shards = new Map(shardsIn(opened));
+  throwIfAborted(signal);
+  const quorum = await replaceableQuorum(
+    () => openQuorum({ ...parts, clock, bootId, swim, messenger, logs, data: log, onError }),
+    isolation,
+  );
+  closers.quorum = () => quorum?.stop();
+  throwIfAborted(signal);
+
+  const coordination = await openCoordination({
+    nodeId,
+    config,
+    clock,
+    wallClock,
+    commandVersion: () => askUser(logger, 'rules.current()', () => parts.database?.rules?.current()) ?? 0,
+    randomId: ports.randomId,
+    logger,
+    tracer,
+    logs,
+    foundings,
+    isolation,
+    openEtcd: ports.openEtcd,
+    data: log,
+    messenger,
+    membership,
+    mayBeVoter: ({ tags }) => (decodeClaim(tags[tagNames.log])?.type ?? 'kept') === 'kept',
+    onError,
+  });
+  closers.coordination = () => coordination?.stop();
+  if (coordination !== null && coordinationSettings(config.coordination)?.etcd === undefined)
+    watchStatelessVoters({
       clock,
       logger,
       membership,
       messenger,
-      catalogue,
-      balancer: { endpoints: () => router?.endpoints() ?? [] },
-    });
-    const expectsPlacement = parts.placement !== undefined;
-    const lineages = expectsPlacement
-      ? new ShardLineages({ nodeId, clock, tracer, wallClock, messenger, catalogue, onBug: onError })
-      : null;
-    const targets =
-      declared.count === null
-        ? null
-        : new ShardTargets({ clock, messenger, catalogue, expectsPlacement }, lineages);
-    const { disk } = folder;
-    parts.diskProblems.watch(databases);
-    closers.push(() => parts.diskProblems.stop());
-    const { logs, opened, shardHost, localLogs, isolation } = await openLocalLogs(disk, catalogue, {
-      ...parts,
-      logger: packageLogger(logger),
-      machines,
-      ports,
-      folder,
-      foundings,
-      transfers,
-      targets,
-      channel: raftChannel(transport, isFar),
-      stalls: parts.eventLoop.meter,
-      beforeRestoredStart: () => waitForOldLeases({ config, clock, logger }, signal),
-      onError,
-    });
-    isProvisional = () => isolation.isProvisional;
-    foundings.setHost({ members: () => membership.members(), open: (group) => shardHost.open(group) });
-    const log = opened.get(mainGroup) ?? null;
-    closers.push(
-      () => log?.stop(),
-      () => shardHost.stop(),
-    );
-    if (claimsLater) await claim();
-    const shards = new Map(shardsIn(opened));
-    throwIfAborted(signal);
-    const quorum = await replaceableQuorum(
-      () => openQuorum({ ...parts, clock, bootId, swim, messenger, logs, data: log, onError }),
-      isolation,
-    );
-    if (quorum !== null) closers.push(() => quorum.stop());
-    throwIfAborted(signal);
-
-    const coordination = await openCoordination({
       nodeId,
-      config,
-      clock,
-      wallClock,
-      commandVersion: () => askUser(logger, 'rules.current()', () => parts.database?.rules?.current()) ?? 0,
-      randomId: ports.randomId,
-      logger,
-      tracer,
-      logs,
-      foundings,
-      isolation,
-      openEtcd: ports.openEtcd,
-      data: log,
-      messenger,
-      membership,
-      mayBeVoter: ({ tags }) => (decodeClaim(tags[tagNames.log])?.type ?? 'kept') === 'kept',
-      onError,
-    });
-    if (coordination !== null) closers.push(() => coordination.stop());
-    if (coordination !== null && coordinationSettings(config.coordination)?.etcd === undefined)
-      watchStatelessVoters({
-        clock,
-        logger,
-        membership,
-        messenger,
-        nodeId,
-        lease: coordination.coordination.lease,
-        voterOf: ({ tags }) => {
-          const claim = decodeClaim(tags[tagNames.log]);
-          return claim?.type === 'kept' ? claim : null;
-        },
-      });
-    const revocations =
-      coordination &&
-      (await openRevocations({
-        disk,
-        coordination: coordination.coordination,
-        nowMs: () => wallClock.nowMs(),
-        refuse: (names) => transport.revoke(names),
-        onError,
-      }));
-
-    let takeBackup: TakeBackup = () => {
-      throw managerError('MANAGER_BACKUP_FAILED', 'This node is still starting.');
-    };
-    const endBackups = await ports.serveBackups?.(async function* (aborted, request) {
-      yield* takeBackup({ ...request, signal: aborted });
-    });
-    if (endBackups !== undefined) closers.push(endBackups);
-
-    const { datacenter, rack, strategy } = config;
-    const balancer = new Balancer(
-      {
-        nodeId,
-        strategy,
-        ...(datacenter === '' ? {} : { datacenter }),
-        ...(rack === '' ? {} : { rack }),
-        ...config.balancer,
+      lease: coordination.coordination.lease,
+      voterOf: ({ tags }) => {
+        const claim = decodeClaim(tags[tagNames.log]);
+        return claim?.type === 'kept' ? claim : null;
       },
-      { clock, seed: ports.seed(), metrics, logger: packageLogger(logger), tracer, replicas: parts.replicas },
-    );
-    closers.push(() => balancer.stop());
-    router = balancer;
-    const paths = openPaths(parts, ports, { transport, messenger, membership, directory });
-    const fitness = watchLeaderFitness({
-      nodeId,
-      clock,
-      logger,
-      catalogue,
+    });
+  const revocations =
+    coordination &&
+    (await openRevocations({
       disk,
-      membership,
-      transfers,
-      problems: parts.diskProblems,
-      logs: () => [...opened, [raftGroups.controlStore.groupId, coordination?.log() ?? null]],
-      applyLag: {
-        nodeId,
-        clock,
-        logger,
-        messenger,
-        maxStalenessMs: config.maxStalenessMs,
-        onTick: (listener) => parts.eventLoop.onSample(listener),
-      },
-    });
-    return {
-      membership,
+      coordination: coordination.coordination,
+      nowMs: () => wallClock.nowMs(),
+      refuse: (names) => transport.revoke(names),
+      onError,
+    }));
+
+  let takeBackup: TakeBackup = () => {
+    throw managerError('MANAGER_BACKUP_FAILED', 'This node is still starting.');
+  };
+  closers.backupServer = await ports.serveBackups?.(async function* (aborted, request) {
+    yield* takeBackup({ ...request, signal: aborted });
+  });
+
+  const { datacenter, rack, strategy } = config;
+  const balancer = new Balancer(
+    {
+      nodeId,
+      strategy,
+      ...(datacenter === '' ? {} : { datacenter }),
+      ...(rack === '' ? {} : { rack }),
+      ...config.balancer,
+    },
+    { clock, seed: ports.seed(), metrics, logger: packageLogger(logger), tracer, replicas: parts.replicas },
+  );
+  closers.balancer = () => balancer.stop();
+  router = balancer;
+  const paths = openPaths(parts, ports, { transport, messenger, membership, directory });
+  closers.paths = () => paths.stop();
+  const fitness = watchLeaderFitness({
+    nodeId,
+    clock,
+    logger,
+    catalogue,
+    disk,
+    membership,
+    transfers,
+    problems: parts.diskProblems,
+    logs: () => [...opened, [raftGroups.controlStore.groupId, coordination?.log() ?? null]],
+    applyLag: {
+      nodeId,
+      clock,
+      logger,
       messenger,
-      log,
-      shards,
-      shardHost,
-      targets,
-      localLogs,
-      quorum,
-      coordination,
-      revocations,
-      tombstones,
-      namesakes,
-      balancer: balancerComponent(balancer, paths, clock),
-      paths,
-      datacenterOf,
-      raftChannel: applicationChannels({ transport, messenger: plain, isFar, clock, logger }),
-      catalogue,
-      foundingProblem: () => catalogue.problem ?? catalogue.placementProblem ?? foundings.problem,
-      serveBackups: (take) => void (takeBackup = take),
-      markStarted: () => void (engineOf(transport).isStarting = false),
-      release: async () => {
-        foundings.stop();
-        fitness.stop();
-        parts.diskProblems.stop();
-        await endBackups?.();
-        await catalogueFile.written;
-        // A new node must be able to start again with the corrected setting.
-        if (catalogue.isMismatched)
-          await folder.databases?.unclaim((group) => (opened.get(group)?.status().lastIndex ?? 0) === 0);
-        await folder.release();
-      },
-    };
-  } catch (error) {
-    for (const close of closers.toReversed()) {
-      try {
-        await close();
-      } catch (cause) {
-        logger.log('warn', 'a component did not close cleanly', { error: describeError(cause) });
-      }
-    }
-    throw error;
-  }
+      maxStalenessMs: config.maxStalenessMs,
+      onTick: (listener) => parts.eventLoop.onSample(listener),
+    },
+  });
+  closers.leaderFitness = () => fitness.stop();
+  // A new node must be able to start again with the corrected setting.
+  closers.databaseClaims = () =>
+    catalogue.isMismatched &&
+    folder.databases?.unclaim((group) => (opened.get(group)?.status().lastIndex ?? 0) === 0);
+  return {
+    membership,
+    messenger,
+    log,
+    shards,
+    shardHost,
+    targets,
+    localLogs,
+    quorum,
+    coordination,
+    revocations,
+    tombstones,
+    namesakes,
+    balancer: balancerComponent(balancer, paths, clock),
+    paths,
+    datacenterOf,
+    raftChannel: applicationChannels({ transport, messenger: plain, isFar, clock: batchClock, logger }),
+    catalogue,
+    foundingProblem: () => catalogue.problem ?? catalogue.placementProblem ?? foundings.problem,
+    serveBackups: (take) => void (takeBackup = take),
+    markStarted: () => void (engineOf(transport).isStarting = false),
+  };
 }
 
 interface Connected {

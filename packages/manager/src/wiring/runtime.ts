@@ -9,7 +9,13 @@ import { ManagerMetrics } from '../base/metrics.ts';
 import { type Bootstrap, openBootstrap } from '../topology/bootstrap/node-bootstrap.ts';
 import { SeedSearch } from '../topology/bootstrap/seed-search.ts';
 import { NodeChanges } from '../data/changes/node-changes.ts';
-import { completeComponents, completeContext, type NodeComponents } from './complete-components.ts';
+import { closeEach, closeInOrder } from './closing.ts';
+import {
+  closersOf,
+  completeComponents,
+  completeContext,
+  type NodeComponents,
+} from './complete-components.ts';
 import type { CompleteContext } from '../base/context.ts';
 import type { Environment } from './environment.ts';
 import { asClusterError, managerError } from '../base/errors.ts';
@@ -42,7 +48,7 @@ import { Backups } from '../recovery/backup/backup.ts';
 import { CommandVersions } from '../replication/command-version.ts';
 import { dataRoster } from '../replication/data-roster.ts';
 import { Divergence } from '../replication/divergence/divergence.ts';
-import { mainGroup, raftGroups, shardsIn } from '../replication/durable-state.ts';
+import { mainGroup, raftGroups } from '../replication/durable-state.ts';
 import { openLeaderBalancer } from '../replication/leadership/leader-balance/open-leader-balancer.ts';
 import { Leadership, leadershipOf, type LeadershipStatus } from '../replication/leadership/leadership.ts';
 import { serveReplicaRequests } from '../replication/hosting/replica-requests.ts';
@@ -264,7 +270,10 @@ export class Runtime {
   #stateChanged(state: LifecycleState): void {
     if (!this.lifecycle.isOpen) {
       if (this.node !== null) this.events.resign(this.node.replicas.mainLog);
-      if (state !== 'starting') this.#search?.stop();
+      if (state !== 'starting') {
+        this.#search?.stop();
+        this.node?.members.stopJoining();
+      }
     }
     this.events.publish({ type: 'LifecycleChanged', state });
     if (state === 'stopped') this.events.hub.close();
@@ -721,46 +730,26 @@ export class Runtime {
   }
 
   async #closeNode(): Promise<void> {
-    const { logger, shards = [] } = this.#environment;
+    const { closers, logger, shards = [], traceSaver } = this.#environment;
     for (const feature of this.#features.splice(0).toReversed()) feature.stop();
     await Promise.all([this.node?.bootstrap.replaced, this.node?.removals.written]);
-    const failures = await this.#closeComponents();
-    // Databases open with their Raft log, so they may be open although the start has failed.
-    const releases = shards.map(async (shard) => shard.release());
-    failures.push(...(await Promise.all(releases.map(settle))));
-    await this.#environment.traceSaver?.flush();
-    // The data directory is unlocked last, so that the next manager cannot open a database that is still closing.
-    failures.push(await settle(this.#components?.release()));
-    const failure = failures.find((error) => error !== null);
-    if (failure) logger.log('warn', 'a component did not close cleanly', { error: failure });
+    await closeInOrder(
+      {
+        ...(closers ?? (this.#components && closersOf(this.#components))),
+        lockWaits: () => {
+          const stopped = managerError(
+            'MANAGER_STOPPED',
+            'The node stopped while the call waited for the database lock.',
+          );
+          for (const { watch } of shards) watch.stop(stopped);
+        },
+        // Databases open with their Raft log, so they may be open although the start has failed.
+        databases: () => closeEach(shards, (shard) => shard.release()),
+        traceSaver: () => traceSaver?.flush(),
+      },
+      logger,
+    );
     this.callers.stop();
     this.leadership.close();
-  }
-
-  /** Closes every component, even if an earlier one fails to close. */
-  async #closeComponents(): Promise<(string | null)[]> {
-    const components = this.#components;
-    if (components === null) return [];
-    const { balancer, coordination, logs, membership, messenger, paths, quorum } = components;
-    paths.stop();
-    balancer.stop();
-    return [
-      await settle(coordination?.stop()),
-      await settle(quorum?.stop()),
-      await settle(components.shardHost.stop()),
-      ...(await Promise.all(shardsIn(logs).map(([, shard]) => settle(shard.stop())))),
-      await settle(logs.get(mainGroup)?.stop()),
-      await settle(membership.stop()),
-      await settle(messenger.close()),
-    ];
-  }
-}
-
-async function settle(work: Promise<void> | undefined): Promise<string | null> {
-  try {
-    await work;
-    return null;
-  } catch (error) {
-    return ClusterError.is(error) ? error.line : String(error);
   }
 }

@@ -5,7 +5,7 @@
  * messages is in flight, further state accumulates for the next one. Bulk messages transfer the slots that a new
  * backup replica or owner lacks.
  */
-import type { Clock, Done, Outcome } from '@cluster/core';
+import type { Clock, Done, Outcome, TimerHandle } from '@cluster/core';
 import { type CopiedSlot, CopyMessage, decodeCopyAnswer } from './backup-wire.ts';
 import type { Session } from './session.ts';
 
@@ -105,7 +105,7 @@ export class BackupSender<S extends CopySource> {
   #urgentInFlight = 0;
   #bulkInFlight = 0;
   #isFlushing = false;
-  #isPausing = false;
+  #pauseTimer: TimerHandle | null = null;
   #isStopped = false;
   #isSilent = false;
   /** The last time at which an urgent message was acknowledged, or no urgent state was waiting. */
@@ -149,11 +149,12 @@ export class BackupSender<S extends CopySource> {
   }
 
   stop(): void {
+    this.#pauseTimer?.cancel();
     this.#isStopped = true;
   }
 
   #flushSoon(): void {
-    if (this.#isFlushing || this.#isPausing) return;
+    if (this.#isFlushing || this.#pauseTimer !== null) return;
     this.#isFlushing = true;
     this.#options.afterTurn(this.#turnEnded);
   }
@@ -165,7 +166,7 @@ export class BackupSender<S extends CopySource> {
 
   /** Sends the queued state, up to the in-flight limits. */
   flush(): void {
-    if (this.#isStopped || this.#isPausing) return;
+    if (this.#isStopped || this.#pauseTimer !== null) return;
     while (this.#urgent.length > 0 && this.#urgentInFlight < urgentMessagesMax) this.#sendUrgent();
     while (this.#unacknowledged.length + this.#scans.length > 0 && this.#bulkInFlight < bulkMessagesMax)
       if (!this.#sendBulk()) return this.#flushSoon();
@@ -268,10 +269,9 @@ export class BackupSender<S extends CopySource> {
   }
 
   #pause(): void {
-    if (this.#isPausing) return;
-    this.#isPausing = true;
-    this.#options.clock.setTimer(retryMs, () => {
-      this.#isPausing = false;
+    if (this.#isStopped) return;
+    this.#pauseTimer ??= this.#options.clock.setTimer(retryMs, () => {
+      this.#pauseTimer = null;
       this.flush();
     });
   }

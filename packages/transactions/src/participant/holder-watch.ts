@@ -34,6 +34,7 @@ export class HolderWatch {
   #lastId: string | null = null;
   #appliedIndex = 0;
   #appliedEntries = 0;
+  #stopped: ClusterError | null = null;
 
   constructor(holder: Holding, clock: Clock) {
     this.#holder = holder;
@@ -132,9 +133,19 @@ export class HolderWatch {
   reset(error: ClusterError): void {
     for (const listener of this.#resetListeners) listener();
     this.#appliedIndex = 0;
-    for (const check of Array.from(this.#waiting)) check(error);
+    this.#failWaits(error);
     // It counts like a snapshot.
     this.#applied(0, 3);
+  }
+
+  /** To be called when the node has stopped. Current and later waits fail with this error. @internal */
+  stop(error: ClusterError): void {
+    this.#stopped = error;
+    this.#failWaits(error);
+  }
+
+  #failWaits(error: ClusterError): void {
+    for (const check of Array.from(this.#waiting)) check(error);
   }
 
   /** The state machine to give to the log instead of the database's own. */
@@ -239,6 +250,7 @@ export class HolderWatch {
 
   #waitUntil(condition: () => boolean, problem: string, timeoutMs: number, done: Done<void>): void {
     if (condition()) return done({ ok: true, value: undefined });
+    if (this.#stopped !== null) return done({ ok: false, error: this.#stopped });
     let timer: TimerHandle | null = null;
     const check = (error?: ClusterError): void => {
       if (error === undefined && !condition()) return;

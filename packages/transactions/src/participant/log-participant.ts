@@ -17,7 +17,7 @@
  * Only this replica decides the vote, and the other replicas follow the log. If every replica compared results itself, a query whose
  * rows have another order at some replica would leave the lock held at some replicas and free at others.
  */
-import { type ClusterError, type Done, runTask, type Task, wait } from '@cluster/core';
+import { type ClusterError, type Done, type Outcome, runTask, type Task, wait } from '@cluster/core';
 import { transactionsError } from '../errors.ts';
 import { turnOf } from '../outcome/transaction-id.ts';
 import type { AppliedEntry } from '../ports/database.ts';
@@ -250,7 +250,8 @@ export class LogParticipant implements Participant {
 
   #limitTurn(work: OpenWork, turn: string, forMs: number): void {
     const { watch } = this.#options;
-    watch.changed(forMs, () => {
+    watch.changed(forMs, (outcome) => {
+      if (hasStopped(outcome)) return;
       const renewedMs = watch.holderId === turn ? watch.renewedMs : null;
       const leftMs = (renewedMs ?? -Infinity) + turnMs.afterCommit - watch.clock.nowMs();
       if (leftMs >= 1) this.#limitTurn(work, turn, leftMs);
@@ -268,8 +269,9 @@ export class LogParticipant implements Participant {
       watch.until(
         () => watch.holderId !== null || this.#waiters.dueMs !== dueMs || condition(),
         waitMs,
-        ({ ok }) => {
-          if (!ok) this.#waiters.expire(dueMs);
+        (outcome) => {
+          if (hasStopped(outcome)) return done(outcome);
+          if (!outcome.ok) this.#waiters.expire(dueMs);
           done({ ok: true, value: undefined });
         },
       ),
@@ -423,3 +425,7 @@ const outdated = (id: string): ClusterError =>
     'MANAGER_TRANSACTION_REFUSED',
     `A concurrent write changed data that transaction ${id} has read.`,
   );
+
+/** Whether a wait has ended because the node has stopped, not at its timeout. */
+const hasStopped = (outcome: Outcome<void>): boolean =>
+  !outcome.ok && outcome.error.code === 'MANAGER_STOPPED';

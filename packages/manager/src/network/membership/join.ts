@@ -24,8 +24,8 @@ export interface JoinOptions {
   readonly signal: AbortSignal | undefined;
   /** Called after each round of the seeds, whether or not one has answered. */
   readonly onRound?: (() => void) | undefined;
-  /** False once the node leaves, stops or fails. Retries would then only keep its process alive until the timeout. */
-  readonly isOpen?: () => boolean;
+  /** Aborts when the node leaves, stops or fails. Retries would then only keep its process alive until the timeout. */
+  readonly closed?: AbortSignal;
 }
 
 /** Resolves to the number of seeds that answered. */
@@ -68,16 +68,33 @@ async function contactSeeds(options: JoinOptions, deadline: Deadline): Promise<C
       options.onRound?.();
     }
     if (signal?.aborted !== true && failure.retry === 'useless') throw failure;
-    if (deadline.leftMs <= retryMs || options.isOpen?.() === false) throw joinFailed(seeds, failure);
     // A seed that was slow to fail is overloaded, and the nodes that it failed must not return together.
     const tookMs = clock.nowMs() - startedMs;
-    await deadline.sleep(Math.max(retryMs, Math.min(jitter(tookMs / 8), deadline.leftMs / 4)));
-    deadline.check('MANAGER_JOIN_FAILED', failure);
+    await pause(
+      options,
+      deadline,
+      Math.max(retryMs, Math.min(jitter(tookMs / 8), deadline.leftMs / 4)),
+      failure,
+    );
   }
 }
 
+/** Waits before a retry. @throws ClusterError if there must be none. */
+async function pause(
+  { closed, retryMs, seeds }: JoinOptions,
+  deadline: Deadline,
+  delayMs: number,
+  failure: ClusterError,
+): Promise<void> {
+  const isClosed = (): boolean => closed?.aborted === true;
+  if (deadline.leftMs <= retryMs || isClosed()) throw joinFailed(seeds, failure);
+  await deadline.sleep(delayMs, (wake) => onAbort(closed, wake));
+  if (isClosed()) throw joinFailed(seeds, failure);
+  deadline.check('MANAGER_JOIN_FAILED', failure);
+}
+
 async function connectToOne(options: JoinOptions, deadline: Deadline, patienceMs: number): Promise<void> {
-  const { membership, messenger, replicas, retryMs, seeds } = options;
+  const { membership, messenger, replicas, retryMs } = options;
   for (;;) {
     const self = membership.self().id;
     const others = membership
@@ -105,9 +122,7 @@ async function connectToOne(options: JoinOptions, deadline: Deadline, patienceMs
     if (failures === null) return;
     const failure = mostUseful(failures);
     if (isRefusal(failure)) throw failure;
-    if (deadline.leftMs <= retryMs || options.isOpen?.() === false) throw joinFailed(seeds, failure);
-    await deadline.sleep(retryMs);
-    deadline.check('MANAGER_JOIN_FAILED', failure);
+    await pause(options, deadline, retryMs, failure);
   }
 }
 

@@ -37,6 +37,7 @@ export class NodeMembership {
   readonly #removed: RemovedMembers;
   readonly #introductions: Introductions;
   readonly #partitions: PartitionWatch;
+  readonly #closed = new AbortController();
 
   constructor(options: NodeMembershipOptions) {
     this.#options = options;
@@ -130,7 +131,7 @@ export class NodeMembership {
 
   /** Joins the gossip pool. Resolves to the number of seeds that answered, once the cluster knows the current address of this node. */
   async join(request: JoinRequest, onRound?: () => void): Promise<number> {
-    const { context, isOpen, membership, messenger } = this.#options;
+    const { context, membership, messenger } = this.#options;
     const { joinTimeoutMs: timeoutMs, joinRetryMs: retryMs, voters: replicas = [] } = context.config;
     const answered = await join({
       clock: context.clock,
@@ -140,11 +141,16 @@ export class NodeMembership {
       timeoutMs,
       retryMs,
       onRound,
-      isOpen,
+      closed: this.#closed.signal,
       ...request,
     });
     await this.#introductions.settled();
     return answered;
+  }
+
+  /** Ends the retries of current and future joins. */
+  stopJoining(): void {
+    this.#closed.abort();
   }
 
   /** `MetadataSync` returns the metadata of this node over mTLS, so the response is authenticated, unlike gossip. */

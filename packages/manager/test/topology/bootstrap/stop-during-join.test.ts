@@ -24,16 +24,17 @@ it('stop() ends a join that waits for the bootstrap, whose timer would keep the 
 it.each(['seed', 'member'])('a stopped node does not retry a %s that it cannot reach', async (peer) => {
   const [clock, fake, messenger] = [new ManualClock(), new FakeMembership(), new FakeMessenger()];
   fake.known = [member('n1'), member('n2')];
+  const closed = new AbortController();
   let attempts = 0;
   const fail = (): Promise<never> => {
-    attempts++;
+    if (++attempts === 3) closed.abort();
     return Promise.reject(managerError('MANAGER_PEER_LOST', 'It is down.', { retry: 'safe' }));
   };
   messenger.pingPlan = fail;
   if (peer === 'seed') Object.assign(fake, { join: fail });
   const membership = completeMembership(fake);
   const options = { clock, membership, messenger, seeds: ['seed:1'], replicas: [], signal: undefined };
-  const outcome = joinPool({ ...options, timeoutMs: 10_000, retryMs: 200, isOpen: () => attempts < 3 });
+  const outcome = joinPool({ ...options, timeoutMs: 10_000, retryMs: 200, closed: closed.signal });
   outcome.catch(() => undefined);
   await clock.advance(20_000);
   await expect(outcome).rejects.toMatchObject({ code: 'MANAGER_JOIN_FAILED' });
