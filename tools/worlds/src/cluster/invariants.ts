@@ -34,6 +34,7 @@ export const invariants = {
   revocationNamed: 'adding a revoked node fails, and says why',
   idleStaysIdle: 'one message between idle nodes opens at most one connection',
   noStorm: 'the nodes cause no retry storm',
+  noTimerLeft: 'no timer of a node outlives its stop()',
   noErrors: 'without disk faults or strangers, no error is logged',
   noUnhandledRejection: 'no promise rejection is unhandled',
 } as const;

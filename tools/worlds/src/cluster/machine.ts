@@ -88,6 +88,7 @@ export class Machine {
       if (leaves) await manager.leave().catch(() => undefined);
       await manager.stop();
     }, 90_000);
+    process?.checkTimers();
     this.stoppedAtMs = Math.min(this.stoppedAtMs, this.#world.nowMs);
     this.#world.stop(this.name);
   }
@@ -146,6 +147,7 @@ export class Machine {
 
   #exited(process: NodeProcess, error: string): void {
     if (!process.isAlive || process.isStopping) return;
+    process.checkTimers();
     this.exitError = error;
     process.options.log('error', `the process exits: ${error}`);
     this.#world.stop(this.name);

@@ -67,6 +67,16 @@ const restartWithoutSeeds: Procedure = async ({ deployment }) => {
   }
 };
 
+/** A new machine is stopped while it retries a seed that is down. */
+const stopDuringJoin: Procedure = async (operator) => {
+  const { deployment, prng } = operator;
+  const seed = deployment.add({}, true);
+  const machine = deployment.add({ voters: [], join: [seed.address] }, true);
+  machine.start();
+  await operator.wait(1000 + prng.exponential(1000));
+  await machine.shutDown(false);
+};
+
 export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   failedLogForgotten: {
     name: 'a failed Raft log is announced as no log, so the other nodes bootstrap an empty cluster',
@@ -292,6 +302,12 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     ],
     breaks: [invariants.idleStaysIdle],
     plan: during(['messageAfterRemoval'], listed),
+  },
+  joinOutlivesStop: {
+    name: 'a stopped node retries its join until the timeout, which keeps its process alive',
+    patches: [{ file: 'membership/node-membership.ts', find: 'closed: this.#closed.signal,', replace: '' }],
+    breaks: [invariants.noTimerLeft],
+    plan: during([stopDuringJoin]),
   },
   cutOffSpareReady: {
     name: 'a spare on the minority side stays ready',

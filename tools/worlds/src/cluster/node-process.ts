@@ -8,9 +8,11 @@ import type { NodePorts, World } from '@cluster/sim';
 import { SimulatedPorts, sqliteOn } from '@cluster/sql/internal';
 import type { AppliedEntry, Database } from '@cluster/transactions';
 import { countingCalls } from './api-coverage.ts';
+import { invariants } from './invariants.ts';
 import { ListDatabase } from './list-database.ts';
 import { Process } from './process.ts';
 import { errorText } from './result.ts';
+import { TrackedClock } from './tracked-clock.ts';
 
 export type Manager = ReturnType<typeof simulatedManager>;
 
@@ -54,6 +56,9 @@ export function copyDatabases(from: string, to: string): void {
   if (existsSync(from)) cpSync(from, to, { recursive: true, filter: (path) => !path.endsWith('-shm') });
 }
 
+/** A closed connection waits up to a second for the peer's FIN, so that its last frames arrive. `stop()` must not wait for a dead peer. */
+const socketLinger = /^in (?:\d{1,3}|1000) ms: \(\) ?=> ?stream\d*\.destroy\(\)/;
+
 const processes = new WeakMap<Manager, NodeProcess>();
 
 /** The database that a node's program has given to its manager for a Raft group. */
@@ -73,6 +78,7 @@ export class NodeProcess extends Process<Manager> {
   /** How long the main database needs to take a snapshot. */
   snapshotDelayMs = 0;
   readonly #sqlPorts = new SimulatedPorts(this);
+  readonly #managerClock = new TrackedClock(this.clock, this.world.tracer !== undefined);
 
   constructor(world: World, ports: NodePorts, options: ProcessOptions) {
     super(world, ports);
@@ -87,6 +93,13 @@ export class NodeProcess extends Process<Manager> {
 
   warn(message: string): void {
     this.options.log('warn', message.replaceAll(this.options.directory, ''));
+  }
+
+  /** Call it when the process ends, in a later event than the end of `stop()`: the calls that it rejects cancel their timers first. */
+  checkTimers(): void {
+    if (!this.isAlive || this.started?.state !== 'stopped') return;
+    const pending = this.#managerClock.pending.filter((timer) => !socketLinger.test(timer));
+    if (pending.length > 0) this.world.fail(invariants.noTimerLeft, `${this.name}: ${pending.join('; ')}`);
   }
 
   /** Releases what the process has left open. */
@@ -163,13 +176,19 @@ export class NodeProcess extends Process<Manager> {
     };
     const options = { database, shards, config, writeBackup, inMemory: database === undefined };
     const manager = countingCalls(
-      simulatedManager({ ...ports, name: config.nodeId ?? ports.name, disk, logger }, options),
+      simulatedManager(
+        { ...ports, name: config.nodeId ?? ports.name, clock: this.#managerClock, disk, logger },
+        options,
+      ),
       'manager',
       this.world.counters,
     );
     this.started = manager;
     processes.set(manager, this);
-    await manager.start();
+    await manager.start().catch(async (error: unknown) => {
+      await manager.stop();
+      throw error;
+    });
     // A restarted node also rejoins through its stored peers, even if the seeds are gone.
     const hasRejoined = (): boolean =>
       !this.isNew && manager.getAliveMembers().some(({ id }) => id !== this.name);
@@ -178,6 +197,8 @@ export class NodeProcess extends Process<Manager> {
     this.isServing = true;
     onServing(this);
     while (manager.state !== 'failed') await this.sleep(1000);
-    onExit((await manager.healthCheck()).reasons.join('; '));
+    const { reasons } = await manager.healthCheck();
+    await manager.stop();
+    onExit(reasons.join('; '));
   }
 }
