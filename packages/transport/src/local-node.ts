@@ -55,6 +55,7 @@ export class LocalNode {
   readonly touched = new Set<string>();
   admission: AdmissionPolicy | null = null;
   phase: 'running' | 'draining' | 'closed' = 'running';
+  streamsCreated = 0;
   readonly drain = new Drain();
   readonly #closing = new AbortController();
 

@@ -30,7 +30,7 @@ import type { ByteStream, StreamHandlers } from './peer/byte-stream.ts';
 import type { Call, CallOptions, CallPlan } from './peer/calls.ts';
 import { FormerLoads } from './peer/handler-load.ts';
 import type { PeerLimits } from './wire/messages.ts';
-import { drainingKey, isClient, isDrainingKey, lineOf, peerOf, usualKey } from './peer/lifecycle/identity.ts';
+import { isClient, isDrainingKey, lineOf, peerOf, usualKey } from './peer/lifecycle/identity.ts';
 import type { Attachment, PeerEffect, TransportEffect } from './peer/lifecycle/protocol.ts';
 import {
   connectionIdle,
@@ -46,7 +46,7 @@ import {
 import { isShut } from './peer/lifecycle/state.ts';
 import { type Priority, priorityIndex } from './peer/outgoing.ts';
 import { PeerLinks } from './links.ts';
-import { Peer, type PeerParts } from './peer/peer.ts';
+import { Peer } from './peer/peer.ts';
 import type { NodeStreams, StreamAcceptor } from './peer/streams.ts';
 import type { TransportPorts } from './ports.ts';
 import { type ChannelStatus, channelStatus, type LineEvent, type PeerStatus, peerStatus } from './status.ts';
@@ -101,8 +101,6 @@ export class TransportEngine {
   readonly #whenClosed: (() => void)[] = [];
   /** The drain has closed the last connection. Handlers may still be running. */
   #isDisconnected = false;
-  /** Counts the peers that were created beside a draining predecessor. */
-  #successors = 0;
 
   /** @throws ClusterError `TRANSPORT_CONFIG_INVALID`. */
   constructor(config: TransportConfigInput, ports: TransportPorts) {
@@ -355,16 +353,13 @@ export class TransportEngine {
     const sibling =
       predecessor === undefined ? this.#clients.newest(peerOf(key)) : this.#peers.get(predecessor.key);
     const load = sibling?.load ?? this.#formerLoads.take(loadKeyOf(key));
-    // The streams of the predecessor keep their keys, and the successor numbers its own from the start.
-    const streamScope = predecessor === undefined ? key : drainingKey(key, ++this.#successors);
-    const parts: PeerParts = {
+    const peer = new Peer(key, load, {
       local: this.#local,
       writes: this.#writes,
       streams: this.#streams,
       queued: (which, priority) => this.#bulk.queued(which, priority),
       progressed: (which) => this.#bulk.progressed(which),
-    };
-    const peer = new Peer(key, load, parts, streamScope);
+    });
     this.#peers.set(key, peer);
     this.#clients.add(peer);
     this.#last = peer;

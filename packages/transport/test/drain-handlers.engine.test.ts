@@ -284,6 +284,26 @@ describe('a successor', () => {
     expect(stopping.tookMs).toBeLessThan(200);
   });
 
+  it('keeps its stream when a stream of the previous process is reset late', () => {
+    const world = new EngineWorld();
+    const caller = serve(world, 'caller');
+    const open = () => {
+      const server = serve(world, 'server', 1, { drainTimeoutMs: 0 });
+      server.engine.streams.handle(work, () => ignore);
+      const stream = caller.engine.streams.open('server', work, ignore);
+      world.run(50);
+      return { server, stream };
+    };
+    const old = open();
+    old.server.stop();
+    world.run(50);
+    const next = open();
+    expect(next.stream.id).toBe(old.stream.id);
+    old.stream.reset();
+    world.run(50);
+    expect(next.server.engine.channels()).toMatchObject([{ streamsOpened: 1, streamsClosed: 0 }]);
+  });
+
   it('of a client gets the calls, even if it connected before the process that drains', () => {
     const world = new EngineWorld();
     const node = serve(world, 'node');

@@ -108,8 +108,18 @@ export class ByteStream implements StreamOpening {
   drainReason: ClusterError | null = null;
   #hasActiveHandler = false;
   #isGone = false;
+  readonly #serial: number;
 
-  constructor(peer: string, at: StreamOpening, handlers: StreamHandlers, owner: StreamOwner, nowMs: number) {
+  /** @param serial is unique among the streams of this node. */
+  constructor(
+    peer: string,
+    at: StreamOpening,
+    handlers: StreamHandlers,
+    owner: StreamOwner,
+    nowMs: number,
+    serial: number = 0,
+  ) {
+    this.#serial = serial;
     this.peer = peer;
     this.node = peerOf(peer);
     this.id = at.id;
@@ -122,9 +132,9 @@ export class ByteStream implements StreamOpening {
     this.owner = owner;
   }
 
-  /** The key of its machine in the core. */
+  /** The key of its machine in the core. The ID is not enough, because each session numbers its streams from the start. */
   get key(): string {
-    return `${this.peer} ${this.ours ? 'ours' : 'theirs'} ${this.id}`;
+    return `${this.peer} ${this.ours ? 'ours' : 'theirs'} ${this.id} #${this.#serial}`;
   }
   /** Bytes that the reader has not finished with. */
   get unread(): number {

@@ -108,8 +108,7 @@ export class Peer implements ConnectedPeer {
     payload: empty,
   };
 
-  /** @param streamScope names the peer in the keys of its streams. */
-  constructor(key: string, load: HandlerLoad, parts: PeerParts, streamScope: string = key) {
+  constructor(key: string, load: HandlerLoad, parts: PeerParts) {
     const { local } = parts;
     this.key = key;
     this.#parts = parts;
@@ -125,7 +124,7 @@ export class Peer implements ConnectedPeer {
       flooded: (label, refusal) => this.connection?.flooded(label, refusal),
     });
     this.inbound = new InboundMessages(local, this.session, load);
-    this.streams = new PeerStreams(local, parts.streams, this.session, load, streamScope);
+    this.streams = new PeerStreams(local, parts.streams, this.session, load);
     this.#assembly = new Assembly(local.payloads);
   }
 

@@ -91,17 +91,8 @@ export class PeerStreams implements StreamOwner {
   #mustRepeat = false;
   /** Set once either node has begun to drain. */
   #drainReason: ClusterError | null = null;
-  readonly #scope: string;
 
-  /** @param scope names the peer in the keys of the streams' machines. */
-  constructor(
-    local: LocalNode,
-    node: NodeStreams,
-    session: PeerSession,
-    load: HandlerLoad,
-    scope: string = session.key,
-  ) {
-    this.#scope = scope;
+  constructor(local: LocalNode, node: NodeStreams, session: PeerSession, load: HandlerLoad) {
     this.#local = local;
     this.#node = node;
     this.#session = session;
@@ -482,7 +473,15 @@ export class PeerStreams implements StreamOwner {
   }
 
   #make(at: StreamOpening, handlers: StreamHandlers): ByteStream {
-    const stream = new ByteStream(this.#scope, at, handlers, this, this.#local.clock.nowMs());
+    const local = this.#local;
+    const stream = new ByteStream(
+      this.#session.key,
+      at,
+      handlers,
+      this,
+      local.clock.nowMs(),
+      ++local.streamsCreated,
+    );
     stream.drainReason = this.#drainReason;
     return stream;
   }

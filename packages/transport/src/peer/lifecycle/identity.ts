@@ -109,7 +109,7 @@ export const bulkKey = (key: string): string => bulkPrefix + key;
 export const lineOf = (key: string): Line => (key.startsWith(bulkPrefix) ? 'bulk' : 'control');
 
 /** The key of a draining process of a node, which has left the usual key to its successor. No name contains a tilde. */
-export const drainingKey = (key: string, serial: number): string => `${key}~${serial}`;
+export const drainingKey = (key: string, connection: number): string => `${key}~${connection}`;
 export const isDrainingKey = (key: string): boolean => key.includes('~');
 /** The key that a peer had before it began to drain. */
 export const usualKey = (key: string): string => (isDrainingKey(key) ? key.slice(0, key.indexOf('~')) : key);
