@@ -37,6 +37,17 @@ describe('planted bugs in the transport are found', () => {
     },
     { mutant: transportMutants.grantsTooMuch, last: 5, invariant: 'nobody breaks the protocol' },
     { mutant: transportMutants.confusesAnswers, last: 20, invariant: 'an answer belongs to its question' },
+    { mutant: transportMutants.abandonsHandlers, last: 5, invariant: 'a drain waits for its handlers' },
+    {
+      mutant: transportMutants.hidesItsDrain,
+      last: 10,
+      invariant: 'a successor is reached during the drain',
+    },
+    {
+      mutant: transportMutants.disownsCallsInFlight,
+      last: 10,
+      invariant: 'what is safe to repeat was never done',
+    },
     { mutant: transportMutants.forgetsDeadlines, last: 5, invariant: 'every call ends by its deadline' },
     {
       mutant: transportMutants.spoilsCompressed,

@@ -128,8 +128,17 @@ export class TransportChecker {
       );
   }
 
-  /** Reads a message that a handler got; null if it was never sent. */
-  delivered(node: string, from: string, priority: number, bytes: Uint8Array): Said | null {
+  /**
+   * Reads a message that a handler got; null if it was never sent.
+   * @param generation tells a draining process of the node from its successor. There is no order between their messages.
+   */
+  delivered(
+    node: string,
+    generation: number,
+    from: string,
+    priority: number,
+    bytes: Uint8Array,
+  ): Said | null {
     const said = read(bytes);
     const sent = said === null ? undefined : this.#sent.get(said.id);
     if (said === null || sent === undefined || sent.to !== node || this.#names[said.from] !== from) {
@@ -159,13 +168,13 @@ export class TransportChecker {
         `message ${said.id} in priority ${priority}`,
         linkOf(sent),
       );
-    this.#inOrder(`${sent.sender} ${node} ${priority}`, sent, said);
+    this.#inOrder(`${sent.sender} ${node} ${generation} ${priority}`, sent, said);
     return said;
   }
 
   /**
    * Counts a message until its handler has finished.
-   * @param from the connection on which it came, because each has its own windows.
+   * @param from the connection on which it came and the processes at its ends, because each has its own windows.
    */
   holds(node: string, from: string, priority: number, bytes: number, isCall: boolean): () => void {
     const key = `${node} ${from} ${priority}`;

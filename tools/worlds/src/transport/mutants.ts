@@ -117,6 +117,24 @@ export const confusesAnswers = saying('confuses answers', (prng) => (frame) => {
   return [frame];
 });
 
+/** A drain ends without waiting for its handlers. */
+export const abandonsHandlers: TransportMutant = {
+  name: 'abandons its handlers',
+  config: { drainTimeoutMs: 0 },
+};
+
+/** The peers do not learn of a drain, so they keep calling the old process. */
+export const hidesItsDrain = saying(
+  'hides its drain',
+  () => (frame) => (frame.type === frameTypes.goaway ? [] : [frame]),
+);
+
+/** The last GOAWAY is sent at the start of the drain, although calls in flight are still handled. */
+export const disownsCallsInFlight = saying(
+  'disowns calls in flight',
+  () => (frame) => (frame.type === frameTypes.goaway ? [frame, frame] : [frame]),
+);
+
 /** The timer of the deadlines never fires. */
 export const forgetsDeadlines: TransportMutant = {
   name: 'forgets deadlines',

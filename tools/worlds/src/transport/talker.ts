@@ -28,6 +28,9 @@ export class Talker {
   /** Calls that have not ended. */
   pending = 0;
   refusedPosts = 0;
+  /** Handlers that have started and not finished. */
+  handling = 0;
+  readonly #generation: number;
   readonly streams: StreamTalker;
   readonly #world: World;
   readonly #checker: TransportChecker;
@@ -51,6 +54,8 @@ export class Talker {
       readonly isTalking: () => boolean;
       readonly mayBeSlow: boolean;
       readonly everyMs: number;
+      /** How many processes of this node have started beside a draining one. */
+      readonly generation: number;
     },
   ) {
     this.#world = world;
@@ -60,6 +65,7 @@ export class Talker {
     this.#engine = engine;
     this.#isTalking = choices.isTalking;
     this.#everyMs = choices.everyMs;
+    this.#generation = choices.generation;
     this.#lateMs = choices.mayBeSlow ? slowMs : lateMs;
     this.#prng = Prng.fromSeed(ports.seed, 'talker');
     this.incarnation = ports.incarnation;
@@ -89,7 +95,7 @@ export class Talker {
 
   /** Makes calls whose handlers take this long. @returns how many. */
   askSlowly(to: string, takesMs: number, answered: () => void): number {
-    const options = { type: slowType, answerBytes: takesMs, timeoutMs: 10 * takesMs, answered };
+    const options = { type: slowType, answerBytes: takesMs, timeoutMs: 2000, answered };
     this.#call(to, 'answer', 'Normal', headBytes, options);
     return 1;
   }
@@ -285,9 +291,15 @@ export class Talker {
   ): { readonly id: number; readonly answerBytes: number; readonly finished: () => void } | null {
     const { name } = this.#ports;
     const index = priorities.indexOf(priority);
-    const said = this.#checker.delivered(name, from, index, bytes);
+    const said = this.#checker.delivered(name, this.#generation, from, index, bytes);
     if (said === null) return null;
-    const finished = this.#checker.holds(name, `${from} ${line}`, index, bytes.length, request !== null);
+    const connection = `${from} ${line} ${said.boot} ${this.incarnation}`;
+    const release = this.#checker.holds(name, connection, index, bytes.length, request !== null);
+    this.handling++;
+    const finished = (): void => {
+      this.handling--;
+      release();
+    };
     return { id: said.id, answerBytes: said.answerBytes, finished };
   }
 }

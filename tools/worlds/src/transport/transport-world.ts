@@ -1,9 +1,9 @@
 /**
  * Simulates the transport: several nodes with the whole engine communicate while connections break, stall and stay half
- * open, and processes crash, freeze and leave. Timings are a tenth of the defaults, so that more happens in a run.
+ * open, and processes crash, freeze and leave. Half of those that leave drain beside their successor. Timings are a tenth of the defaults, so that more happens in a run.
  *
  * After all faults have ended, every waiting message must be delivered, every call must succeed, and two nodes must
- * have only the connections that they need. Finally one node leaves while it is working.
+ * have only the connections that they need. Finally one node is replaced while it is working.
  */
 import { type Logger, MetricsRegistry } from '@cluster/core';
 import { nemesis, type NemesisOptions, type NodePorts, type Process, World } from '@cluster/sim';
@@ -29,6 +29,9 @@ const watchedEveryMs = 20;
 const drainMs = 15_000;
 const calmCallMs = 2000;
 const restMs = 1500;
+
+/** The processes of a node are numbered: a restart adds one, and a successor this much. */
+const generationStep = 100;
 
 const nameWithout = 'n3';
 
@@ -101,6 +104,8 @@ const counted = [
   'breakersProbed',
   'renewals',
   'goodbyes',
+  'successors',
+  'successorsReachedInDrain',
   'crashes',
   'restarts',
   'streamsStalled',
@@ -124,6 +129,9 @@ interface Running {
   readonly engine: TransportEngine;
   readonly metrics: MetricsRegistry;
   readonly talker: Talker;
+  /** Those of the simulated machine, which a successor shares. */
+  readonly ports: NodePorts;
+  phase: 'running' | 'draining' | 'closed';
 }
 
 class TransportRun {
@@ -135,6 +143,7 @@ class TransportRun {
   /** Processes may be slow in this run. In all other runs, deadlines must be met to the millisecond. */
   readonly #mayBeSlow: boolean;
   readonly #isWatched: boolean;
+  readonly #generations = new Map<string, number>();
   #talking = true;
 
   constructor(seed: number, { trace, started, nodes, watched }: SeedOptions, mutant: TransportMutant | null) {
@@ -210,7 +219,7 @@ class TransportRun {
     yield* this.#farewell();
   }
 
-  /** A node that leaves must finish the requests that it has received. */
+  /** A node that leaves must finish the requests that it has received, and may call its peers meanwhile. Its successor gets the new ones. */
   *#farewell(): Scenario {
     const leaver = this.#world.prng.pick(this.#names) ?? '';
     let asked = 0;
@@ -220,7 +229,23 @@ class TransportRun {
     }
     yield* pass(50);
     let closed = false;
-    this.#running.get(leaver)?.engine.close(() => (closed = true));
+    const old = this.#running.get(leaver) as Running;
+    this.#drain(old, () => (closed = true));
+    this.#succeed(old);
+    // Until the peers have the GOAWAY.
+    yield* pass(40);
+    for (const [name, { talker }] of this.#running) {
+      if (name === leaver) continue;
+      asked += old.talker.askSlowly(name, 0, () => answered++);
+      asked += talker.askSlowly(leaver, 0, () => answered++);
+    }
+    const others = this.#names.length - 1;
+    const { engine: successor } = this.#running.get(leaver) as Running;
+    yield* this.#demand(
+      'a successor is reached during the drain',
+      config.drainTimeoutMs / 4,
+      () => successor.channels().filter(({ requestsReceived }) => requestsReceived > 0).length === others,
+    );
     yield* this.#demand(
       'who says goodbye finishes what was asked',
       config.drainTimeoutMs + 1000,
@@ -259,7 +284,7 @@ class TransportRun {
     const world = this.#world;
     const states = [...this.#running].map(([name, { engine, talker }]) => {
       const peers = engine.peers().map((one) => JSON.stringify(one));
-      return `${name}: ${talker.pending} pending, ${peers.join(' ')}`;
+      return `${name}: ${talker.pending} pending, ${talker.streams.open} streams, ${peers.join(' ')}`;
     });
     world.fail(what, `not within ${withinMs} ms; ${states.join('; ')}`, this.#stuck());
     yield* pass(0);
@@ -269,19 +294,52 @@ class TransportRun {
     const world = this.#world;
     if (!world.isUp(name) || world.isPaused(name)) return;
     world.counters.add('goodbyes');
-    const { incarnation } = this.#running.get(name)?.talker ?? { incarnation: 0 };
-    this.#running.get(name)?.engine.close(() => {
+    const old = this.#running.get(name);
+    if (old?.phase !== 'running') return;
+    if (world.prng.chance(0.5)) {
+      this.#drain(old, () => undefined);
+      old.ports.clock.setTimer(world.prng.below(60), () => this.#succeed(old));
+      return;
+    }
+    this.#drain(old, () => {
       // After the current event, because a process cannot be stopped from inside its own callback.
       world.after(1, () => {
-        if (this.#running.get(name)?.talker.incarnation !== incarnation) return;
+        if (this.#running.get(name) !== old) return;
         world.stop(name);
         world.after(200, () => world.restart(name));
       });
     });
   }
 
+  #drain(running: Running, done: () => void): void {
+    const { engine, talker, ports } = running;
+    const startMs = ports.clock.nowMs();
+    running.phase = 'draining';
+    engine.close(() => {
+      running.phase = 'closed';
+      // Less one millisecond, for rounding.
+      if (talker.handling > 0 && ports.clock.nowMs() - startMs < config.drainTimeoutMs - 1)
+        this.#world.fail(
+          'a drain waits for its handlers',
+          `${talker.sender} stopped with ${talker.handling} running`,
+          ofNode(ports.name),
+        );
+      done();
+    });
+  }
+
+  /** Starts the next process on the port that a draining one has freed. */
+  #succeed({ ports }: Running): void {
+    this.#world.counters.add('successors');
+    this.#generations.set(ports.name, (this.#generations.get(ports.name) ?? 0) + 1);
+    // A trace has room for one transport per node.
+    this.#boot({ ...ports, seed: ports.seed + 1, tracer: undefined });
+  }
+
   #boot(ports: NodePorts): Process {
-    const { name, host, incarnation } = ports;
+    const { name, host } = ports;
+    const generation = this.#generations.get(name) ?? 0;
+    const incarnation = ports.incarnation + generation * generationStep;
     const world = this.#world;
     this.#count(name);
     this.#checker.gone(name);
@@ -311,15 +369,21 @@ class TransportRun {
         logger: this.#logger(name),
       },
     );
-    const talker = new Talker(world, this.#checker, ports, this.#names, engine, {
-      isTalking: () => this.#talking,
+    const talker = new Talker(world, this.#checker, { ...ports, incarnation }, this.#names, engine, {
+      isTalking: () => this.#talking && running.phase !== 'closed',
+      generation,
       mayBeSlow: this.#mayBeSlow,
       everyMs: this.#isWatched ? watchedEveryMs * this.#names.length : usualEveryMs,
     });
-    this.#running.set(name, { engine, metrics, talker });
+    const running: Running = { engine, metrics, talker, ports, phase: 'running' };
+    this.#running.set(name, running);
     this.#checker.started(name, engine);
     engine.onPeer(({ type, peer, line, reason }) => {
       if (type === 'up' && reason === 'connected') this.#checker.sessionBegan(name, `${peer} ${line}`);
+      if (type === 'up' && running.phase !== 'running')
+        world.fail('a draining process opens no connection', `${name} to ${peer}`, onLink(name, peer));
+      if (type === 'up' && engine.peers().some((one) => one.peer === peer && one.isDraining === true))
+        world.counters.add('successorsReachedInDrain');
       if (type === 'up' && line === 'bulk')
         world.counters.add(reason === 'resumed' ? 'bulkResumed' : 'bulkConnections');
       if (type === 'up') world.counters.add(reason === 'resumed' ? 'sessionsResumed' : 'sessionsBegun');
