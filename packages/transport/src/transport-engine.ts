@@ -267,7 +267,7 @@ export class TransportEngine {
    * @returns a function that stops waiting.
    */
   ready(to: string, done: Done<void>, timeoutMs?: number): () => void {
-    const peer = this.#leastReady(to);
+    const peer = this.#leastReady(to) ?? this.#reachable(this.#keyOf(to, priorityIndex.Normal));
     if (peer !== null) return peer.whenReady(done, timeoutMs);
     done({ ok: false, error: this.#whyUnreachable(to, priorityIndex.Normal) });
     return () => undefined;
@@ -326,7 +326,7 @@ export class TransportEngine {
       peer.streams.draining(transportClosed());
     }
     this.#writes.flush();
-    for (const peer of this.#all()) peer.closeIfDrained();
+    this.#closeIfAllDrained();
   }
 
   // Finding peers.
@@ -358,7 +358,10 @@ export class TransportEngine {
       writes: this.#writes,
       streams: this.#streams,
       queued: (which, priority) => this.#bulk.queued(which, priority),
-      progressed: (which) => this.#bulk.progressed(which),
+      progressed: (which) => {
+        this.#bulk.progressed(which);
+        this.#closeIfAllDrained();
+      },
     });
     this.#peers.set(key, peer);
     this.#clients.add(peer);
@@ -546,6 +549,7 @@ export class TransportEngine {
     if (peer !== undefined && !isIdle) peer.session.refusal = refusal;
     if (!orderlyEnds.has(refusal.code)) this.metrics.connectionErrors.add();
     this.#publish('down', key, refusal.code);
+    this.#closeIfAllDrained();
     // The peer has closed the connection as unused, at the moment when this side began to use it.
     if (isIdle && peer?.session.role === 'node' && peer.isBusy)
       this.#local.dispatch({ type: 'NEEDED', peer: key });
@@ -568,8 +572,18 @@ export class TransportEngine {
     if (running > 0)
       this.#local.log.warn('stopping with unfinished handlers', drainTimedOut, { handlers: running });
     for (const peer of this.#all()) peer.close(transportClosed());
+    this.#closeIfAllDrained();
     for (const peer of this.#all()) peer.closeIfDrained();
     this.#stopIfDrained();
+  }
+
+  /** Ends the grace period early: if all connections close together, no message can start another handler. */
+  #closeIfAllDrained(): void {
+    const { drain } = this.#local;
+    if (!drain.isInGracePeriod || !drain.isIdle) return;
+    for (const peer of this.#peers.values()) if (peer.connection !== null && !peer.isDrained) return;
+    drain.endGracePeriod();
+    for (const peer of this.#all()) peer.closeIfDrained();
   }
 
   #stopIfDrained(): void {

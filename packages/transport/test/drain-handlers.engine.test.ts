@@ -147,6 +147,41 @@ describe('a drain', () => {
     expect([crossing, server.started]).toEqual([['TRANSPORT_PEER_LEFT safe'], [0]]);
   });
 
+  it('keeps its backend connected for a request that crosses its GOAWAY', () => {
+    const world = new EngineWorld();
+    const [shop, orders] = [serve(world, 'shop'), serve(world, 'orders'), serve(world, 'stock', 7)];
+    orders.engine.handle(65, (bytes, _context, answer) =>
+      orders.engine.call('stock', work, bytes, {}, answer),
+    );
+    call(orders, 'stock');
+    world.run(1000);
+    let stopping: { tookMs?: number } = {};
+    const seen: (number | string)[] = [];
+    // No handler is running at the stop, and the first response is not acknowledged yet.
+    shop.engine.call('orders', work, number(0), {}, () => {
+      shop.engine.call('orders', 65, number(0), {}, (outcome) => {
+        seen.push(outcome.ok ? toNumber(outcome.value) : outcome.error.message);
+      });
+      stopping = orders.stop();
+    });
+    world.run(1000);
+    expect(seen).toEqual([7]);
+    expect(stopping.tookMs).toBeLessThan(100);
+    expect(orders.timers.size).toBe(0);
+  });
+
+  it('keeps idle connections only briefly for a peer that does not finish', () => {
+    const world = new EngineWorld();
+    const [server, idle, reader] = [serve(world, 'server'), serve(world, 'idle'), serve(world, 'reader')];
+    server.engine.streams.handle(work, () => ignore);
+    reader.engine.streams.open('server', work, ignore);
+    call(idle, 'server');
+    world.run(100);
+    const stopping = server.stop();
+    world.run(600);
+    expect([eventsOf(idle), stopping]).toEqual([['up connected', 'down TRANSPORT_PEER_LEFT'], {}]);
+  });
+
   it('gets no calls that flow control has held back', () => {
     const world = new EngineWorld();
     const [caller, server] = [
@@ -213,6 +248,30 @@ describe('a successor', () => {
     expect(caller.engine.post('server', work, number(2))).toBe(true);
     world.run(50);
     expect(next.started).toEqual([2]);
+  });
+
+  it('is awaited by ready(), which fails if none listens', () => {
+    const { world, caller } = restarting();
+    const seen: (boolean | string)[] = [];
+    const postWhenReady = (): void => {
+      caller.engine.ready('server', (outcome) => {
+        seen.push(outcome.ok ? caller.engine.post('server', work, number(1)) : outcome.error.code);
+      });
+      world.run(200);
+    };
+    postWhenReady();
+    const next = serve(world, 'server', 2);
+    postWhenReady();
+    expect([seen, next.started]).toEqual([['TRANSPORT_PEER_LEFT', true], [1]]);
+  });
+
+  it('that does not listen yet fails a stream as safe to retry', () => {
+    const { world, caller } = restarting();
+    const seen: string[] = [];
+    const onReset: StreamHandlers['onReset'] = ({ code, retry }) => void seen.push(`${code} ${retry}`);
+    caller.engine.streams.open('server', work, { ...ignore, onReset }).write(number(1));
+    world.run(50);
+    expect(seen).toEqual(['TRANSPORT_PEER_LEFT safe']);
   });
 
   it('may dial in, and both processes call the peer', () => {

@@ -174,7 +174,10 @@ export class Peer implements ConnectedPeer {
 
   /** Calls `done` when little waits for the peer. @param timeoutMs default: none. @returns a function that stops waiting. */
   whenReady(done: Done<void>, timeoutMs?: number): () => void {
-    if (this.session.isReady && this.connection?.isScheduled !== true) done({ ok: true, value: undefined });
+    // Posts are refused until the successor of a draining process is connected.
+    const isRefusing = this.connection === null && this.#local.core.awaitsSuccessor(this.session.peer);
+    if (this.session.isReady && this.connection?.isScheduled !== true && !isRefusing)
+      done({ ok: true, value: undefined });
     else if (this.#waiting.size >= this.#local.config.callsMax)
       done({ ok: false, error: this.session.backpressure() });
     else return this.#addWaiting(done, timeoutMs);
@@ -218,7 +221,8 @@ export class Peer implements ConnectedPeer {
   /** While the transport closes: ends the connection when no handler may need it, and neither side waits for anything any more. */
   closeIfDrained(): void {
     const { phase, drain } = this.#local;
-    if (phase === 'draining' && drain.isIdle && this.connection !== null && this.isDrained)
+    if (phase !== 'draining' || !drain.isIdle || drain.isInGracePeriod) return;
+    if (this.connection !== null && this.isDrained)
       this.#local.dispatch({ type: 'DRAINED', connection: this.connection.id });
   }
 

@@ -6,7 +6,7 @@
  * they are acknowledged, so that their number is bounded.
  */
 import type { ActionOf, ClusterError } from '@cluster/core';
-import { reasonLabel, streamReset, tooManyStreams } from '../errors.ts';
+import { reasonLabel, refusalError, streamReset, tooManyStreams } from '../errors.ts';
 import type { Handlers } from '../handlers.ts';
 import type { LocalNode } from '../local-node.ts';
 import { flagBits, frameTypes, type FrameType, type IncomingFrame } from '../wire/frame.ts';
@@ -283,10 +283,15 @@ export class PeerStreams implements StreamOwner {
       case 'tellEnd':
         stream.notify((handlers) => handlers.onEnd());
         return;
-      case 'tellReset':
+      case 'tellReset': {
+        const { refusal } = action.params;
+        const { node, peerReset } = stream;
+        // A draining peer has not accepted the stream, or no successor listens yet. So it is safe to retry.
+        const isUnaccepted = !peerReset && refusal.code === peerLeft.code;
         this.broken++;
-        stream.lost(streamReset(stream.node, action.params.refusal, stream.peerReset));
+        stream.lost(isUnaccepted ? refusalError(node, refusal) : streamReset(node, refusal, peerReset));
         return;
+      }
       case 'release':
         this.#node.open.delete(stream.key);
         this.#local.metrics.streamsOpen.set(this.#node.open.size);
