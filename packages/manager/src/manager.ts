@@ -875,7 +875,7 @@ export class PortableManager implements AsyncDisposable {
   /**
    * Leaves gracefully: migrates this node's sessions, gives lock holders 5 s to release,
    * transfers leadership, finishes the calls in flight and announces
-   * the leave. Later calls are rejected. Call `stop()` afterwards, also after an error. Takes at most
+   * the leave. Later calls are rejected, except queries and messages while a message handler runs. Call `stop()` afterwards, also after an error. Takes at most
    * `leaveTimeoutMs`.
    *
    * With `leaveQuorumWaitMs`, a voter first waits until the other voters form a quorum without it; meanwhile it keeps serving
@@ -886,14 +886,15 @@ export class PortableManager implements AsyncDisposable {
   async leave(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     calls.check('leave', {}, options);
     const leave = (): Promise<void> => this.#lifecycle.leave();
-    return this.#lifecycle.isOpen
-      ? this.#runtime.running('leave').departure.leave(options.signal, leave)
-      : leave();
+    return this.#isRunning ? this.#runtime.running('leave').departure.leave(options.signal, leave) : leave();
   }
 
   /**
    * Closes the node. It is idempotent and allowed in any state. Without a prior `leave()`, the other nodes treat this
    * one as failed.
+   *
+   * It first refuses new messages for the handlers of `onMessage`, and waits up to `messaging.drainTimeoutMs` for the running ones,
+   * which may still make calls. So a handler that calls `stop()` must not await it. Closing then takes at most `stopTimeoutMs`.
    */
   stop(): Promise<void> {
     return this.#lifecycle.stop();
@@ -901,7 +902,7 @@ export class PortableManager implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     try {
-      if (this.#lifecycle.isOpen) await this.leave();
+      if (this.#isRunning) await this.leave();
     } finally {
       await this.stop();
     }
@@ -910,6 +911,10 @@ export class PortableManager implements AsyncDisposable {
   /** @throws ClusterError `MANAGER_NOT_RUNNING`, `MANAGER_LEFT`, `MANAGER_STOPPED`, `MANAGER_FAILED` @internal */
   protected assertOpen(what: string): void {
     this.#lifecycle.assertOpen(what);
+  }
+
+  get #isRunning(): boolean {
+    return this.#lifecycle.isOpen && this.state !== 'stopping';
   }
 
   /** Runs a call in a client span, if `tracing` is configured. */

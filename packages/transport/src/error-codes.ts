@@ -45,6 +45,7 @@ export const transportErrors = {
   TRANSPORT_PEER_LEFT: 'The peer is shutting down or has shut down.',
   TRANSPORT_PEER_SILENT: 'The peer did not answer a keepalive ping.',
   TRANSPORT_PEER_STARTING: 'The peer is still starting, and did not handle the message. Retry later.',
+  TRANSPORT_PEER_STOPPING: 'The peer is stopping, and did not handle the message. Retry on another node.',
   TRANSPORT_PEER_UNKNOWN: 'No address is known for the peer.',
   TRANSPORT_PEER_UNREACHABLE: 'The peer cannot be reached.',
   TRANSPORT_PORT_IN_USE: 'The listen address is already in use.',

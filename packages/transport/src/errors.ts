@@ -244,6 +244,11 @@ export class RemoteHandlerError extends ClusterError {
       advice: 'See the code of the remote error.',
       retry: 'unsafe',
       stateChanged: true,
+      ...(code === 'TRANSPORT_PEER_STOPPING' && {
+        advice: 'Retry on another node.',
+        retry: 'safe',
+        stateChanged: false,
+      }),
       ...more,
     });
     this.remoteCode = code;

@@ -83,6 +83,7 @@ export interface Unhandled {
 const unhandled = (code: string): Unhandled => ({ handler: null, code, label: reasonLabel(code) });
 const unknownType = unhandled('TRANSPORT_UNKNOWN_TYPE');
 const starting = unhandled('TRANSPORT_PEER_STARTING');
+const stopping = unhandled('TRANSPORT_PEER_STOPPING');
 const notAuthorized = unhandled('TRANSPORT_NOT_AUTHORIZED');
 const rateLimited = unhandled('TRANSPORT_RATE_LIMITED');
 export const overloaded = unhandled('TRANSPORT_OVERLOADED');
@@ -90,6 +91,8 @@ export const overloaded = unhandled('TRANSPORT_OVERLOADED');
 export class Handlers<H> {
   /** More handlers are still to be registered. */
   isStarting = false;
+  /** The types that are no longer handled, because the owner of the transport is stopping. */
+  isRefused: ((typeId: number) => boolean) | null = null;
   readonly #byType = new Map<number, Registration<H>>();
   readonly #bucketsMax: number;
   readonly #logger: Logger | undefined;
@@ -129,6 +132,7 @@ export class Handlers<H> {
     const found = this.#byType.get(typeId);
     if (found === undefined) return this.isStarting ? starting : unknownType;
     if (!found.isAllowed[role]) return notAuthorized;
+    if (this.isRefused?.(typeId) === true) return stopping;
     return found.limit === null || found.limit.take(node, nowMs) ? found : rateLimited;
   }
 }

@@ -150,6 +150,11 @@ export class TransportEngine {
     this.#local.handlers.isStarting = isStarting;
   }
 
+  /** Rejects these message types with `TRANSPORT_PEER_STOPPING` from now on, also one-way messages, while the others continue. @internal */
+  refuse(isRefused: (typeId: number) => boolean): void {
+    this.#local.handlers.isRefused = isRefused;
+  }
+
   start(done: Done<Address | null>): void {
     if (this.config.bind === null) done({ ok: true, value: null });
     else

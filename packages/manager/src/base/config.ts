@@ -341,7 +341,11 @@ export const managerConfigSchema = z
             },
           ),
         ),
-      stopTimeoutMs: milliseconds(100, 60_000, 5_000).meta(meta('Timeout of stop().', { unit: 'ms' })),
+      stopTimeoutMs: milliseconds(100, 60_000, 5_000).meta(
+        meta('How long stop() may take to close the node, after it has drained the message handlers.', {
+          unit: 'ms',
+        }),
+      ),
       queryTimeoutMs: milliseconds(1, 3_600_000, 10_000).meta(
         meta('Default timeout of query(), propose() and read().', { unit: 'ms' }),
       ),

@@ -101,7 +101,7 @@ export type ManagerConfigInput = {
   spareMs?: ManagerConfigInputValues['spareMs'];
   /** The longest event loop stall that a node survives without losing its locks, sessions or leadership. The node lease TTL and the timeouts of Raft, gossip, the transport and queries follow from it, unless they are set. Default: 0. Use the same value on every node. Failover after a real crash takes up to seven times this much longer. 0 to 30000 ms. */
   stallToleranceMs?: ManagerConfigInputValues['stallToleranceMs'];
-  /** Timeout of stop(). Default `5000` ms, 100 to 60000. */
+  /** How long stop() may take to close the node, after it has drained the message handlers. Default `5000` ms, 100 to 60000. */
   stopTimeoutMs?: ManagerConfigInputValues['stopTimeoutMs'];
   /** Default timeout of query(), propose() and read(). Default `10000` ms, 1 to 3600000. */
   queryTimeoutMs?: ManagerConfigInputValues['queryTimeoutMs'];

@@ -29,6 +29,7 @@ export interface NodeComponents extends Required<
     | 'catalogue'
     | 'datacenterOf'
     | 'foundingProblem'
+    | 'markDraining'
     | 'markStarted'
     | 'messenger'
     | 'namesakes'
@@ -219,6 +220,7 @@ export const completeComponents = (given: Components): NodeComponents => ({
     given.raftChannel?.(groupId) ??
     unsupported('MANAGER_INTERNAL', 'The transport of this manager has no Raft channels.')(),
   serveBackups: (take) => given.serveBackups?.(take),
+  markDraining: () => given.markDraining?.(),
   markStarted: () => given.markStarted?.(),
   release: async () => given.release?.(),
 });

@@ -61,7 +61,7 @@ export function attachDatabases(
     wroteElsewhere: () => runtime.own.of(group).transactionEnded(),
     onBug: (error) => runtime.lifecycle.componentFailed(asClusterError(error)),
     controlStore: () =>
-      ended.has(runtime.lifecycle.state)
+      ended.has(runtime.lifecycle.state) && !runtime.lifecycle.acceptsCalls
         ? null
         : (runtime.node?.components.coordination?.coordination.controlStore ?? null),
     hasReplica: () => (runtime.node?.replicas.serving(group) ?? null) !== null,

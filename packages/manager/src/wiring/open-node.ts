@@ -471,6 +471,11 @@ async function openNode(
     catalogue,
     foundingProblem: () => catalogue.problem ?? catalogue.placementProblem ?? foundings.problem,
     serveBackups: (take) => void (takeBackup = take),
+    // The process that connects last wins, so this one would displace a successor at a node that it has not met.
+    markDraining: () => {
+      const met = new Set(directory.nodes.filter((id) => plain.isConnected(id)));
+      directory.isDialable = (id) => met.has(id);
+    },
     markStarted: () => void (engineOf(transport).isStarting = false),
   };
 }

@@ -128,6 +128,7 @@ export class Runtime {
   #deletions: Deletions | null = null;
   #isQuiescenceDisabled = false;
   #hasLostName = false;
+  #reportedState: LifecycleState = 'created';
   #closing: Promise<void> | null = null;
 
   constructor(environment: Environment) {
@@ -146,6 +147,8 @@ export class Runtime {
         (this.#search?.problem != null && retry === 'useless' && fault !== 'bug'),
       leaveTimeoutMs: config.leaveTimeoutMs,
       stopTimeoutMs: config.stopTimeoutMs,
+      hasRunningHandlers: () => this.dispatcher.drain.isBusy,
+      drainTimeoutMs: () => this.#components?.messenger.drainTimeoutMs ?? 0,
       work: {
         open: (signal) => this.#open(signal),
         join: async () => {
@@ -156,6 +159,11 @@ export class Runtime {
           return answered;
         },
         leave: () => this.#started().departure.drain(),
+        drain: () => {
+          this.#components?.markDraining();
+          return this.dispatcher.drain.idle();
+        },
+        abandonHandlers: () => this.dispatcher.drain.abandon(),
         close: () => this.#close(),
       },
       onState: (state) => this.#stateChanged(state),
@@ -268,13 +276,15 @@ export class Runtime {
   }
 
   #stateChanged(state: LifecycleState): void {
-    if (!this.lifecycle.isOpen) {
-      if (this.node !== null) this.events.resign(this.node.replicas.mainLog);
-      if (state !== 'starting') {
-        this.#search?.stop();
-        this.node?.members.stopJoining();
-      }
+    if (!this.lifecycle.isOpen && this.node !== null) this.events.resign(this.node.replicas.mainLog);
+    if (state !== 'starting' && !state.startsWith('running')) {
+      this.#search?.stop();
+      this.node?.members.stopJoining();
     }
+    // The transport closes last. Until then it must not acknowledge a message whose handler could no longer work.
+    if (state === 'stopping' || state === 'failed') this.dispatcher.refuseApplicationMessages();
+    if (state === this.#reportedState) return;
+    this.#reportedState = state;
     this.events.publish({ type: 'LifecycleChanged', state });
     if (state === 'stopped') this.events.hub.close();
   }
@@ -313,7 +323,7 @@ export class Runtime {
     const [context, guard, events] = [this.#context, this.#guard, this.events.hub];
     const isOpen = (): boolean => lifecycle.isOpen;
     const onBug = (error: unknown): void => lifecycle.componentFailed(asClusterError(error));
-    dispatcher.bind(messenger, components.paths.beginCall);
+    dispatcher.bind(messenger, components.paths.beginCall, context.nodeId);
 
     const members = new NodeMembership({
       context,

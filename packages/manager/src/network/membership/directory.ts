@@ -23,6 +23,8 @@ export class MemberDirectory {
   readonly #atOther = new Set<string>();
   /** Finds a member whose event has not been delivered yet, as just after a join. */
   member: (nodeId: string) => MemberView | undefined = () => undefined;
+  /** False hides the address of a node. */
+  isDialable: (nodeId: string) => boolean = () => true;
   /** Provides relays to nodes; null: relays are off. */
   relays: {
     to(nodeId: string): Relay | undefined;
@@ -56,6 +58,7 @@ export class MemberDirectory {
   readonly datacenterOf = (nodeId: string): string => this.#datacenters.get(nodeId) ?? '';
 
   lookup(nodeId: string): Place | undefined {
+    if (!this.isDialable(nodeId)) return undefined;
     const member = this.#learned.has(nodeId) ? undefined : this.member(nodeId);
     if (member !== undefined) this.learnAll([member]);
     const address = this.#addressOf(nodeId);

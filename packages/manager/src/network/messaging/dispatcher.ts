@@ -1,11 +1,12 @@
 /** Typed messages over the transport: registers their handlers, and sends them. */
-import type { CallOptions, Clock, ClusterError, Done, Outcome } from '@cluster/core';
+import { type CallOptions, type Clock, ClusterError, type Done, type Outcome } from '@cluster/core';
 import { complete, failureOf, isPromise } from '@cluster/core/support';
 import type { ShardKey } from '@cluster/transactions';
 import type { BeginCall, ByteResponder, DirectMessenger, MessengerComponent, PeerContext } from './ports.ts';
 import { asClusterError, managerError, resultUndeliverable } from '../../base/errors.ts';
 import type { Priority } from '../../base/types.ts';
 import type { MessageCodec } from './codec.ts';
+import { HandlerDrain } from './handler-drain.ts';
 import { InFlightCalls } from './in-flight-calls.ts';
 import { withoutId } from './query-envelope.ts';
 import { handshakesMs } from '../../base/cluster-size.ts';
@@ -105,10 +106,21 @@ const sendBytes = (
 const sendFor = (done: Done<Uint8Array | void>, ...sent: Parameters<typeof sendBytes>): void =>
   void complete(() => sendBytes(...sent), done);
 
+/** Uses the transport's code, so that a sender sees no difference. */
+const stopping = (): ClusterError =>
+  new ClusterError({
+    code: 'TRANSPORT_PEER_STOPPING',
+    fault: 'environment',
+    message: 'The node is stopping, and did not handle the message.',
+    advice: 'Retry on another node.',
+    retry: 'safe',
+  });
+
 /** The options of a call that was given none. */
 export const noOptions: SendMessageOptions = {};
 
 export class Dispatcher {
+  readonly drain = new HandlerDrain();
   readonly #codec: MessageCodec;
   readonly #clock: Clock;
   readonly #onRefused: () => void;
@@ -121,6 +133,8 @@ export class Dispatcher {
   #beginCall: BeginCall | undefined;
   readonly #inFlight: InFlightCalls;
   readonly #serve: Serve;
+  #nodeId: string | undefined;
+  #isRefusing = false;
 
   /**
    * @param onRefused called when a peer's bytes are not a valid message.
@@ -169,8 +183,10 @@ export class Dispatcher {
   /**
    * Registers every kind; a client's certificate allows only the client kinds.
    * @param beginCall called for every call. It returns a function that records whether the peer succeeded.
+   * @param nodeId of this node.
    */
-  bind(messenger: MessengerComponent, beginCall?: BeginCall): void {
+  bind(messenger: MessengerComponent, beginCall?: BeginCall, nodeId?: string): void {
+    this.#nodeId = nodeId;
     this.#messenger = messenger;
     this.#silence = new Silence(this.#clock, messenger);
     this.#beginCall = beginCall;
@@ -190,6 +206,15 @@ export class Dispatcher {
         options,
       );
     }
+  }
+
+  /** From now on, no message from another process reaches a handler of the application. The built-in handlers continue. */
+  refuseApplicationMessages(): void {
+    this.#isRefusing = true;
+    this.#messenger?.refuse?.((typeId) => {
+      const kind = kindsById.get(typeId);
+      return kind !== undefined && (kind === 'Custom' || this.#handlers.has(kind));
+    });
   }
 
   /** Resolves to what the remote handler returned, if anything. @param isCounted the node finishes this call before it leaves. */
@@ -218,6 +243,11 @@ export class Dispatcher {
         );
         if (direct === undefined) sendFor(done, messenger, to, typeId, bytes, options);
         else direct.request(to, typeId, bytes, options, done);
+        if (options.ack === 'received' && to === this.#nodeId) {
+          // The message is acknowledged already, and its handler starts in the microtask before this one.
+          this.drain.calling();
+          void Promise.resolve().then(() => this.drain.returned());
+        }
       } catch (error) {
         onRejected?.(error);
         throw error;
@@ -314,22 +344,36 @@ export class Dispatcher {
     }
   }
 
-  #handle(message: ClusterMessage, context: PeerContext, client?: string): Answer {
+  /** The application's handler of a message. */
+  #ownHandler(message: ClusterMessage): AnyHandler | undefined {
+    return (
+      (message.kind === 'Custom' ? this.#topics.get(message.topic) : undefined) ??
+      this.#handlers.get(message.kind)
+    );
+  }
+
+  #handle(
+    message: ClusterMessage,
+    context: PeerContext,
+    own: AnyHandler | undefined,
+    client?: string,
+  ): Answer {
     const { kind } = message;
-    const topic = message.kind === 'Custom' ? message.topic : undefined;
-    const own = (topic === undefined ? undefined : this.#topics.get(topic)) ?? this.#handlers.get(kind);
     const handler = own ?? this.#builtIn.get(kind);
     if (handler === undefined) {
-      const subject = topic === undefined ? kind : `${kind} with topic ${JSON.stringify(topic)}`;
+      const subject = kind === 'Custom' ? `${kind} with topic ${JSON.stringify(message.topic)}` : kind;
       throw managerError('MANAGER_NO_HANDLER', `This node has no handler for ${subject}.`);
     }
-    return this.#serve(
-      message,
-      context,
-      () => handler(message, context.from, context),
-      own === undefined,
-      client,
-    );
+    const handle = (): Answer => handler(message, context.from, context);
+    if (own === undefined) return this.#serve(message, context, handle, true, client);
+    // A query may have come in a control message, or have waited for its turn. A one-way message is acknowledged, so it must run.
+    if (this.#isRefusing && context.request != null) throw stopping();
+    this.drain.calling();
+    try {
+      return this.#serve(message, context, handle, false, client);
+    } finally {
+      this.drain.returned();
+    }
   }
 
   /** As `receive`, without a second promise. */
@@ -342,10 +386,13 @@ export class Dispatcher {
       }
     };
     direct.handle(messageTypeIds[kind], (bytes, context, reply) => {
-      const answer = this.#handle(this.#decode(kind, bytes), context);
+      const request = this.#decode(kind, bytes);
+      const answer = this.#handle(request, context, this.#ownHandler(request));
       if (!isPromise(answer)) return reply(outcomeOf(answer));
       const end = this.#inFlight.begin();
-      answer.then(
+      this.drain.follow(
+        answer,
+        context,
         (message) => {
           end();
           return reply(outcomeOf(message));
@@ -373,11 +420,16 @@ export class Dispatcher {
   ): ReturnType<ByteResponder> {
     const request = this.#decode(kind, bytes, codec);
     const mayBeWrite = 'session' in request && request.session !== null;
-    const answer = instead === undefined ? this.#handle(request, context, client) : instead(request);
+    const own = instead === undefined ? this.#ownHandler(request) : undefined;
+    const answer = instead === undefined ? this.#handle(request, context, own, client) : instead(request);
     if (!isPromise(answer)) return this.#respond(answer, false, mayBeWrite);
     // A change feed reader long-polls, and can resume on another node.
     const end = kind === 'ReplicationLog' ? undefined : this.#inFlight.begin();
-    return answer.then(
+    const followed: typeof answer =
+      own === undefined
+        ? answer
+        : new Promise((resolve, reject) => this.drain.follow(answer, context, resolve, reject));
+    return followed.then(
       (message) => {
         end?.();
         return this.#respond(message, false, mayBeWrite);

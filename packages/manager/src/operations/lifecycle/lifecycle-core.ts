@@ -20,6 +20,8 @@ export type LifecycleEffect =
   | { readonly type: 'openComponents' }
   | { readonly type: 'contactSeeds' }
   | { readonly type: 'announceLeave' }
+  | { readonly type: 'drainHandlers' }
+  | { readonly type: 'abandonHandlers' }
   | { readonly type: 'closeComponents' }
   | { readonly type: 'setGate'; readonly open: boolean }
   | { readonly type: 'refuse'; readonly command: Command; readonly state: string }
@@ -45,9 +47,14 @@ export class LifecycleCore implements ProtocolCore<LifecycleEvent, LifecycleEffe
             return out.emit({ type: 'setGate', open: false });
           case 'refuse':
             return out.emit({ type: 'refuse', command: action.params.command, state: this.#machine.state });
+          case 'noteDrainTimeout':
+            // The stepper has applied it.
+            return;
           case 'openComponents':
           case 'contactSeeds':
           case 'announceLeave':
+          case 'drainHandlers':
+          case 'abandonHandlers':
           case 'closeComponents':
             return out.emit({ type: action.type });
         }

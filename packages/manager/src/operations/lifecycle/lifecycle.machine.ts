@@ -5,7 +5,7 @@
  */
 import { effect } from '@cluster/core';
 import { failures } from '@cluster/core/support';
-import { setup } from 'xstate';
+import { assign, setup } from 'xstate';
 
 export type Command = 'start' | 'join' | 'leave' | 'stop';
 
@@ -20,7 +20,9 @@ export type LifecycleEvent =
   | { readonly type: 'MEMBER_SEEN' }
   | { readonly type: 'LEAVE' }
   | { readonly type: 'LEFT' }
-  | { readonly type: 'STOP' }
+  /** `drainMs`: how long to wait for the application's message handlers. Absent if none is running. */
+  | { readonly type: 'STOP'; readonly drainMs?: number }
+  | { readonly type: 'DRAINED' }
   | { readonly type: 'CLOSED' }
   | Failed<'OPEN_FAILED'>
   | Failed<'JOIN_FAILED'>
@@ -31,14 +33,25 @@ export interface LifecycleInput {
   readonly stopTimeoutMs: number;
 }
 
+const stopAfterLeave = [
+  { guard: 'handlersAreRunning', target: 'draining', actions: 'noteDrainTimeout' },
+  'stopping',
+] as const;
+
 /** From `create()` to `stop()`. */
 export const lifecycleMachine = setup({
   types: {
-    context: {} as LifecycleInput,
+    context: {} as LifecycleInput & { readonly drainMs?: number },
     input: {} as LifecycleInput,
     events: {} as LifecycleEvent,
   },
+  guards: {
+    handlersAreRunning: ({ event }) => event.type === 'STOP' && event.drainMs !== undefined,
+  },
   actions: {
+    noteDrainTimeout: assign({ drainMs: ({ event }) => (event.type === 'STOP' ? (event.drainMs ?? 0) : 0) }),
+    drainHandlers: effect(),
+    abandonHandlers: effect(),
     openComponents: effect(),
     contactSeeds: effect(),
     announceLeave: effect(),
@@ -49,6 +62,7 @@ export const lifecycleMachine = setup({
   },
   delays: {
     leaveTimeout: ({ context }) => context.leaveTimeoutMs,
+    drainTimeout: ({ context }) => context.drainMs ?? 0,
     stopTimeout: ({ context }) => context.stopTimeoutMs,
   },
 }).createMachine({
@@ -85,6 +99,14 @@ export const lifecycleMachine = setup({
       },
     },
     {
+      what: 'drain timed out',
+      code: 'MANAGER_STOPPED',
+      warns: true,
+      on: {
+        'after drainTimeout': 'a message handler did not finish within messaging.drainTimeoutMs',
+      },
+    },
+    {
       what: 'stop timed out',
       code: 'MANAGER_STOPPED',
       warns: true,
@@ -116,7 +138,14 @@ export const lifecycleMachine = setup({
       entry: 'openGate',
       exit: 'closeGate',
       initial: 'alone',
-      on: { LEAVE: 'leaving', STOP: 'stopping', COMPONENT_FAILED: 'failed' },
+      on: {
+        LEAVE: 'leaving',
+        STOP: [
+          { guard: 'handlersAreRunning', target: 'draining', actions: ['noteDrainTimeout', 'openGate'] },
+          'stopping',
+        ],
+        COMPONENT_FAILED: 'failed',
+      },
       states: {
         alone: {
           description: 'Knows no other member.',
@@ -142,11 +171,19 @@ export const lifecycleMachine = setup({
       description: 'Draining, and announcing the leave before any component closes.',
       entry: 'announceLeave',
       after: { leaveTimeout: 'left' },
-      on: { LEFT: 'left', STOP: 'stopping' },
+      on: { LEFT: 'left', STOP: stopAfterLeave },
     },
     left: {
       description: 'No longer a member; sockets stay open so that the last messages are delivered.',
-      on: { STOP: 'stopping' },
+      on: { STOP: stopAfterLeave },
+    },
+    draining: {
+      description:
+        'Refusing new application messages, and waiting for their running handlers, which may still make calls. The API reports `stopping`.',
+      entry: 'drainHandlers',
+      exit: 'closeGate',
+      after: { drainTimeout: { target: 'stopping', actions: 'abandonHandlers' } },
+      on: { DRAINED: 'stopping', COMPONENT_FAILED: 'stopping' },
     },
     stopping: {
       description: 'Closing every component in the reverse order of opening.',

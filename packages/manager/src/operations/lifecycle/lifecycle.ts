@@ -20,10 +20,29 @@ const refusals: Readonly<Record<LifecycleState, ManagerErrorCode>> = {
   failed: 'MANAGER_FAILED',
 };
 
+/** The calls that a message handler may make although the node has left. The others need its node lease or its membership. */
+const handlerCalls: ReadonlySet<string> = new Set([
+  'barrier',
+  'broadcastMessage',
+  'getClusterMembers',
+  'metadata',
+  'openSession',
+  'propose',
+  'query',
+  'read',
+  'rows',
+  'sendMessage',
+  'shardOf',
+  'shards',
+]);
+
 export interface LifecycleWork {
   open(signal: AbortSignal): Promise<void>;
   join(): Promise<number>;
   leave(): Promise<void>;
+  /** Resolves when no message handler of the application is running. */
+  drain(): Promise<void>;
+  abandonHandlers(): void;
   close(): Promise<void>;
 }
 
@@ -36,9 +55,16 @@ export interface LifecycleOptions {
   readonly logger?: Logger;
   /** Whether another part of the node logs this failure. */
   readonly isLogged?: (error: ClusterError) => boolean;
+  readonly hasRunningHandlers: () => boolean;
+  readonly drainTimeoutMs: () => number;
   readonly work: LifecycleWork;
+  /** Called twice with `stopping` if handlers are drained: before and after the gate closes. */
   readonly onState: (state: LifecycleState) => void;
 }
+
+/** The released states have no `draining`. */
+const publicState = (state: string): LifecycleState =>
+  state === 'draining' ? 'stopping' : (state as LifecycleState);
 
 interface Waiter {
   resolve(value: unknown): void;
@@ -74,6 +100,7 @@ export class Lifecycle {
         JOINED: ['contactSeeds'],
         JOIN_FAILED: ['contactSeeds'],
         LEFT: ['announceLeave'],
+        DRAINED: ['drainHandlers'],
         CLOSED: ['closeComponents'],
       },
       core: this.#core,
@@ -93,7 +120,7 @@ export class Lifecycle {
   }
 
   get state(): LifecycleState {
-    return this.#core.state as LifecycleState;
+    return publicState(this.#core.state);
   }
 
   /** Why it failed; null otherwise. */
@@ -101,33 +128,45 @@ export class Lifecycle {
     return this.#failure;
   }
 
-  /** Whether this node is running, and is not about to leave. */
+  /** Whether this node is running, and is not about to leave. It stays open while `stop()` drains the message handlers. */
   get isOpen(): boolean {
     return this.#open;
   }
 
+  get acceptsCalls(): boolean {
+    return this.#open || this.#isHandingOver;
+  }
+
   /** @throws ClusterError `MANAGER_NOT_RUNNING`, `MANAGER_LEFT`, `MANAGER_STOPPED` or `MANAGER_FAILED` */
   assertOpen(what: string): void {
-    if (!this.#open && !this.#isHandingOver) throw this.#refusal(what);
+    if (!this.acceptsCalls && !this.#mayBeFromHandler(what)) throw this.#refusal(what);
+  }
+
+  /** A node that has left accepts messages until it stops, and an acknowledged one must not be lost because its handler cannot write. */
+  #mayBeFromHandler(what: string): boolean {
+    const { state } = this.#core;
+    const hasLeft = state === 'leaving' || state === 'left' || state === 'draining';
+    return hasLeft && !this.#broken && handlerCalls.has(what) && this.#options.hasRunningHandlers();
   }
 
   start(): Promise<void> {
-    return this.#command('start', 'START') as Promise<void>;
+    return this.#command('start', { type: 'START' }) as Promise<void>;
   }
 
   join(): Promise<number> {
-    return this.#command('join', 'JOIN') as Promise<number>;
+    return this.#command('join', { type: 'JOIN' }) as Promise<number>;
   }
 
   async leave(): Promise<void> {
     // A failed node has nothing to announce.
     if (this.state === 'failed') return;
-    await this.#command('leave', 'LEAVE');
+    await this.#command('leave', { type: 'LEAVE' });
   }
 
   async stop(): Promise<void> {
     if (this.state === 'stopped') return;
-    await this.#command('stop', 'STOP');
+    const { drainTimeoutMs, hasRunningHandlers } = this.#options;
+    await this.#command('stop', { type: 'STOP', ...(hasRunningHandlers() && { drainMs: drainTimeoutMs() }) });
   }
 
   /** Another node is known, perhaps already while this one starts. */
@@ -151,11 +190,11 @@ export class Lifecycle {
     this.#unfinishedLeave = error;
   }
 
-  #command(command: Command, type: 'START' | 'JOIN' | 'LEAVE' | 'STOP'): Promise<unknown> {
+  #command(command: Command, event: LifecycleEvent): Promise<unknown> {
     if (this.#broken) return Promise.reject(this.#failure ?? asClusterError('broken'));
     return new Promise((resolve, reject) => {
       this.#waiting[command].push({ resolve, reject });
-      this.#driver.dispatch({ type });
+      this.#driver.dispatch(event);
     });
   }
 
@@ -171,6 +210,11 @@ export class Lifecycle {
       case 'announceLeave':
         void this.#run(() => work.leave(), 'leave', 'LEFT', 'LEFT');
         return;
+      case 'drainHandlers':
+        void work.drain().then(() => this.#driver.dispatch({ type: 'DRAINED' }));
+        return;
+      case 'abandonHandlers':
+        return work.abandonHandlers();
       case 'closeComponents':
         this.#opening.abort();
         // Components that are being opened are closed once they are open: an abort may come too late.
@@ -187,7 +231,9 @@ export class Lifecycle {
         return;
       }
       case 'stateChanged':
-        this.#changed(effect.state as LifecycleState);
+        // A drain that interrupts a leave accepts the same calls.
+        if (effect.state !== 'draining') this.#isHandingOver = effect.state === 'leaving';
+        this.#changed(publicState(effect.state));
     }
   }
 
@@ -218,7 +264,6 @@ export class Lifecycle {
   }
 
   #changed(state: LifecycleState): void {
-    this.#isHandingOver = state === 'leaving';
     switch (state) {
       case 'stopped':
         for (const command of ['start', 'join', 'leave'] as const)

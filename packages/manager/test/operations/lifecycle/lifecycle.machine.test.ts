@@ -4,6 +4,7 @@ import { LifecycleCore, type LifecycleEffect } from '../../../src/operations/lif
 import type { LifecycleEvent } from '../../../src/operations/lifecycle/lifecycle.machine.ts';
 
 type Said = LifecycleEffect | TimerEffect;
+type Told = LifecycleEvent | LifecycleEvent['type'];
 
 class Story {
   readonly core = new LifecycleCore({ leaveTimeoutMs: 100, stopTimeoutMs: 200 });
@@ -12,9 +13,10 @@ class Story {
   readonly #out: Sink<LifecycleEffect> = { observer: null, emit: (effect) => void this.said.push(effect) };
 
   /** A summary of the effects of the events. */
-  tell(...events: LifecycleEvent['type'][]): string[] {
+  tell(...events: Told[]): string[] {
     this.said.length = 0;
-    for (const type of events) this.core.handle({ type }, this.#nowMs++, this.#out);
+    for (const event of events)
+      this.core.handle(typeof event === 'string' ? { type: event } : event, this.#nowMs++, this.#out);
     return this.said.map((effect) => {
       switch (effect.type) {
         case 'refuse':
@@ -28,6 +30,8 @@ class Story {
         case 'openComponents':
         case 'contactSeeds':
         case 'announceLeave':
+        case 'drainHandlers':
+        case 'abandonHandlers':
         case 'closeComponents':
         case 'cancelTimer':
           return effect.type;
@@ -43,7 +47,7 @@ class Story {
     return this.core.state;
   }
 
-  static at(...events: LifecycleEvent['type'][]): Story {
+  static at(...events: Told[]): Story {
     const story = new Story();
     story.tell(...events);
     return story;
@@ -159,6 +163,43 @@ describe('a leaving manager', () => {
       'refuse join in left',
       'refuse leave in left',
     ]);
+  });
+});
+
+describe('a manager that is stopped while message handlers run', () => {
+  const stop = { type: 'STOP', drainMs: 50 } as const;
+  const close = ['closeComponents', 'timer 200', 'now stopping'];
+
+  it('keeps accepting calls until they have finished', () => {
+    const story = Story.at('START', 'OPENED');
+    expect(story.tell(stop)).toEqual([
+      'close the gate',
+      'open the gate',
+      'drainHandlers',
+      'timer 50',
+      'now draining',
+    ]);
+    expect(story.tell(stop)).toEqual([]);
+    expect(story.tell('DRAINED')).toEqual(expect.arrayContaining(['close the gate', ...close]));
+  });
+
+  it('abandons them at the timeout', () => {
+    const story = Story.at('START', 'OPENED', stop);
+    expect(story.fire()).toBe('stopping');
+    expect(story.said).toContainEqual({ type: 'abandonHandlers' });
+  });
+
+  it('does not open the gate again after a leave', () => {
+    expect(Story.at('START', 'OPENED', 'LEAVE', 'LEFT').tell(stop)).toEqual([
+      'drainHandlers',
+      'timer 50',
+      'now draining',
+    ]);
+  });
+
+  it('closes immediately if it has failed, or fails meanwhile', () => {
+    expect(Story.at('START', 'OPENED', 'COMPONENT_FAILED').tell(stop)).toEqual(close);
+    expect(Story.at('START', 'OPENED', stop).tell('COMPONENT_FAILED')).toEqual(expect.arrayContaining(close));
   });
 });
 

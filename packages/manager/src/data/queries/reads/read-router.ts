@@ -146,6 +146,7 @@ export class ReadRouter {
       const isRejected =
         last.code === 'MANAGER_LEFT' ||
         codeOf(last) === 'TRANSPORT_PEER_STARTING' ||
+        codeOf(last) === 'TRANSPORT_PEER_STOPPING' ||
         (last.code === 'MANAGER_REPLICA_BEHIND' && clock.nowMs() - sentMs < attemptTimeoutMs / 2);
       if (isRejected) choice.refused(route.nodeId);
       isFree = isRejected || (isClient && isUnavailable(last));
