@@ -1,17 +1,15 @@
-interface Link<T> {
-  readonly item: T;
-  previous: Link<T> | null;
-  next: Link<T> | null;
-}
+import { type Priority, PriorityQueue, type QueueLink } from './priority-queue.ts';
 
-/** The items of one caller. A linked list, because taking the first element of a large `Set` repeatedly is quadratic in V8. */
+/** The items of one caller. */
 interface Lane<T> {
-  readonly links: Map<T, Link<T>>;
-  first: Link<T>;
-  last: Link<T>;
+  readonly links: Map<T, QueueLink<T>>;
+  readonly queue: PriorityQueue<T>;
 }
 
-/** A queue that is FIFO for each caller and round-robin between callers, so one caller's backlog does not starve the others. */
+/**
+ * A queue that is round-robin between callers, so one caller's backlog does not starve the others. A priority orders only the items of one
+ * caller, and those of one priority are FIFO.
+ */
 export class FairQueue<T> {
   /** The caller to be served next comes first. */
   readonly #lanes = new Map<string, Lane<T>>();
@@ -21,26 +19,26 @@ export class FairQueue<T> {
     return this.#size;
   }
 
-  /** Appends an item, unless this caller has it queued already. */
-  push(caller: string, item: T): void {
-    const lane = this.#lanes.get(caller);
-    if (lane?.links.has(item) === true) return;
-    const link: Link<T> = { item, previous: lane?.last ?? null, next: null };
+  /** Appends an item, unless this caller has it queued already. @param priority default `Normal`. */
+  push(caller: string, item: T, priority?: Priority): void {
+    let lane = this.#lanes.get(caller);
     if (lane === undefined)
-      this.#lanes.set(caller, { links: new Map([[item, link]]), first: link, last: link });
-    else {
-      lane.links.set(item, link);
-      lane.last.next = link;
-      lane.last = link;
-    }
+      this.#lanes.set(caller, (lane = { links: new Map(), queue: new PriorityQueue() }));
+    else if (lane.links.has(item)) return;
+    lane.links.set(item, lane.queue.push(item, priority));
     this.#size++;
   }
 
-  /** Takes the next item. @param isAllowed whether this caller may be served now; skipped callers keep their position. */
-  shift(isAllowed: (caller: string) => boolean = () => true): T | undefined {
+  /**
+   * Takes the next item.
+   * @param isAllowed whether this caller may be served now; skipped callers keep their position.
+   * @param isReady the same for the first item of each of its priorities.
+   */
+  shift(isAllowed: (caller: string) => boolean = () => true, isReady?: (item: T) => boolean): T | undefined {
     for (const [caller, lane] of this.#lanes) {
-      if (!isAllowed(caller)) continue;
-      const { item } = lane.first;
+      const link = isAllowed(caller) ? lane.queue.peek(isReady) : null;
+      if (link === null) continue;
+      const item = lane.queue.take(link);
       this.remove(caller, item);
       if (this.#lanes.delete(caller)) this.#lanes.set(caller, lane);
       return item;
@@ -53,19 +51,15 @@ export class FairQueue<T> {
     const lane = this.#lanes.get(caller);
     const link = lane?.links.get(item);
     if (lane === undefined || link === undefined) return false;
-    const { previous, next } = link;
     lane.links.delete(item);
-    if (previous !== null) previous.next = next;
-    else if (next !== null) lane.first = next;
-    if (next !== null) next.previous = previous;
-    else if (previous !== null) lane.last = previous;
+    lane.queue.remove(link);
     if (lane.links.size === 0) this.#lanes.delete(caller);
     this.#size--;
     return true;
   }
 
-  /** The first item of each caller. */
+  /** The first item of each caller and priority, starting with the one to be served next. */
   *heads(): Generator<T> {
-    for (const { first } of this.#lanes.values()) yield first.item;
+    for (const { queue } of this.#lanes.values()) yield* queue.heads();
   }
 }

@@ -17,3 +17,5 @@ export { LazySignal } from './lazy-signal.ts';
 export { signalFor } from './signal-for.ts';
 export { type StateMachineOverrides, wrapStateMachine } from './wrap-state-machine.ts';
 export { TimerLag } from './timer-lag.ts';
+export { priorities, type Priority, PriorityQueue, type QueueLink, rankOf } from './priority-queue.ts';
+export { Ticket, ticketOf, withTicket } from './ticket.ts';

@@ -1,3 +1,4 @@
+import { type Priority, Ticket } from '@cluster/core/support';
 import { expect, it } from 'vitest';
 import { FairSlots, type SlotRequest } from '../src/node/threads/fair-slots.ts';
 import { ports } from './support/ports.ts';
@@ -88,4 +89,35 @@ it('a closed database frees its slots, and its requests fail', async () => {
   slots.close(file);
   await expect(own).rejects.toMatchObject({ code: 'SQL_DATABASE_FAILED' });
   await expect(other).resolves.toBeTypeOf('function');
+});
+
+const ticketFor = (priority: Priority): Ticket => new Ticket(ports.backgroundClock, priority);
+
+it.each([
+  ['one caller', 3, () => ({ file })],
+  ['many callers', 6, (at: number) => ({ file, caller: `client/${at}` })],
+] as const)('the Low work of %s leaves a slot for a higher priority', async (_name, count, request) => {
+  const slots = new FairSlots(ports.backgroundClock, { max: 8 });
+  const low = times(20, (at) => ({ ...request(at), ticket: ticketFor('Low') }));
+  expect(await granted(slots, low)).toBe(count);
+  expect(await granted(slots, [{ ...request(20), ticket: ticketFor('Normal') }])).toBe(1);
+});
+
+it("light Critical work overtakes the same caller's heavy work, which Low still gets a turn beside", async () => {
+  const slots = new FairSlots(ports.backgroundClock, { max: 2 });
+  const free = await take(slots, { file });
+  const order: Priority[] = [];
+  const run = async (priority: Priority, isHeavy: boolean): Promise<void> => {
+    const leave = await take(slots, { file, isHeavy, ticket: ticketFor(priority) });
+    order.push(priority);
+    leave();
+  };
+  const all = [
+    run('Normal', true),
+    run('Low', true),
+    ...Array.from({ length: 20 }, () => run('Critical', false)),
+  ];
+  free();
+  await Promise.all(all);
+  expect([order.indexOf('Low'), order.indexOf('Normal')]).toEqual([15, 16]);
 });

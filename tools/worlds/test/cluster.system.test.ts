@@ -20,6 +20,19 @@ test.each([
   expect([world.broke, world.counters.get(incident)]).toEqual([null, 1]);
 });
 
+test('whole nodes keep every invariant while they shed Low writes under faults', async () => {
+  const { world } = await runCluster(612, false, {
+    ...drawBasicPlan(612),
+    priorities: 'shed',
+    hasService: true,
+    thinkMs: 500,
+    faultWeights: { crash: 1, partition: 1 },
+    rounds: [{ actions: ['rollingRestart'], test: 'nemesis' }],
+  });
+  expect(world.broke).toBeNull();
+  expect(world.counters.get('displaced')).toBeGreaterThan(0);
+});
+
 const retireVoter: Procedure = async (operator) => {
   const status = await operator.whenReady(1);
   if (status !== null) await operator.votersIn(status)[0]?.shutDown();

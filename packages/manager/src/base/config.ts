@@ -390,7 +390,11 @@ export const managerConfigSchema = z
         .min(1)
         .max(1_000_000)
         .default(4096)
-        .meta(meta('Maximum number of queries in flight; further ones are rejected.')),
+        .meta(
+          meta(
+            'Maximum number of queries in flight. A further one displaces a waiting one of a lower priority, or is rejected.',
+          ),
+        ),
       clients: clientsSchema.optional().meta(
         meta(
           'Permissions of each client, by the name in its certificate; `*` matches all others. Default: every client has all permissions.',

@@ -1,5 +1,6 @@
 /** The manager's own counters. The other packages use the same registry. */
 import type { Counter, Metrics } from '@cluster/core';
+import { priorities, type Priority, rankOf, type Ticket } from '@cluster/core/support';
 
 const counterHelp = {
   queries_served: 'Reads executed on this node',
@@ -65,6 +66,9 @@ export class ManagerMetrics {
   readonly #values = new Map<CounterName, number>();
   readonly #latency: { observe(value: number): void };
   readonly #metrics: Metrics;
+  /** By the rank of the priority. */
+  readonly #waits: readonly { observe(value: number): void }[];
+  readonly #shed: readonly Counter[];
   #latencySumMs = 0;
   #latencyCount = 0;
 
@@ -75,6 +79,28 @@ export class ManagerMetrics {
       names.map((name) => [name, metrics.counter(name, { help: counterHelp[name] })]),
     ) as Record<CounterName, Counter>;
     this.#latency = metrics.histogram('query_latency_ms', { help: 'Latency of query()' });
+    this.#waits = priorities.map((priority) =>
+      metrics.histogram('query_wait_ms', {
+        help: 'Time that a query waited in queues',
+        labels: { priority },
+      }),
+    );
+    this.#shed = priorities.map((priority) =>
+      metrics.counter('queries_shed', {
+        help: 'Queries rejected or displaced at maxPendingQueries',
+        labels: { priority },
+      }),
+    );
+  }
+
+  /** Ends the ticket of a query, and records its wait. */
+  queryEnded(ticket: Ticket): void {
+    ticket.unfollow();
+    this.#waits[rankOf(ticket.priority)]?.observe(ticket.waitedMs);
+  }
+
+  queryShed(priority: Priority): void {
+    this.#shed[rankOf(priority)]?.add();
   }
 
   add(name: CounterName): void {

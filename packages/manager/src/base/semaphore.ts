@@ -1,9 +1,9 @@
 /**
- * Admission control: a wait queue for a limited resource. It is FIFO for each caller and round-robin between callers. Each
+ * Admission control: a wait queue for a limited resource. It is round-robin between callers, and by priority for each caller. Each
  * waiter is woken once: waking all of them to compete would make the cost of a burst quadratic.
  */
 import type { Clock } from '@cluster/core';
-import { FairQueue, onAbort, Shares } from '@cluster/core/support';
+import { FairQueue, onAbort, Shares, ticketOf } from '@cluster/core/support';
 import type { Deadline } from './deadline.ts';
 import type { ManagerErrorCode } from './errors.ts';
 
@@ -29,7 +29,10 @@ export class WaitQueue<T> {
   wait(deadline: Deadline, code: ManagerErrorCode, caller = ''): Promise<T> {
     const granted = new Promise<T>((resolve, reject) => {
       deadline.check(code);
+      const ticket = ticketOf(deadline.signal);
+      ticket?.beginWait();
       const cleanUp = (): void => {
+        ticket?.endWait();
         timer.cancel();
         stopListening();
       };
@@ -44,7 +47,7 @@ export class WaitQueue<T> {
       };
       const timer = this.#clock.setTimer(deadline.leftMs, cancel);
       const stopListening = onAbort(deadline.signal, cancel);
-      this.#waiters.push(caller, grant);
+      this.#waiters.push(caller, grant, ticket?.priority);
     });
     granted.then(this.#resumed, () => this.wake());
     return granted;

@@ -50,7 +50,7 @@ export class ClientReads {
   readonly balancer: BalancerPort;
   readonly view: ClusterView;
   readonly registry: MetricsRegistry;
-  readonly #metrics: ManagerMetrics;
+  readonly counters: ManagerMetrics;
   readonly #options: ClientReadsOptions;
   readonly #budget: RetryBudget;
   readonly #inFlight: SharedSemaphore;
@@ -63,7 +63,7 @@ export class ClientReads {
     const balancer = clientBalancer(settings, { clock, seed, logger, metrics });
     this.balancer = balancer;
     this.registry = metrics;
-    this.#metrics = new ManagerMetrics(metrics);
+    this.counters = new ManagerMetrics(metrics);
     this.view = new ClusterView({ ...options, balancer });
     this.#inFlight = new SharedSemaphore(clock, readsMax + reserve, readsMax);
     this.#budget = new RetryBudget(retryBudget, clock.nowMs());
@@ -91,7 +91,7 @@ export class ClientReads {
       balancer,
       send,
       budget: triesAll ? this.#budget.forShard(clock.nowMs()) : this.#budget,
-      metrics: this.#metrics,
+      metrics: this.counters,
       choice,
       pick: ({ key, only, priority, sessionId, sql }, exclude) => {
         if (only !== undefined)
@@ -177,6 +177,6 @@ export class ClientReads {
   }
 
   metrics(): MetricValues {
-    return { ...this.balancer.metrics(), ...this.#metrics.values(['queries_retried', 'retries_refused']) };
+    return { ...this.balancer.metrics(), ...this.counters.values(['queries_retried', 'retries_refused']) };
   }
 }

@@ -3,6 +3,7 @@
  * client ID and sequence number on every retry, so it is applied exactly once.
  */
 import type { CallOptions, Clock, ClusterError } from '@cluster/core';
+import { Ticket } from '@cluster/core/support';
 import { EventStreams, randomCaller, sessionCalls, SessionCalls, type Sessions } from '@cluster/sessions';
 import type {
   AppliedEntry,
@@ -176,6 +177,19 @@ export class PortableClient implements AsyncDisposable {
   }
 
   async #query(text: string, options: ClientQueryOptions & Partial<AsObjects>): Promise<unknown> {
+    const ticket = new Ticket(this.#parts.clock, options.priority, options.signal);
+    try {
+      return await this.#execute(text, options, ticket);
+    } finally {
+      this.#reads.counters.queryEnded(ticket);
+    }
+  }
+
+  async #execute(
+    text: string,
+    options: ClientQueryOptions & Partial<AsObjects>,
+    ticket: Ticket,
+  ): Promise<unknown> {
     const { sql, params } = withNumbers(text, options.params, 'query(options.params)');
     const { consistency: level = 'read-your-writes', key, minIndex: required = 0, local = false } = options;
     const { idempotencyKey, sessionId, priority } = options;
@@ -184,7 +198,7 @@ export class PortableClient implements AsyncDisposable {
       clientId: options.session.clientId,
       sequence: options.session.sequence,
     };
-    const deadline = this.#deadline(options);
+    const deadline = this.#deadline({ signal: ticket, timeoutMs: options.timeoutMs });
     const database = this.#database(options.group);
     const { consistency, minIndex } =
       level === 'read-your-writes' ? database.needs(required) : { consistency: level, minIndex: required };
@@ -288,6 +302,7 @@ export class PortableClient implements AsyncDisposable {
     yield* rowsOfNodes(messenger, [...new Set([...(route ? [route.nodeId] : []), ...nodes])], {
       sql,
       params,
+      priority: options.priority,
       signal: options.signal,
       timeoutMs: options.timeoutMs,
     });

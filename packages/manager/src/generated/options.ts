@@ -117,7 +117,7 @@ export type ManagerConfigInput = {
   retryRatio?: ManagerConfigInputValues['retryRatio'];
   /** Retries allowed in addition to `retryRatio`. Default `10` 1/s, 0 to 10000. */
   retriesPerSecond?: ManagerConfigInputValues['retriesPerSecond'];
-  /** Maximum number of queries in flight; further ones are rejected. Default `4096`, 1 to 1000000. */
+  /** Maximum number of queries in flight. A further one displaces a waiting one of a lower priority, or is rejected. Default `4096`, 1 to 1000000. */
   maxPendingQueries?: ManagerConfigInputValues['maxPendingQueries'];
   /** Permissions of each client, by the name in its certificate; `*` matches all others. Default: every client has all permissions. Use the same value on every node. A client that matches no entry has no permissions. */
   clients?: ManagerConfigInputValues['clients'];

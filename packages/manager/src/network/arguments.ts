@@ -50,7 +50,7 @@ const sending = {
   ack: rules.oneOf(['handled', 'received']),
   failFast: rules.flag,
 };
-const streaming = { ...waitRules, ...shard, params: rules.any };
+const streaming = { ...waitRules, ...shard, params: rules.any, priority };
 const querying = {
   ...waitRules,
   ...shard,

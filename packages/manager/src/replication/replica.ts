@@ -1,8 +1,10 @@
 /** This node's replica of one Raft group, the main group or a shard, while the node is in its configuration. */
 import { type CallOptions, type Clock, ClusterError } from '@cluster/core';
+import { onAbort, ticketOf } from '@cluster/core/support';
 import type { SessionMark } from '@cluster/transactions';
 import { Deadline } from '../base/deadline.ts';
 import { codeOf, managerError } from '../base/errors.ts';
+import { WakeOrder } from '../base/wake-order.ts';
 import { Freshness } from './freshness.ts';
 import { Handoff } from './handoff.ts';
 import type { Committed, CompleteLog } from './ports.ts';
@@ -67,6 +69,7 @@ export class Replica {
   readonly #options: ReplicaOptions;
   /** Ends the waits for the write lock. */
   readonly #lockWaits = new Set<(error: ClusterError) => void>();
+  readonly #wakeOrder = new WakeOrder();
   #isStopped = false;
   #isRetired = false;
 
@@ -224,7 +227,7 @@ export class Replica {
     const { leftMs } = deadline;
     const timesOut = isRetried && isOfNode !== true;
     const waitMs = isShortened === true ? leftMs / 2 : timesOut ? leftMs : lockWaitMs(leftMs);
-    return this.#released({ leftMs: waitMs }).then(propose, async (cause: unknown) => {
+    return this.#released(deadline, waitMs).then(propose, async (cause: unknown) => {
       if (isInterruption(cause)) throw cause;
       if (isShortened === true)
         throw managerError('MANAGER_WRITES_BLOCKED', 'The write waits for the write lock.', { cause });
@@ -246,23 +249,31 @@ export class Replica {
 
   #decided(deadline: Deadline): Promise<void> | undefined {
     const decided = this.shard?.decided(deadline);
-    return decided && this.#unlessInterrupted(decided);
+    return decided && this.#unlessInterrupted(decided, deadline);
   }
 
-  async #released(deadline: Pick<Deadline, 'leftMs'>): Promise<boolean> {
+  async #released(deadline: Deadline, waitMs = deadline.leftMs): Promise<boolean> {
     if (this.shard === undefined) return false;
     if (this.#isOutOfUse) throw this.#interruption();
     if (this.shard.watch.holderId === null) return false;
-    await this.#unlessInterrupted(this.shard.released(deadline));
+    await this.#unlessInterrupted(this.shard.released({ leftMs: waitMs }), deadline);
     return true;
   }
 
   /** A replica that no longer follows the leader never sees the release of a lock. */
-  #unlessInterrupted(wait: Promise<unknown>): Promise<void> {
-    return new Promise((resolve, reject) => {
+  #unlessInterrupted(wait: Promise<unknown>, deadline: Deadline): Promise<void> {
+    const ticket = ticketOf(deadline.signal);
+    const ended = new Promise<void>((resolve, reject) => {
       this.#lockWaits.add(reject);
-      void wait.then(() => resolve(), reject).then(() => this.#lockWaits.delete(reject));
+      const stopListening = onAbort(ticket, () => {
+        if (ticket?.isDisplaced === true) reject(deadline.error('MANAGER_QUERY_TIMEOUT'));
+      });
+      void wait
+        .then(() => resolve(), reject)
+        .then(() => this.#lockWaits.delete(reject))
+        .finally(stopListening);
     });
+    return this.#wakeOrder.after(ended, ticket);
   }
 
   async #verdict(deadline: Deadline): Promise<void> {

@@ -1,6 +1,7 @@
 /** The manager's `Database` port on SQLite, with one writer thread and a pool of readers. */
 import { join } from 'node:path';
 import { type ClusterError, type Done, toPromise } from '@cluster/core';
+import { type Ticket, ticketOf, withTicket } from '@cluster/core/support';
 import type {
   Database,
   DatabaseLoad,
@@ -306,6 +307,11 @@ export class SqliteDatabase implements Database {
     return this.#encoder.encode(text, params, key);
   }
 
+  /** Whether a query is the commit of an interactive transaction. Its other statements do not pass through `query()`. */
+  isInTransaction(sql: string, params: readonly SqlValue[] = []): boolean {
+    return scriptKind(sql) === 'write' && readScript(params).precondition !== undefined;
+  }
+
   /** @throws ClusterError `SQL_REJECTED`, `SQL_RESULT_TOO_LARGE` */
   decodeResult(bytes: Uint8Array): StatementResult {
     return accepted(inCurrentWording(readResult(bytes)));
@@ -336,7 +342,8 @@ export class SqliteDatabase implements Database {
     // Clients send an empty script to ask whether the cluster supports scripts.
     if (isScript && readScript(params).steps.length === 0) this.#version.require('scripts');
     const { reading } = await this.#files.ready();
-    const result = isScript ? null : await reading.queryNow(query, this.#resultBytesMax);
+    const short = isScript ? null : reading.queryNow(query, this.#resultBytesMax);
+    const result = await (short instanceof Promise ? withTicket(short, ticketOf(signal)) : short);
     return result ?? accepted(await reading.query(query, this.#resultBytesMax, caller, signal));
   }
 
@@ -347,14 +354,19 @@ export class SqliteDatabase implements Database {
    * @throws ClusterError `SQL_REJECTED`
    */
   rows(sql: string, params?: SqlParams, caller?: string): AsyncGenerator<readonly SqlValue[]> {
-    return this.#rows(sql, withCapturedParams({ params }).params, caller);
+    return this.#rows(sql, withCapturedParams({ params }).params, caller, ticketOf(params));
   }
 
-  async *#rows(sql: string, params?: SqlParams, caller?: string): AsyncGenerator<readonly SqlValue[]> {
+  async *#rows(
+    sql: string,
+    params?: SqlParams,
+    caller?: string,
+    ticket?: Ticket,
+  ): AsyncGenerator<readonly SqlValue[]> {
     calls.check('rows', { sql });
     const query = withExactValues(withNumbers(sql, params));
     const { reading } = await this.#files.ready();
-    yield* reading.rows(query, caller);
+    yield* reading.rows(query, caller, ticket);
   }
 
   /** The columns that a statement returns, with their declared types; none for a statement that does not compile here. */

@@ -213,6 +213,8 @@ export interface DatabaseWriting {
    * its result for the others. Without this method, such writes are rejected.
    */
   encodeIdempotentWrite?(sql: string, params: readonly SqlValue[], key: string): Promise<Uint8Array>;
+  /** Whether a query is part of an open transaction, such as its commit. A query of a higher priority never displaces it. */
+  isInTransaction?(sql: string, params: readonly SqlValue[]): boolean;
   /** Why no replica can apply writes now, such as full disks. New writes are rejected with this error, and those in the log wait. */
   obstacle?(): ClusterError | null;
   /** Batches writes into one log entry. Without it, each write has its own entry. */

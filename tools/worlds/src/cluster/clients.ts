@@ -12,7 +12,7 @@ import { metadata } from './workloads/metadata.ts';
 import type { ClientApi, NodeOperation, Operation } from './workloads/operation.ts';
 import { Positions } from './workloads/positions.ts';
 import { openSession, Sessions } from './workloads/sessions.ts';
-import { append, command, distributed, interactive, read, stream } from './workloads/sql.ts';
+import { append, burst, command, distributed, interactive, read, stream } from './workloads/sql.ts';
 
 export type Caller = Process<ClientApi>;
 
@@ -46,7 +46,8 @@ export class Clients {
   #operations = 0;
 
   readonly #anywhere: Workloads<Operation> = {
-    statements: (operation, writes) => (writes ? append(operation) : read(operation)),
+    statements: (operation, writes) =>
+      !writes ? read(operation) : this.#isBurstDue() ? burst(operation) : append(operation),
     streams: stream,
     idempotent: (operation) => append(operation, { idempotencyKey: operation.id }, 2),
     numbered: (operation) => this.#withPositions('numbered', operation),
@@ -150,6 +151,10 @@ export class Clients {
         void deployment.fail(invariants.available, `${id} failed: ${errorText(error)}`);
       throw error;
     }
+  }
+
+  #isBurstDue(): boolean {
+    return this.isActive && this.#deployment.mix.priorities === 'shed' && this.#prng.chance(0.05);
   }
 
   #withPositions(workload: keyof Positions, operation: Operation): Promise<unknown> {

@@ -2,7 +2,8 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Address } from '@cluster/core';
+import { type Address, Prng } from '@cluster/core';
+import { priorities, type Priority } from '@cluster/core/support';
 import type { ManagerConfigInput } from '@cluster/manager';
 import type { World } from '@cluster/sim';
 import { clientName, ClientProcess } from './client-process.ts';
@@ -28,6 +29,9 @@ const timingsFor = (heartbeatMs: number): object => ({
   electionTimeoutMaxMs: 10 * heartbeatMs,
 });
 
+/** `maxPendingQueries` of a seed that sheds queries. */
+export const pendingMax = 16;
+
 export class Deployment {
   readonly world: World;
   readonly mix: Mix;
@@ -37,6 +41,7 @@ export class Deployment {
   readonly configuredDatabases: DatabaseName[] = [{ group: 0, name: 'main' }];
   /** The databases that the clients use. */
   databases: readonly DatabaseName[];
+  #priorities: Prng | undefined;
   /** `configured`: new processes have a control store, but the clients do not rely on it yet. */
   coordination: 'off' | 'configured' | 'used';
   /** The processes outside the cluster. */
@@ -169,6 +174,13 @@ export class Deployment {
     rmSync(this.#root, { recursive: true, force: true });
   }
 
+  /** The option for the next query of a client. */
+  nextPriority(): { readonly priority?: Priority } {
+    if (this.mix.priorities === undefined) return {};
+    this.#priorities ??= Prng.fromSeed(this.world.seed, 'query priorities');
+    return { priority: this.#priorities.pick(priorities) as Priority };
+  }
+
   protected processOptions(machine: Machine): Omit<ProcessOptions, 'onExit'> {
     const { hasQuorum, hasRelays, heartbeatMs, isAged, sealsBootstrap, leaveQuorumWaitMs } = this.mix;
     const { join: seeds = [], ...settings } = machine.settings;
@@ -184,6 +196,7 @@ export class Deployment {
         ...(this.coordination === 'off' && { coordination: false }),
         clients: { [clientName]: { changes: true, sessions: true } },
         relay: hasRelays,
+        ...(this.mix.priorities === 'shed' && { maxPendingQueries: pendingMax }),
         leaveQuorumWaitMs,
         raft: { ...(isAged && agedRaft), ...(heartbeatMs !== 50 && timingsFor(heartbeatMs)) },
       },

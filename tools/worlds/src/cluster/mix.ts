@@ -1,5 +1,5 @@
 /** Swarm testing (Groce et al., 2012): each seed draws its own configuration, and leaves out most workloads, faults and procedures. */
-import type { Prng } from '@cluster/core';
+import { Prng } from '@cluster/core';
 import type { NemesisFault } from '@cluster/sim';
 
 /**
@@ -112,6 +112,8 @@ export interface Mix {
   /** How long the main database needs for the snapshot of a backup. */
   readonly backupDelayMs: number;
   readonly workloads: readonly Workload[];
+  /** `mixed`: queries name all priorities. `shed`: they also come in bursts beyond a low `maxPendingQueries`. Absent: they name none. */
+  readonly priorities?: 'mixed' | 'shed' | undefined;
   /** The mean pause of a client between two operations. */
   readonly thinkMs: number;
   readonly faultWeights: Readonly<Partial<Record<NemesisFault, number>>>;
@@ -121,6 +123,10 @@ export const pick = <T>(prng: Prng, items: readonly T[]): T => prng.pick(items) 
 
 export const sample = <T>(prng: Prng, items: readonly T[], count: number): T[] =>
   prng.shuffle([...items]).slice(0, count);
+
+/** It has its own generator, so that no other draw depends on it. */
+export const drawPriorities = (seed: number): Mix['priorities'] =>
+  pick(Prng.fromSeed(seed, 'priorities'), [undefined, undefined, 'mixed', 'shed'] as const);
 
 export function drawMix(prng: Prng): Mix {
   const form = pick<Form>(prng, [

@@ -42,6 +42,7 @@ const during = (actions: Round['actions'], more: Partial<Plan> = {}): Partial<Pl
   heartbeatMs: 100,
   thinkMs: 1000,
   workloads: ['statements'],
+  priorities: undefined,
   faultWeights: {},
   rounds: [{ actions, test: null }],
   ...more,
@@ -308,6 +309,12 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     patches: [{ file: 'membership/node-membership.ts', find: 'closed: this.#closed.signal,', replace: '' }],
     breaks: [invariants.noTimerLeft],
     plan: during([stopDuringJoin]),
+  },
+  proposedWriteDisplaced: {
+    name: 'a write is displaced although it has been sent or proposed',
+    patches: [prepend('src/ticket.ts', 'pin', 'return')],
+    breaks: [invariants.serializable],
+    plan: during(['rollingRestart'], { priorities: 'shed', thinkMs: 300 }),
   },
   cutOffSpareReady: {
     name: 'a spare on the minority side stays ready',

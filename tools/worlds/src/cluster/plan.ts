@@ -5,7 +5,7 @@ import { Prng } from '@cluster/core';
 import { afterRemovals } from './after-removals.ts';
 import { backup, disasters, restoreTwice } from './disaster-recovery.ts';
 import { incidents, loseVoterDuringElections } from './incidents.ts';
-import { drawMix, drawStatelessPlan, type Mix, pick, sample, widenMix } from './mix.ts';
+import { drawMix, drawPriorities, drawStatelessPlan, type Mix, pick, sample, widenMix } from './mix.ts';
 import { type Procedure, procedures, revoke } from './procedures.ts';
 import { foundings } from './raft-groups.ts';
 import { removals } from './removals.ts';
@@ -95,5 +95,10 @@ export function drawPlan(seed: number): Plan {
   if (prng.chance(0.15)) rounds[0] = { ...first, actions: ['revoke', ...first.actions] };
   const last = drawLastRound(seed, basic);
   rounds.push(...(last.length > 0 ? last : drawRemoval(seed)));
-  return { ...widenMix(prng, basic), startsCoordinated: action !== 'enableCoordination', rounds };
+  return {
+    ...widenMix(prng, basic),
+    startsCoordinated: action !== 'enableCoordination',
+    priorities: drawPriorities(seed),
+    rounds,
+  };
 }

@@ -1,6 +1,6 @@
 /** What a seed has drawn before it runs. */
 import { Prng } from '@cluster/core';
-import { pick } from '../cluster/mix.ts';
+import { drawPriorities, pick } from '../cluster/mix.ts';
 import type { badEntries } from './bad-entries.ts';
 import type { disasters } from './disasters.ts';
 import { drawMix, type Mix } from './mix.ts';
@@ -94,7 +94,8 @@ export const planOf = (
 
 export function drawPlan(seed: number): Plan {
   const prng = Prng.fromSeed(seed, 'placement');
-  const mix = drawMix(prng);
+  // Every call of this world has to succeed, so none is shed.
+  const mix: Mix = { ...drawMix(prng), priorities: drawPriorities(seed) && 'mixed' };
   const drawFaults = (): Faults =>
     pick(prng, ['none', 'nemesis', 'nemesis', 'steps', 'steps', 'steps'] as const);
   const drawRound = (): Round => {

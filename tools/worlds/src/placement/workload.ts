@@ -142,7 +142,7 @@ export class Workload {
     return this.#record('append', process, [group], async (pending) => {
       pending.steps.push(['append', key, pending.id]);
       try {
-        await process.api.query(appendSql(key, pending.id), { group });
+        await process.api.query(appendSql(key, pending.id), { ...this.#fleet.nextPriority(), group });
       } catch (error) {
         if (ClusterError.is(error) && error.retry === 'safe') this.history.end(pending, 'fail');
         throw error;
@@ -171,7 +171,7 @@ export class Workload {
     const [{ api }, sql, stale] = [
       process,
       readSql(this.keyOf(group)),
-      { group, consistency: 'stale' } as const,
+      { ...this.#fleet.nextPriority(), group, consistency: 'stale' } as const,
     ];
     const calls: (() => Promise<unknown>)[] = [
       () => api.query(sql, stale),

@@ -2,22 +2,22 @@
  * Executes the queries of one Raft group's database: a write through the write pipeline, a read on the replica that the balancer picks,
  * which may be this node. It also limits the queries in flight.
  */
-import { Shares } from '@cluster/core/support';
-import type { QueryResult, SqlValue } from '@cluster/transactions';
+import { Ticket, ticketOf } from '@cluster/core/support';
+import type { QueryResult, SqlParams, SqlValue } from '@cluster/transactions';
 import { withNumbers } from '@cluster/transactions/database';
 import { Deadline, renewableDeadline } from '../../base/deadline.ts';
-import { managerError } from '../../base/errors.ts';
+import type { Priority } from '../../base/types.ts';
 import { identityOf } from '../../network/messaging/writer-wire.ts';
 import { requireDatabase } from './database-error.ts';
 import type { QueryOptions } from './options.ts';
 import type { OwnWrites, ReadNeeds } from './own-writes.ts';
+import { PendingQueries, type PendingQuery } from './pending-queries.ts';
 import type { Route } from './ports.ts';
 import { LocalReads, type LocalReadsOptions } from './reads/local-reads.ts';
 import { type ReadRequest, ReadRouter, type ReadRouterOptions } from './reads/read-router.ts';
 import { ReplicaChoice, type ReplicaChoiceOptions, type RouteRequest } from './reads/replica-choice.ts';
 import { classifyStatement, type Statement } from './statement.ts';
 import {
-  isClient,
   type Write,
   WritePipeline,
   type WritePipelineOptions,
@@ -45,6 +45,8 @@ interface Origin extends Pick<RouteRequest, 'ownerId'> {
   readonly node?: string | undefined;
   /** Another node has chosen this one: a read runs here. */
   readonly isRouted?: boolean | undefined;
+  /** That of the query which the application's handler is serving. */
+  readonly priority?: Priority | undefined;
   /** The writes of the caller, which a read sees by default; absent: the caller checks that itself. */
   readonly own?: OwnWrites;
 }
@@ -61,14 +63,13 @@ export class GroupQueries {
   readonly #router: ReadRouter;
   readonly #writes: WritePipeline;
   readonly #self: string;
-  /** Queries in flight, by sender. */
-  readonly #pending: Shares;
+  readonly #pending: PendingQueries;
 
   constructor(options: GroupQueriesOptions) {
     const { database, load, maxPending, nodeId, replica } = options;
     this.options = options;
     this.#self = identityOf('node', nodeId);
-    this.#pending = new Shares(maxPending);
+    this.#pending = new PendingQueries(maxPending, options.metrics);
     this.#writes = new WritePipeline(options);
     this.local = new LocalReads(options);
     const isFresh = (): boolean => this.local.isFresh;
@@ -92,28 +93,48 @@ export class GroupQueries {
   }
 
   get pending(): number {
-    return this.#pending.total;
+    return this.#pending.size;
   }
 
   stop(): void {
     this.#writes.stop();
   }
 
-  /** Counts a query as in flight, until `leave`. @throws ClusterError `MANAGER_OVERLOADED` */
-  enter(actor: string): void {
-    const { maxPending } = this.options;
-    if (isClient(actor) ? this.#pending.fits(actor) : this.pending < maxPending)
-      return this.#pending.add(actor);
-    throw managerError(
-      'MANAGER_OVERLOADED',
-      isClient(actor)
-        ? `${actor} has reached its fair share of ${this.#pending.of(actor)} queries in flight on this node.`
-        : `This node has reached its limit of ${maxPending} queries in flight.`,
-    );
+  /**
+   * Runs a query under admission control, and ends its ticket.
+   * @param isCounted false for a query that counts at the node that has sent it.
+   * @throws ClusterError `MANAGER_OVERLOADED` if the query is rejected or displaced.
+   */
+  async admit(
+    ticket: Ticket,
+    isCounted: boolean,
+    isInTransaction: () => boolean,
+    run: () => Promise<QueryResult>,
+  ): Promise<QueryResult> {
+    let pending: PendingQuery | null = null;
+    try {
+      if (isCounted) pending = this.#pending.enter(ticket, isInTransaction);
+    } catch (error) {
+      ticket.unfollow();
+      throw error;
+    }
+    try {
+      return await run();
+    } catch (error) {
+      throw ticket.isDisplaced ? this.#pending.shed(ticket) : error;
+    } finally {
+      if (pending !== null) this.#pending.leave(pending);
+      this.options.metrics.queryEnded(ticket);
+    }
   }
 
-  leave(actor: string): void {
-    this.#pending.remove(actor);
+  /** Whether the database runs this statement for an open transaction. False if it cannot tell. */
+  isInTransaction(sql: string, params: SqlParams = []): boolean {
+    try {
+      return Array.isArray(params) && this.options.database?.isInTransaction?.(sql, params) === true;
+    } catch {
+      return false;
+    }
   }
 
   /** @throws the database's error for an invalid statement, which counts as a failed query. */
@@ -127,16 +148,24 @@ export class GroupQueries {
   }
 
   /** Runs a query of the application. */
-  async query(text: string, options: QueryOptions = {}, origin: Origin = {}): Promise<QueryResult> {
-    const { actor = this.#self } = origin;
-    this.enter(actor);
-    try {
-      const { sql, params } = withNumbers(text, options.params, 'query(options.params)');
-      const deadline = renewableDeadline(this.options.clock, this.options.queryTimeoutMs, options);
-      return await this.execute(this.classify(sql, params), options, origin, deadline);
-    } finally {
-      this.leave(actor);
-    }
+  query(text: string, options: QueryOptions = {}, origin: Origin = {}): Promise<QueryResult> {
+    const { clock, queryTimeoutMs } = this.options;
+    const { actor = this.#self, priority: handled = 'Normal' } = origin;
+    const { params: given, signal, timeoutMs } = options;
+    // The commits of a node keep their order, whichever query a handler is serving meanwhile.
+    const priority =
+      options.priority ?? (handled === 'Normal' || this.isInTransaction(text, given) ? 'Normal' : handled);
+    const ticket = new Ticket(clock, priority, signal, actor);
+    return this.admit(
+      ticket,
+      true,
+      () => this.isInTransaction(text, given),
+      () => {
+        const { sql, params } = withNumbers(text, given, 'query(options.params)');
+        const deadline = renewableDeadline(clock, queryTimeoutMs, { signal: ticket, timeoutMs });
+        return this.execute(this.classify(sql, params), options, origin, deadline);
+      },
+    );
   }
 
   /** Routes and runs a statement, and records its latency. */
@@ -178,7 +207,8 @@ export class GroupQueries {
     deadline: Deadline,
   ): Promise<QueryResult> {
     const { sql, params, idempotencyKey = options.idempotencyKey } = statement;
-    const { priority, session } = options;
+    const { session } = options;
+    const priority = ticketOf(deadline.signal)?.priority;
     const database = requireDatabase(this.options.database, 'query');
     return this.#writes.write(
       { database, sql, params, idempotencyKey, session, priority, actor, node, isShortened, source },
@@ -213,7 +243,8 @@ export class GroupQueries {
     deadline: Deadline,
   ): Promise<QueryResult> {
     const { sql, params } = statement;
-    const { consistency: level = 'read-your-writes', key, priority, sessionId } = options;
+    const { consistency: level = 'read-your-writes', key, sessionId } = options;
+    const priority = ticketOf(deadline.signal)?.priority;
     const required = options.minIndex ?? 0;
     const { actor: caller = this.#self, ownerId } = origin;
     if (this.#mayReadNow(options, origin)) {
@@ -258,18 +289,19 @@ export class GroupQueries {
   /** Coalesces identical concurrent stale reads of a hot key. */
   async #readCoalesced(request: ReadRequest, deadline: Deadline): Promise<QueryResult> {
     const { balancer, clock, queryTimeoutMs } = this.options;
-    const { key, sql, params, consistency, minIndex, sessionId } = request;
+    const { key, sql, params, consistency, minIndex, priority, sessionId } = request;
     const isShared = key !== undefined && consistency === 'stale' && sessionId === undefined;
     if (!isShared || !balancer.isHotKey(key)) return this.#router.read(request, deadline);
     const question = JSON.stringify([
       this.options.group,
       minIndex,
+      priority,
       sql,
       ...params.map((one) => `${typeof one} ${String(one)}`),
     ]);
     const answer = balancer.coalesce(key, question, () =>
       // Other callers may wait for the same response, so this caller's signal must not cancel it.
-      this.#router.read(request, new Deadline(clock, queryTimeoutMs, undefined).ofRead()),
+      this.#router.read(request, new Deadline(clock, queryTimeoutMs, new Ticket(clock, priority)).ofRead()),
     );
     const result = await deadline.limit(answer, 'MANAGER_QUERY_TIMEOUT');
     return { ...result, rows: result.rows.map((row) => [...row]) };

@@ -1,5 +1,6 @@
 /** The queries of the application at a running node. `query-server.ts` serves those from the network. */
 import type { CallOptions } from '@cluster/core';
+import { Ticket } from '@cluster/core/support';
 import type { QueryResult } from '@cluster/transactions';
 import { copyOptions, withCapturedParams, withNumbers } from '@cluster/transactions/database';
 import { Deadline } from '../../base/deadline.ts';
@@ -78,13 +79,15 @@ export class NodeQueries {
         'MANAGER_ARGUMENT_INVALID',
         "sendMessage(options.group) cannot be combined with ack: 'received', which would hide a node's refusal of the group.",
       );
-    const deadline = new Deadline(clock, options.timeoutMs ?? config.queryTimeoutMs, options.signal);
+    const { sent } = this.#paths.of(group);
+    const ticket = new Ticket(clock, options.priority, options.signal);
+    const deadline = new Deadline(clock, options.timeoutMs ?? config.queryTimeoutMs, ticket);
     const session =
       message.session &&
       this.#options.callers.withOwner(message.session, group === mainGroup, message.actor ?? undefined);
-    return this.#paths
-      .of(group)
-      .sent.send(to, session ? { ...message, ...markFields(session) } : message, options, deadline);
+    return sent
+      .send(to, session ? { ...message, ...markFields(session) } : message, options, deadline)
+      .finally(ticket.unfollow);
   }
 
   /** Opens a client session for writes that the application numbers itself. Resolves to its client id. */
@@ -161,6 +164,7 @@ export class NodeQueries {
         actor: isMisleading ? undefined : caller?.actor,
         node: callers.nodeFor(options.session),
         isRouted: caller?.isRouted,
+        priority: caller?.priority,
       });
   }
 

@@ -42,7 +42,10 @@ export interface QueryOptions extends CallOptions {
   readonly key?: string;
   /** Sticky session: reads with the same ID go to the same node while it responds. */
   readonly sessionId?: string;
-  /** Default `Normal`. */
+  /**
+   * Among the queries of one client, higher priorities leave each queue first, and lower ones are shed first. Writes of different
+   * priorities may be applied in any order. Default `Normal`, or in a `Query` handler that of the query being handled.
+   */
   readonly priority?: Priority;
 }
 
@@ -101,7 +104,7 @@ export interface ReadOptions extends CallOptions {
   readonly params?: SqlParams;
   /** A `stale` read also sees the write whose result had this `index`. */
   readonly minIndex?: number;
-  /** The transport priority, if another node serves the read. Default `Normal`. */
+  /** As for `query()`. Default `Normal`. */
   readonly priority?: Priority;
   /** Fails with `MANAGER_NOT_VOTER` instead of reading at another node. Use it before you read this node's database directly. */
   readonly local?: boolean;

@@ -6,7 +6,7 @@
  * Every response carries the load of the serving node, since load reports by gossip would be a second old.
  */
 import type { ClusterError } from '@cluster/core';
-import { failureOf, TokenBuckets } from '@cluster/core/support';
+import { failureOf, Ticket, TokenBuckets } from '@cluster/core/support';
 import type { QueryResult } from '@cluster/transactions';
 import { mainParticipant, withNumbers } from '@cluster/transactions/database';
 import { Deadline } from '../../base/deadline.ts';
@@ -81,21 +81,22 @@ export async function serveQuery(
   const actor = actorOf(message, peer);
   let isApplied = false;
   try {
-    let result: QueryResult;
-    if (peer.role === 'client') queries.enter(actor);
-    try {
-      result = await execute(
-        queries,
-        message,
-        actor,
-        client === null
-          ? { actor, isShortened }
-          : { actor: client, node: forwarderOf(message, peer), isShortened },
-        new Deadline(clock, message.timeoutMs, lazySignalOf(peer)),
-      );
-    } finally {
-      if (peer.role === 'client') queries.leave(actor);
-    }
+    const ticket = new Ticket(clock, peer.priority, lazySignalOf(peer), client ?? actor);
+    const result = await queries.admit(
+      ticket,
+      peer.role === 'client',
+      () => queries.isInTransaction(message.sql, message.params),
+      () =>
+        execute(
+          queries,
+          message,
+          actor,
+          client === null
+            ? { actor, isShortened }
+            : { actor: client, node: forwarderOf(message, peer), isShortened },
+          new Deadline(clock, message.timeoutMs, ticket),
+        ),
+    );
     isApplied = message.session !== null;
     return {
       kind: 'QueryResult',
@@ -162,7 +163,7 @@ export class QueryServer {
         return reads.rows(
           sql,
           params,
-          { group, timeoutMs: reader.snapshotTimeoutMs },
+          { group, priority: reader.priority, timeoutMs: reader.snapshotTimeoutMs },
           { ...reader, timeoutMs },
         );
       throw managerError(
@@ -282,6 +283,7 @@ export class QueryServer {
       const reader = {
         sender: identityOf(peer.role, peer.from),
         group,
+        priority: peer.priority,
         isCancelled: () => isCancelled(peer),
       };
       return this.#rowStreams.answer(request, reader, refusal);
@@ -393,7 +395,11 @@ export class QueryServer {
           'MANAGER_NO_ENDPOINT',
           `${context.nodeId} has no replica of database ${guard.databaseOf(identity)}, and is not connected to one.`,
         );
-      return await paths.send(to, { ...message, actor, routed: true }, { timeoutMs, signal: peer.signal });
+      return await paths.send(
+        to,
+        { ...message, actor, routed: true },
+        { timeoutMs, priority: peer.priority, signal: peer.signal },
+      );
     } catch (error) {
       return this.#failed(asClusterError(error));
     }

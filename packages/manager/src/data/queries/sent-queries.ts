@@ -8,6 +8,7 @@ import { type Deadline, messageTimeoutMs } from '../../base/deadline.ts';
 import type { SendMessageOptions } from '../../network/messaging/dispatcher.ts';
 import type { ClusterMessage, ClusterMessageInput } from '../../network/messaging/messages.ts';
 import { markFields } from '../../network/messaging/session-owner.ts';
+import { CallerWindows } from '../../replication/proposals/caller-windows.ts';
 import { isSessionLost, sessionLost } from '../../replication/proposals/writer.ts';
 import type { OwnWrites } from './own-writes.ts';
 import { isWrite } from './statement.ts';
@@ -40,6 +41,7 @@ interface Answered {
 
 export class SentQueries {
   readonly #options: SentQueriesOptions;
+  readonly #windows = new CallerWindows();
 
   constructor(options: SentQueriesOptions) {
     this.#options = options;
@@ -63,7 +65,8 @@ export class SentQueries {
       const hasNoRequirements = message.consistency === undefined && message.minIndex === undefined;
       return (await (hasNoRequirements ? own.read(0, ask) : ask({}))).answer;
     }
-    if (message.session) return (await own.write(() => ask({}))).answer;
+    if (message.session)
+      return (await this.#windows.run(message.session, deadline, () => own.write(() => ask({})))).answer;
     const written = await own.write(() =>
       withMark(
         deadline,

@@ -16,6 +16,7 @@ export interface Caller {
   readonly actor: string;
   /** Another node has routed the query here, so it must not be forwarded. */
   readonly isRouted: boolean;
+  readonly priority?: PeerContext['priority'];
   /** The session mark of the query. */
   readonly mark?: BoundMark | undefined;
   /** The ID of its session, if a client has named it. */
@@ -164,6 +165,7 @@ export class Callers {
     const caller = {
       actor: client ?? actor,
       isRouted: message.routed,
+      priority: context.priority,
       mark,
       sessionOfClient: ofClient?.clientId,
       forwarder: client === undefined ? undefined : forwarderOf(message, context),

@@ -4,6 +4,7 @@
  */
 import type { Clock } from '@cluster/core';
 import { FairQueue } from '@cluster/core/support';
+import type { Priority } from '../../base/types.ts';
 import { isCancelled } from './cancellation.ts';
 import type { MessengerComponent } from './ports.ts';
 
@@ -24,9 +25,9 @@ export class FairScheduler {
   }
 
   /** Null if the client may run now; otherwise resolves when it may. */
-  next(client: string): Promise<void> | null {
+  next(client: string, priority?: Priority): Promise<void> | null {
     if (this.#waiting.size === 0 && this.#hasTime()) return null;
-    return new Promise((resolve) => this.#waiting.push(client, resolve));
+    return new Promise((resolve) => this.#waiting.push(client, resolve, priority));
   }
 
   #hasTime(): boolean {
@@ -62,7 +63,7 @@ export const withFairScheduling = (
       typeId,
       roles,
       (bytes, context) => {
-        const turn = context.role === 'client' ? scheduler.next(context.from) : null;
+        const turn = context.role === 'client' ? scheduler.next(context.from, context.priority) : null;
         if (turn === null) return handler(bytes, context);
         // Its sender may have disconnected meanwhile.
         return turn.then(() => (isCancelled(context) ? undefined : handler(bytes, context)));

@@ -28,14 +28,18 @@ export class Loopback {
   }
 
   /** The message has arrived, and the sender does not wait for more. So the handler has no deadline, and its result is ignored. */
-  deliver(typeId: number, bytes: Uint8Array): void {
-    this.#run(typeId, new Uint8Array(bytes), new AbortController().signal).catch(() => undefined);
+  deliver(typeId: number, bytes: Uint8Array, priority?: SendOptions['priority']): void {
+    this.#run(typeId, new Uint8Array(bytes), new AbortController().signal, priority).catch(() => undefined);
   }
 
   request(
     typeId: number,
     bytes: Uint8Array,
-    { signal, timeoutMs }: Pick<SendOptions, 'signal'> & { readonly timeoutMs: number },
+    {
+      priority,
+      signal,
+      timeoutMs,
+    }: Pick<SendOptions, 'priority' | 'signal'> & { readonly timeoutMs: number },
   ): Promise<Uint8Array> {
     const end = new AbortController();
     // Copied as in the transport, because the sender may reuse its buffer for the next message.
@@ -58,7 +62,7 @@ export class Loopback {
           ),
         ),
       );
-      void this.#run(typeId, sent, end.signal)
+      void this.#run(typeId, sent, end.signal, priority)
         .then(resolve, reject)
         .finally(() => {
           timer.cancel();
@@ -67,13 +71,18 @@ export class Loopback {
     });
   }
 
-  async #run(typeId: number, bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+  async #run(
+    typeId: number,
+    bytes: Uint8Array,
+    signal: AbortSignal,
+    priority: SendOptions['priority'] = 'Normal',
+  ): Promise<Uint8Array> {
     try {
       // Like a message over the network, it never arrives before the call has returned.
       await Promise.resolve();
       const handler = this.#handlers.get(typeId);
       if (handler === undefined) throw new Error(`no handler for message type ${typeId}`);
-      const answer = await handler(bytes, { from: this.#nodeId, role: 'node', signal });
+      const answer = await handler(bytes, { from: this.#nodeId, role: 'node', signal, priority });
       return answer ?? new Uint8Array(0);
     } catch (error) {
       const isKnown = ClusterError.is(error);

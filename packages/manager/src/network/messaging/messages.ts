@@ -144,7 +144,7 @@ export const clusterMessageSchema = z.discriminatedUnion('kind', [
 export interface QueryEnvelope {
   /** A correlation ID of 1 to 128 characters, which the `QueryResult` repeats. It does not deduplicate writes. */
   readonly id?: string | undefined;
-  /** The transport priority, unless the options of the call set one. */
+  /** The priority, as for `query()`, unless the options of the call set one. */
   readonly priority?: Priority | undefined;
 }
 

@@ -7,6 +7,8 @@ export interface PeerContext {
   readonly from: string;
   readonly role: 'node' | 'client';
   readonly signal: AbortSignal;
+  /** The priority with which the message was sent. A manager always sets it. */
+  readonly priority?: Priority | undefined;
   /** The transport's record of a request, from which `signal` is derived. @internal */
   readonly request?: { readonly live: boolean; onCancel: (() => void) | null } | null;
   /** The caller's W3C trace context. */

@@ -107,8 +107,8 @@ export function messengerComponent(
 
   const { requestTimeoutMs } = transport;
   const request: MessengerComponent['request'] = (to, typeId, bytes, options) => {
-    const { signal, timeoutMs = requestTimeoutMs } = options;
-    if (loopback?.isFor(to) === true) return loopback.request(typeId, bytes, { signal, timeoutMs });
+    const { priority, signal, timeoutMs = requestTimeoutMs } = options;
+    if (loopback?.isFor(to) === true) return loopback.request(typeId, bytes, { priority, signal, timeoutMs });
     // The transport refuses it.
     if (signal?.aborted === true) return transport.request(to, typeId, bytes, { signal });
     const answer = toPromise<Uint8Array>((done) => call(to, typeId, bytes, options, false, done));
@@ -148,7 +148,7 @@ export function messengerComponent(
     deliver: (to, typeId, bytes, { priority, signal, timeoutMs }) => {
       if (loopback?.isFor(to) !== true)
         return transport.send(to, typeId, bytes, { ack: 'received', priority, signal, timeoutMs });
-      loopback.deliver(typeId, bytes);
+      loopback.deliver(typeId, bytes, priority);
       return Promise.resolve();
     },
     ping: (to, { signal, timeoutMs }) =>

@@ -4,9 +4,10 @@
  * Only linearizable reads depend on the reports for their safety: see `progress.machine.ts`. Everything else here is advisory.
  */
 import type { ClusterError } from '@cluster/core';
-import { formatDuration, onAbort } from '@cluster/core/support';
+import { formatDuration, onAbort, ticketOf } from '@cluster/core/support';
 import type { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
+import { WakeOrder } from '../../base/wake-order.ts';
 import type { CompleteLog } from '../ports.ts';
 import { type ReceivedReport, ReplicaProgress, type ReplicaProgressOptions } from './replica-progress.ts';
 import type { ProgressReport } from '../../network/messaging/control-schemas.ts';
@@ -39,6 +40,7 @@ export class LongWrites {
   readonly #reads = new Set<Read>();
   /** Each is called at every tick. */
   readonly #waiting = new Set<() => void>();
+  readonly #wakeOrder = new WakeOrder();
   #blockedMs = -Infinity;
   /** The entry that blocks writes, when another replica was first seen to have applied it. */
   #passed: Applying | null = null;
@@ -118,7 +120,7 @@ export class LongWrites {
       const { blocker } = this;
       if (blocker !== null) throw blocker;
     };
-    return wait();
+    return this.#wakeOrder.after(wait(), ticketOf(deadline.signal));
   }
 
   /** Waits while a long transaction runs under the database lock, which must not expire meanwhile. Undefined: none does. */

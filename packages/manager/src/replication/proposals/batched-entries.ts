@@ -1,13 +1,22 @@
 /**
  * Batches writes into shared log entries. Writes that start in the same event loop iteration share an entry. While
  * several entries of this node are in flight, or results are still being delivered, further writes wait for the next
- * entry. A single write is therefore not delayed, and many cost little more than one.
+ * entry, by priority. A single write is therefore not delayed, and many cost little more than one.
  *
  * An entry has one session mark, and is retried unchanged until its result arrives. Each write keeps its own result and
  * deadline.
  */
 import type { Clock, ClusterError } from '@cluster/core';
-import { type Due, DueTimes, notBegun, onAbort } from '@cluster/core/support';
+import {
+  type Due,
+  DueTimes,
+  notBegun,
+  onAbort,
+  PriorityQueue,
+  type QueueLink,
+  type Ticket,
+  ticketOf,
+} from '@cluster/core/support';
 import type { WriteSharing } from '@cluster/transactions';
 import type { Committed } from '../ports.ts';
 import { Deadline } from '../../base/deadline.ts';
@@ -39,13 +48,15 @@ interface Write extends Due {
   readonly reject: (error: ClusterError) => void;
   /** Stops listening to its signal. */
   readonly stopListening: () => void;
-  isSent: boolean;
+  readonly ticket: Ticket | undefined;
+  /** Null once it is sent. */
+  link: QueueLink<Write> | null;
 }
 
 export class EntryBatcher {
   readonly #options: EntryBatcherOptions;
-  /** Writes that are not sent yet. One that has ended meanwhile stays until it reaches the head of the queue, or its space is needed. */
-  #waiting: Write[] = [];
+  /** Writes that are not sent yet. */
+  readonly #waiting = new PriorityQueue<Write>();
   /** The writes that have not ended. */
   readonly #open: DueTimes<Write>;
   #inFlight = 0;
@@ -64,15 +75,28 @@ export class EntryBatcher {
     if (!sharing.mayShare(command) || signal?.aborted === true) return propose(command, deadline);
     return new Promise((resolve, reject) => {
       const stopListening = onAbort(signal, () => this.#cancel(write));
-      const write = { command, deadline, resolve, reject, stopListening, isSent: false, dueMs, place: -1 };
+      const ticket = ticketOf(signal);
+      const write: Write = {
+        command,
+        deadline,
+        resolve,
+        reject,
+        stopListening,
+        ticket,
+        link: null,
+        dueMs,
+        place: -1,
+      };
+      write.link = this.#waiting.push(write, ticket?.priority);
+      ticket?.beginWait();
       this.#open.add(write);
       // Later writes in this iteration join the batch: the writes of an entry end together, so their successors start together.
-      if (this.#waiting.push(write) % writesMax === 1) void Promise.resolve().then(() => this.#send());
+      if (this.#waiting.size % writesMax === 1) void Promise.resolve().then(() => this.#send());
     });
   }
 
   #expire(write: Write): void {
-    const later = write.isSent ? this.#options.renew?.(write.deadline) : null;
+    const later = write.link === null ? this.#options.renew?.(write.deadline) : null;
     if (later == null) return this.#cancel(write);
     write.dueMs = later.dueMs;
     this.#open.add(write);
@@ -81,8 +105,12 @@ export class EntryBatcher {
   /** A write has timed out or was aborted. */
   #cancel(write: Write): void {
     this.#stopWatching(write);
-    if (this.#waiting.length > 2 * this.#open.size) this.#waiting = this.#waiting.filter(isOpen);
-    const deadline = write.isSent ? write.deadline : write.deadline.with(notBegun);
+    const { link } = write;
+    if (link !== null) {
+      this.#waiting.remove(link);
+      write.ticket?.endWait();
+    }
+    const deadline = link === null ? write.deadline : write.deadline.with(notBegun);
     write.reject(deadline.error('MANAGER_QUERY_TIMEOUT'));
   }
 
@@ -107,18 +135,23 @@ export class EntryBatcher {
   #send(): void {
     // Callers that get a result will probably write again. Each entry costs all nodes as much as dozens of writes.
     const writesMin = this.#results.length > 0 ? writesMax : 1;
-    while (this.#inFlight < entriesMax && this.#waiting.length >= writesMin) {
-      let count = 0;
-      let bytes = 0;
-      for (const { command } of this.#waiting) {
-        bytes += command.length;
-        if (count === writesMax || (count > 0 && bytes > bytesMax)) break;
-        count++;
-      }
-      const writes = this.#waiting.splice(0, count).filter(isOpen);
-      for (const write of writes) write.isSent = true;
-      if (writes.length > 0) void this.#track(this.#carry(writes));
+    while (this.#inFlight < entriesMax && this.#waiting.size >= writesMin)
+      void this.#track(this.#carry(this.#takeBatch()));
+  }
+
+  #takeBatch(): Write[] {
+    const writes: Write[] = [];
+    let bytes = 0;
+    for (let link = this.#waiting.peek(); link !== null; link = this.#waiting.peek()) {
+      bytes += link.item.command.length;
+      if (writes.length === writesMax || (writes.length > 0 && bytes > bytesMax)) break;
+      const write = this.#waiting.take(link);
+      write.link = null;
+      write.ticket?.endWait();
+      write.ticket?.pin();
+      writes.push(write);
     }
+    return writes;
   }
 
   #deliverResults(): void {
@@ -126,7 +159,7 @@ export class EntryBatcher {
     for (const give of given) give();
     this.#isNextTurnDue = given.length === resultsPerTurn;
     if (this.#isNextTurnDue) this.#options.afterTurn(() => this.#deliverResults());
-    if (this.#results.length === 0 && this.#waiting.length > 0) this.#options.afterTurn(() => this.#send());
+    if (this.#results.length === 0 && this.#waiting.size > 0) this.#options.afterTurn(() => this.#send());
   }
 
   /** Never rejects: each write has its own outcome. */
@@ -177,5 +210,3 @@ function splitResult(sharing: WriteSharing, result: Uint8Array, count: number): 
     throw resultUndeliverable(asClusterError(error));
   }
 }
-
-const isOpen = ({ place }: Write): boolean => place >= 0;

@@ -7,7 +7,7 @@
  * sequence numbers of a session, so a writer never has more than that in doubt.
  */
 import { type Clock, ClusterError, type Done } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import { complete, ticketOf } from '@cluster/core/support';
 import type { SessionMark, WriteSharing } from '@cluster/transactions';
 import type { Committed, LogPort } from '../ports.ts';
 import { Deadline, renewed } from '../../base/deadline.ts';
@@ -84,8 +84,9 @@ export class Proposer {
   constructor(options: ProposerOptions) {
     this.#options = options;
     const { clock, sharing, afterTurn = (run) => void clock.setTimer(0, run) } = options;
+    // An entry may mix priorities, so all entries are numbered in one session.
     const propose = (command: Uint8Array, deadline: Deadline): Promise<Committed> =>
-      this.propose(command, deadline);
+      this.#proposeIn(this.#writer, command, deadline);
     this.#shared =
       sharing === undefined
         ? null
@@ -102,7 +103,11 @@ export class Proposer {
 
   /** Proposes a command in this node's own client session, in its own entry. */
   propose(command: Uint8Array, deadline: Deadline): Promise<Committed> {
-    return this.#writer.useOnce(deadline, (mark) => this.proposeAs(command, mark, deadline, false));
+    return this.#proposeIn(this.#writer.of(ticketOf(deadline.signal)?.priority), command, deadline);
+  }
+
+  #proposeIn(writer: Writer, command: Uint8Array, deadline: Deadline): Promise<Committed> {
+    return writer.useOnce(deadline, (mark) => this.proposeAs(command, mark, deadline, false));
   }
 
   /**
@@ -166,6 +171,7 @@ export class Proposer {
     const { leftMs: timeoutMs, signal } = deadline;
     if (timeoutMs <= 0 || signal?.aborted === true)
       return Promise.reject(deadline.with(notProposed).error('MANAGER_QUERY_TIMEOUT'));
+    ticketOf(signal)?.pin();
     const again = (error: unknown): Promise<Committed> =>
       this.#proposeAgain(command, session, deadline, isOfCaller, error);
     try {

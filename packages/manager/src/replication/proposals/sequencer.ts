@@ -1,3 +1,6 @@
+/** How many results of a client session Raft caches. */
+export const sessionWindow = 256;
+
 /**
  * Allocates the sequence numbers of one client session.
  *
@@ -15,7 +18,7 @@ export class Sequencer {
   #oldest = 1;
 
   /** @param window at most the number of results that Raft caches per client session. */
-  constructor(clientId: number, window = 256) {
+  constructor(clientId: number, window = sessionWindow) {
     this.clientId = clientId;
     this.#window = window;
     this.#isOpen = new Uint8Array(window);

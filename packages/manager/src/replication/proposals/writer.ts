@@ -2,11 +2,14 @@
  * The client session of a process, which numbers its writes so that each is applied exactly once. Raft assigns it a
  * client ID before the first write, and a new one after the session has expired. An application that numbers its own
  * writes gets a client ID from `openSession()`.
+ *
+ * Writes wait for a number by priority. Low writes have a client session of their own: a window advances only with its oldest write, so
+ * one Low write that a node keeps waiting would otherwise stop all others.
  */
 import { type Clock, ClusterError } from '@cluster/core';
-import { CachedResults } from '@cluster/core/support';
+import { CachedResults, type Priority, ticketOf } from '@cluster/core/support';
 import { resultBytes } from './result-bytes.ts';
-import { Sequencer } from './sequencer.ts';
+import { Sequencer, sessionWindow } from './sequencer.ts';
 import { WaitQueue } from '../../base/semaphore.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { codeOf, managerError } from '../../base/errors.ts';
@@ -14,6 +17,7 @@ import type { BoundMark, BoundSession } from '../../network/messaging/session-ow
 
 /** How long one request for a client session may take. */
 export const openTimeoutMs = 60_000;
+const lowWindow = sessionWindow / 2;
 const heldPauseMs = 5;
 /** The time that a write with a caller's mark reserves for its commit, at the end of its wait for the write lock. */
 const commitReserveMs = 250;
@@ -63,12 +67,12 @@ export class Marks {
   /** The earliest time of the next release; infinite while one is in flight. */
   #releaseAtMs = -Infinity;
 
-  constructor(clock: Clock, clientId: number, owner?: string, release?: Release) {
+  constructor(clock: Clock, clientId: number, owner?: string, release?: Release, window?: number) {
     this.#clock = clock;
     this.#release = release;
     this.#markOf = (sequence) =>
       owner === undefined ? { clientId, sequence } : { clientId, sequence, owner };
-    this.#sequencer = new Sequencer(clientId);
+    this.#sequencer = new Sequencer(clientId, window);
     this.#queue = new WaitQueue(clock, () => {
       const sequence = this.#sequencer.take();
       return sequence === null ? null : this.#markOf(sequence);
@@ -141,6 +145,9 @@ export class Writer {
   readonly #open: (deadline: Deadline) => Promise<number>;
   readonly #openBound: OpenBound | undefined;
   readonly #release: Release | undefined;
+  readonly #window: number;
+  /** Numbers the Low writes. It is created on first use. */
+  #low: Writer | null = null;
   /** When to try again to replace an unbound session; null: never. */
   #bindAtMs: number | null = null;
   #marks: Marks | null = null;
@@ -152,7 +159,9 @@ export class Writer {
     open: (deadline: Deadline) => Promise<number>,
     openBound?: OpenBound,
     release?: Release,
+    window: number = sessionWindow,
   ) {
+    this.#window = window;
     this.#release = release;
     this.#clock = clock;
     this.#open = open;
@@ -164,9 +173,15 @@ export class Writer {
     return this.#marks;
   }
 
+  /** The writer that numbers the writes of this priority. */
+  of(priority: Priority | undefined): Writer {
+    if (priority !== 'Low' || this.#window === lowWindow) return this;
+    return (this.#low ??= new Writer(this.#clock, this.#open, this.#openBound, this.#release, lowWindow));
+  }
+
   /** Releases the results that this writer has received. It never rejects. */
   async release(timeoutMs: number): Promise<void> {
-    await this.#marks?.release(timeoutMs);
+    await Promise.all([this.#marks?.release(timeoutMs), this.#low?.release(timeoutMs)]);
   }
 
   /**
@@ -174,7 +189,8 @@ export class Writer {
    * of the first mark.
    */
   use<T>(deadline: Deadline, work: (mark: BoundMark) => Promise<T>): Promise<T> {
-    return untilFree(deadline, () => this.useOnce(deadline, work));
+    const writer = this.of(ticketOf(deadline.signal)?.priority);
+    return untilFree(deadline, () => writer.useOnce(deadline, work));
   }
 
   /**
@@ -235,7 +251,7 @@ export class Writer {
     const bound = this.#openBound && (await this.#openBound(deadline));
     const clientId = bound?.clientId ?? (await this.#open(deadline));
     this.#bindAtMs = bound === null ? this.#clock.nowMs() + bindRetryMs : null;
-    return (this.#marks = new Marks(this.#clock, clientId, bound?.owner, this.#release));
+    return (this.#marks = new Marks(this.#clock, clientId, bound?.owner, this.#release, this.#window));
   }
 
   /** Replaces an unbound session in the background. Writes in flight finish in the old one. */
@@ -246,7 +262,7 @@ export class Writer {
       () => null,
     );
     if (this.#marks !== unbound) return;
-    if (bound) this.#marks = new Marks(this.#clock, bound.clientId, bound.owner, this.#release);
+    if (bound) this.#marks = new Marks(this.#clock, bound.clientId, bound.owner, this.#release, this.#window);
     else this.#bindAtMs = this.#clock.nowMs() + bindRetryMs;
   }
 }

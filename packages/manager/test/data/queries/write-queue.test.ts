@@ -1,3 +1,4 @@
+import { type Priority, Ticket } from '@cluster/core/support';
 import { ManualClock, rejection } from '@cluster/sim/testing';
 import { expect, it } from 'vitest';
 import { Deadline } from '../../../src/base/deadline.ts';
@@ -11,16 +12,18 @@ function openLine(applyMs: number) {
   log.state = { ...log.state, commitIndex: 0, appliedIndex: 0 };
   const line = new WriteQueue(clock, log);
   const done: string[] = [];
+  const priorities: Priority[] = [];
   let freeMs = 0;
-  const write = (client: string, timeoutMs = 60_000): Promise<void> =>
-    line.run(client, new Deadline(clock, timeoutMs, undefined), async () => {
+  const write = (client: string, timeoutMs = 60_000, priority: Priority = 'Normal'): Promise<void> =>
+    line.run(client, new Deadline(clock, timeoutMs, new Ticket(clock, priority)), async () => {
       log.state = { ...log.state, commitIndex: log.state.commitIndex + 1 };
       freeMs = Math.max(freeMs, clock.nowMs()) + applyMs;
       await new Promise<void>((resolve) => clock.setTimer(freeMs - clock.nowMs(), resolve));
       log.state = { ...log.state, appliedIndex: log.state.appliedIndex + 1 };
       done.push(client);
+      priorities.push(priority);
     });
-  return { clock, write, done };
+  return { clock, write, done, priorities };
 }
 
 it("a client with many long writes does not block another client's write", async () => {
@@ -51,4 +54,14 @@ it('a write that times out in the queue never starts, and costs no other write i
   await clock.advance(2000);
   expect(await late).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT', retry: 'safe' });
   expect(done).toHaveLength(9);
+});
+
+it('Critical writes gain nothing over those of another client, and leave Low ones of their own a share', async () => {
+  const { clock, write, done, priorities } = openLine(100);
+  for (let i = 0; i < 200; i++) void write('client/loud', 60_000, 'Critical');
+  for (let i = 0; i < 20; i++) void write('client/loud', 60_000, 'Low');
+  for (let i = 0; i < 200; i++) void write('client/quiet');
+  await clock.advance(45_000);
+  expect(done.slice(20, 180).filter((client) => client === 'client/quiet').length).toBe(80);
+  expect(priorities.slice(20, 180).filter((priority) => priority === 'Low').length).toBe(5);
 });

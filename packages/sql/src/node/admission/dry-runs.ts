@@ -13,7 +13,7 @@ import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ClusterError, type Done, type TimerHandle, toPromise } from '@cluster/core';
-import { formatDuration, onAbort, throwIfAborted } from '@cluster/core/support';
+import { FairQueue, formatDuration, onAbort, throwIfAborted, ticketOf } from '@cluster/core/support';
 import type { WriteAdmission } from '@cluster/transactions';
 import type { Script, SqlStep } from '../../script.ts';
 import { isSchemaChange, parseStatements } from '../../statements.ts';
@@ -92,7 +92,9 @@ export class DryRuns {
   readonly #file: SharedFile;
   readonly #copiesDir: string;
   #schemaChanges = 0;
-  #classifying: Promise<unknown> = Promise.resolve();
+  /** The plan checks that wait for the one in progress. */
+  readonly #planChecks = new FairQueue<() => void>();
+  #isChecking = false;
 
   constructor(options: DryRunsOptions) {
     this.#options = options;
@@ -123,13 +125,13 @@ export class DryRuns {
     const [only, ...others] = statements;
     if (only === undefined) return undefined;
     if (others.length > 0) return this.#admitBatch(script, call);
-    const verdict = this.#classify(only.sql);
+    const verdict = this.#classify(only.sql, call);
     if (verdict === true) return undefined;
     const decide = async (): Promise<void> => {
       if ((await verdict) === true) return;
       // An acknowledged write may have created or filled its tables.
       await call.admission?.catchUp?.();
-      if ((await this.#classify(only.sql)) === false) await this.runLast(script, call);
+      if ((await this.#classify(only.sql, call)) === false) await this.runLast(script, call);
     };
     return decide();
   }
@@ -175,16 +177,16 @@ export class DryRuns {
   }
 
   /** A batch gets no dry run: its client then runs it as an interactive transaction, which has one for each step that needs it. */
-  #admitBatch(script: Script, { admission }: DryRunCall): Promise<void> | undefined {
+  #admitBatch(script: Script, call: DryRunCall): Promise<void> | undefined {
     const texts = sqlSteps(script).map(({ sql }) => sql);
     const distinct = [...new Set(texts)];
     if (distinct.every((sql) => this.#isKnown(sql) || this.#isKnown(withoutValues(sql)))) return undefined;
     const isProportional = async (): Promise<boolean> => {
       if (!distinct.some(changesSchema)) {
-        for (const sql of distinct) if ((await this.#classify(sql)) !== true) return false;
+        for (const sql of distinct) if ((await this.#classify(sql, call)) !== true) return false;
         return true;
       }
-      await admission?.catchUp?.();
+      await call.admission?.catchUp?.();
       // A rollback to a savepoint could undo a schema change.
       return (
         !script.steps.some(({ kind }) => kind === 'rollback') && (await this.#checkPlans(texts)) === true
@@ -194,15 +196,34 @@ export class DryRuns {
   }
 
   /** Whether the plan shows that the work is proportional to the data. Null: the only statement does not compile now. */
-  #classify(sql: string): true | Promise<boolean | null> {
+  #classify(sql: string, call: DryRunCall): true | Promise<boolean | null> {
     // Most SQL has parameters in place of values, and is known as it is.
     if (sql.length <= keptLength && this.#isKnown(sql)) return true;
     const text = withoutValues(sql);
     if (this.#isKnown(text)) return true;
-    // One at a time: each may start a thread, and many equal writes may arrive together.
-    const judging = this.#classifying.then(() => this.#isKnown(text) || this.#classifyAndCache(sql, text));
-    this.#classifying = judging.catch(() => undefined);
-    return judging;
+    return this.#classifyInTurn(sql, text, call);
+  }
+
+  /** One at a time: each may start a thread, and many equal writes may arrive together. */
+  async #classifyInTurn(
+    sql: string,
+    text: string,
+    { admission, caller = '' }: DryRunCall,
+  ): Promise<boolean | null> {
+    if (this.#isChecking) {
+      const ticket = ticketOf(admission?.signal);
+      ticket?.beginWait();
+      await new Promise<void>((resolve) => this.#planChecks.push(caller, resolve, ticket?.priority));
+      ticket?.endWait();
+    }
+    this.#isChecking = true;
+    try {
+      return this.#isKnown(text) || (await this.#classifyAndCache(sql, text));
+    } finally {
+      const next = this.#planChecks.shift();
+      this.#isChecking = next !== undefined;
+      next?.();
+    }
   }
 
   async #classifyAndCache(sql: string, text: string): Promise<boolean | null> {

@@ -6,7 +6,7 @@
  * cancels. The threads and processes belong to the node, and serve all its databases.
  */
 import { type Clock, type Done, type TimerHandle, toPromise } from '@cluster/core';
-import { onAbort, StatementTimes } from '@cluster/core/support';
+import { onAbort, StatementTimes, type Ticket } from '@cluster/core/support';
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { accepted, errorOf } from '../../errors.ts';
 import { columnsOf, type SqlColumn, type SqlResult } from '../../results.ts';
@@ -201,8 +201,8 @@ export class ReadDispatch {
   }
 
   /** Yields the rows of one query, which are read in pages. */
-  async *rows(query: Statement, caller?: string): AsyncGenerator<readonly SqlValue[]> {
-    const { thread, leave, onPaused } = await this.#open(query, caller);
+  async *rows(query: Statement, caller?: string, ticket?: Ticket): AsyncGenerator<readonly SqlValue[]> {
+    const { thread, leave, onPaused } = await this.#open(query, { file: this.#file, caller, ticket });
     let pause: TimerHandle | null = null;
     try {
       for (;;) {
@@ -220,9 +220,8 @@ export class ReadDispatch {
   }
 
   /** Opens the query on a thread, or in a process if it may be long. */
-  async #open(query: Statement, caller: string | undefined, isLong = false): Promise<Stream> {
+  async #open(query: Statement, request: SlotRequest, isLong = false): Promise<Stream> {
     const { streams, processes } = this.#pools;
-    const request = { file: this.#file, caller };
     const stream =
       isLong && processes !== null
         ? await this.#takeProcess(processes, request)
@@ -238,7 +237,7 @@ export class ReadDispatch {
       throw error;
     }
     stream.leave();
-    return this.#open(query, caller, true);
+    return this.#open(query, request, true);
   }
 
   async #takeProcess(processes: WorkerPool<ReaderCalls>, request: SlotRequest): Promise<Stream> {

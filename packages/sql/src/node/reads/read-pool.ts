@@ -3,7 +3,7 @@
  * for a database that has none, so that its query does not wait for a slow query of another.
  */
 import { type Clock, type ClusterError, type Done, type TimerHandle, toPromise } from '@cluster/core';
-import { aborted, onAbort, Shares } from '@cluster/core/support';
+import { aborted, onAbort, Shares, ticketOf } from '@cluster/core/support';
 import { DatabaseQueue } from '../threads/database-queue.ts';
 import type { ReaderCalls } from '../threads/messages.ts';
 import { type SharedFile, SharedThread } from '../threads/shared-thread.ts';
@@ -105,7 +105,7 @@ export class ReadPool {
 
   /**
    * A thread for one query. It must be a short one: a thread inside a statement cannot be ended.
-   * @param signal aborts when the caller cancels, which removes the query from the queue.
+   * @param signal aborts when the caller cancels, which removes the query from the queue. Its ticket has the priority.
    */
   take(file: SharedFile, caller = '', signal?: AbortSignal): Promise<ReaderThread> {
     if (!this.#servedMs.has(file)) return Promise.reject(closed());
@@ -114,20 +114,24 @@ export class ReadPool {
     if (this.#idle.length < this.#threadsMin && this.#hasFurther) this.#busyMs = this.#clock.nowMs();
     if (idle !== undefined) return Promise.resolve(this.#lease(idle, file));
     return toPromise((done) => {
+      const ticket = ticketOf(signal);
       const waiting: Waiting = {
         file,
         sinceMs: this.#clock.nowMs(),
         done: (outcome) => {
           stopWaiting();
+          ticket?.endWait();
           done(outcome);
         },
       };
       // Starting a thread may throw.
       if (this.#all.size === 0) this.#add(file);
-      this.#waiting.push(file, caller, waiting);
+      this.#waiting.push(file, caller, waiting, ticket?.priority);
+      ticket?.beginWait();
       const stopWaiting = onAbort(signal, () => {
-        if (this.#waiting.remove(file, caller, waiting))
-          done({ ok: false, error: aborted(signal as AbortSignal, { retry: 'safe' }) });
+        if (!this.#waiting.remove(file, caller, waiting)) return;
+        ticket?.endWait();
+        done({ ok: false, error: aborted(signal as AbortSignal, { retry: 'safe' }) });
       });
       this.#growTimer ??= this.#clock.setTimer(growAfterMs, this.#grow);
     });
@@ -213,7 +217,7 @@ export class ReadPool {
   /** Gives the idle threads to the queries that wait. */
   #dispatch(): void {
     while (this.#idle.length > 0) {
-      const next = this.#waiting.shift(this.#mayTake);
+      const next = this.#waiting.shift(({ file }) => this.#mayTake(file));
       if (next === undefined) return;
       this.#servedMs.set(next.file, this.#clock.nowMs());
       next.done({ ok: true, value: this.#lease(this.#idle.pop() as Reader, next.file) });
@@ -261,7 +265,7 @@ export class ReadPool {
       if (outcome.ok || !reader.hasFailed) return this.#setIdle(reader);
       this.#end(reader);
       // One query gets the error, so that the attempts end.
-      this.#waiting.shift(this.#fits)?.done(outcome);
+      this.#waiting.shift((waiting) => this.#fits(waiting.file))?.done(outcome);
       this.#refill();
     });
   }

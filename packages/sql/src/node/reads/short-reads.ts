@@ -9,6 +9,7 @@
  * applied. So a read always sees the writes that this process knows of.
  */
 import type { Clock } from '@cluster/core';
+import { FairQueue, ticketOf } from '@cluster/core/support';
 import type { Statement, StatementResult } from '@cluster/transactions';
 import type { SqlColumn, SqlSuccess } from '../../results.ts';
 import { parseStatements } from '../../statements.ts';
@@ -71,7 +72,9 @@ export class ShortReads {
   #pausedUntilMs = 0;
   /** As of the last slow event loop turn: on a busy machine, a turn can be slow without disk reads. */
   #diskReads: number;
-  #waiting: (() => void)[] = [];
+  /** The reads deferred in this turn. Their callers attach a ticket to the result only after `read` has returned it. */
+  readonly #deferred: { readonly result: Promise<ShortResult>; readonly serve: () => void }[] = [];
+  readonly #waiting = new FairQueue<() => void>();
 
   /** @param shardCount how many shards divide the node's cache; 0 for the main database. */
   constructor(path: string, ports: SqlPorts, shardCount = 0) {
@@ -88,8 +91,15 @@ export class ShortReads {
 
   read(query: Statement, resultBytesMax: number, isTyped = false): ShortResult | Promise<ShortResult> {
     const nowMs = this.#ports.clock.nowMs();
-    if (this.#beganMs !== null && nowMs > this.#beganMs + turnMs)
-      return this.#inNextTurn(query, resultBytesMax, isTyped);
+    if (this.#isTurnOver(nowMs)) return this.#inNextTurn(query, resultBytesMax, isTyped);
+    return this.#readNow(query, resultBytesMax, isTyped, nowMs);
+  }
+
+  #isTurnOver(nowMs: number): boolean {
+    return this.#beganMs !== null && nowMs > this.#beganMs + turnMs;
+  }
+
+  #readNow(query: Statement, resultBytesMax: number, isTyped: boolean, nowMs: number): ShortResult {
     return this.#ifShort(query.sql, nowMs, (short) => {
       if (short.skipsLeft-- > 0) return null;
       // Compiling a new query does not count.
@@ -197,17 +207,26 @@ export class ShortReads {
   }
 
   #inNextTurn(query: Statement, resultBytesMax: number, isTyped: boolean): Promise<ShortResult> | null {
-    if (this.#waiting.length >= waitingMax) return null;
-    return new Promise((resolve) => {
-      if (this.#waiting.length === 0) this.#ports.afterTurn(this.#serveWaiting);
-      this.#waiting.push(() => resolve(this.read(query, resultBytesMax, isTyped)));
+    const queued = this.#deferred.length + this.#waiting.size;
+    if (queued >= waitingMax) return null;
+    if (queued === 0) this.#ports.afterTurn(this.#serveWaiting);
+    let serve = (): void => undefined;
+    const result = new Promise<ShortResult>((resolve) => {
+      serve = () => resolve(this.#readNow(query, resultBytesMax, isTyped, this.#ports.clock.nowMs()));
     });
+    this.#deferred.push({ result, serve });
+    return result;
   }
 
   readonly #serveWaiting = (): void => {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const serve of waiting) serve();
+    for (const { result, serve } of this.#deferred.splice(0)) {
+      const ticket = ticketOf(result);
+      this.#waiting.push(ticket?.caller ?? '', serve, ticket?.priority);
+    }
+    while (this.#waiting.size > 0) {
+      if (this.#isTurnOver(this.#ports.clock.nowMs())) return this.#ports.afterTurn(this.#serveWaiting);
+      this.#waiting.shift()?.();
+    }
   };
 }
 

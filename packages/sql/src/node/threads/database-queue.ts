@@ -1,5 +1,5 @@
 /** The requests that wait for a pool of a node. Databases are served round-robin, and so are the callers of each. */
-import { FairQueue } from '@cluster/core/support';
+import { FairQueue, type Priority } from '@cluster/core/support';
 import type { SharedFile } from './shared-thread.ts';
 
 export class DatabaseQueue<T extends { readonly sinceMs: number }> {
@@ -19,16 +19,16 @@ export class DatabaseQueue<T extends { readonly sinceMs: number }> {
     return Math.min(...[...(this.#queues.get(file)?.heads() ?? [])].map(({ sinceMs }) => sinceMs));
   }
 
-  push(file: SharedFile, caller: string, item: T): void {
+  push(file: SharedFile, caller: string, item: T, priority?: Priority): void {
     const queue = this.#queues.get(file) ?? new FairQueue<T>();
-    queue.push(caller, item);
+    queue.push(caller, item, priority);
     this.#queues.set(file, queue);
   }
 
   /** Takes the next request that may be served now. Skipped ones keep their position. */
-  shift(isAllowed: (file: SharedFile, caller: string) => boolean): T | undefined {
+  shift(isReady: (item: T) => boolean): T | undefined {
     for (const [file, queue] of this.#queues) {
-      const item = queue.shift((caller) => isAllowed(file, caller));
+      const item = queue.shift(undefined, isReady);
       if (item === undefined) continue;
       this.#queues.delete(file);
       if (queue.size > 0) this.#queues.set(file, queue);

@@ -1,9 +1,12 @@
 /**
  * Limits concurrent work. One caller gets half of the slots, and so does one of several databases. A caller with its half still gets a slot
  * for each database that has none, except the last free one. So an endless query in one shard does not stop that caller's other shards.
+ *
+ * A priority orders the requests of one caller. Low work shares three quarters of the slots in the same way, so it never holds all those of
+ * the node, of a database or of a caller.
  */
 import type { Clock } from '@cluster/core';
-import { aborted, onAbort, Shares } from '@cluster/core/support';
+import { aborted, onAbort, type Priority, Shares, type Ticket, ticketOf } from '@cluster/core/support';
 import { DatabaseQueue } from './database-queue.ts';
 import type { SharedFile } from './shared-thread.ts';
 import { failed } from './thread.ts';
@@ -19,6 +22,8 @@ export interface SlotRequest {
   readonly file: SharedFile;
   readonly caller?: string | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Default: that of the signal. */
+  readonly ticket?: Ticket | undefined;
   /** Heavy work is served first. */
   readonly isHeavy?: boolean;
   /** Whether it must also fit within `limitedMax`. */
@@ -29,11 +34,21 @@ interface Slot {
   readonly file: SharedFile;
   readonly caller: string;
   readonly isLimited: boolean;
+  readonly priority: Priority;
 }
 
 interface Waiting {
+  readonly slot: Slot;
   readonly sinceMs: number;
   readonly go: () => void;
+  queue: DatabaseQueue<Waiting>;
+}
+
+/** The waiting requests of one caller for one database, oldest first. */
+interface Lane {
+  readonly requests: Set<Waiting>;
+  /** Null: they have had different priorities. They then share one queue, or a heavy one would overtake a light one of a higher priority. */
+  priority: Priority | null;
 }
 
 export class FairSlots {
@@ -42,6 +57,9 @@ export class FairSlots {
   readonly #byCaller: Shares;
   readonly #limitedByCaller: Shares;
   readonly #byDatabase: Shares;
+  readonly #lowByCaller: Shares;
+  readonly #lowByDatabase: Shares;
+  readonly #lanes = new Map<string, Lane>();
   readonly #held = new Set<Slot>();
   /** In the order in which they are served. Limited work is not starved by the rest, which always has a slot that it may not take. */
   readonly #queues = {
@@ -57,6 +75,9 @@ export class FairSlots {
     this.#byCaller = new Shares(max);
     this.#limitedByCaller = new Shares(limitedMax);
     this.#byDatabase = new Shares(max);
+    const lowMax = Math.ceil(0.75 * max);
+    this.#lowByCaller = new Shares(lowMax);
+    this.#lowByDatabase = new Shares(lowMax);
   }
 
   /** How long the oldest request of a database has waited. */
@@ -70,11 +91,11 @@ export class FairSlots {
    * @throws ClusterError `MANAGER_ABORTED` when the signal aborts before a slot is free, `SQL_DATABASE_FAILED` once the file is closed
    */
   async take<T>(request: SlotRequest, use: (free: () => void) => T): Promise<T> {
-    const { file, caller = '', isLimited = false } = request;
-    const slot = { file, caller, isLimited };
+    const { file, caller = '', isLimited = false, ticket = ticketOf(request.signal) } = request;
+    const slot = { file, caller, isLimited, priority: ticket?.priority ?? 'Normal' };
     if (!this.#closed.has(file)) {
       if (this.#fits(slot)) this.#add(slot);
-      else await this.#wait(slot, request);
+      else await this.#wait(slot, request, ticket);
     }
     if (this.#closed.has(file)) throw failed('it is closed');
     try {
@@ -92,11 +113,13 @@ export class FairSlots {
     for (const slot of this.#held) if (slot.file === file) this.#free(slot);
   }
 
-  #fits({ file, caller, isLimited }: Slot): boolean {
+  #fits({ file, caller, isLimited, priority }: Slot): boolean {
     const isFirst = this.#byDatabase.of(file.path) === 0;
     const fitsCaller = (shares: Shares): boolean => shares.fits(caller) || (isFirst && shares.hasRoom(2));
+    const fitsDatabase = (shares: Shares): boolean => !this.#isDivided || shares.fits(file.path);
     return (
-      (!this.#isDivided || this.#byDatabase.fits(file.path)) &&
+      (priority !== 'Low' || (fitsDatabase(this.#lowByDatabase) && fitsCaller(this.#lowByCaller))) &&
+      fitsDatabase(this.#byDatabase) &&
       fitsCaller(this.#byCaller) &&
       (!isLimited || fitsCaller(this.#limitedByCaller))
     );
@@ -107,10 +130,13 @@ export class FairSlots {
     this.#count(slot, 1);
   }
 
-  #count({ file, caller, isLimited }: Slot, amount: number): void {
+  #count({ file, caller, isLimited, priority }: Slot, amount: number): void {
     this.#byDatabase.add(file.path, amount);
     this.#byCaller.add(caller, amount);
     if (isLimited) this.#limitedByCaller.add(caller, amount);
+    if (priority !== 'Low') return;
+    this.#lowByDatabase.add(file.path, amount);
+    this.#lowByCaller.add(caller, amount);
   }
 
   #free(slot: Slot): void {
@@ -121,29 +147,56 @@ export class FairSlots {
 
   #next(): Waiting | undefined {
     for (const queue of Object.values(this.#queues)) {
-      const isLimited = queue === this.#queues.limited;
-      const waiting = queue.shift((file, caller) => this.#fits({ file, caller, isLimited }));
+      const waiting = queue.shift(({ slot }) => this.#fits(slot));
       if (waiting !== undefined) return waiting;
     }
     return undefined;
   }
 
-  #wait(slot: Slot, { signal, isHeavy = false }: SlotRequest): Promise<void> {
-    const { file, caller, isLimited } = slot;
-    const queue = this.#queues[isLimited ? 'limited' : isHeavy ? 'heavy' : 'light'];
+  #wait(slot: Slot, { signal, isHeavy = false }: SlotRequest, ticket: Ticket | undefined): Promise<void> {
+    const { file, caller, isLimited, priority } = slot;
+    const name = `${caller} ${file.path}`;
+    const lane = this.#lanes.get(name) ?? { requests: new Set(), priority };
+    this.#lanes.set(name, lane);
+    if (lane.priority !== null && lane.priority !== priority) this.#merge(lane);
+    const kind = lane.priority === null ? 'light' : isLimited ? 'limited' : isHeavy ? 'heavy' : 'light';
     return new Promise((resolve, reject) => {
+      const leave = (): void => {
+        ticket?.endWait();
+        lane.requests.delete(waiting);
+        if (lane.requests.size === 0) this.#lanes.delete(name);
+      };
       const waiting: Waiting = {
+        slot,
         sinceMs: this.#clock.nowMs(),
+        queue: this.#queues[kind],
         go: () => {
           stopWaiting();
+          leave();
           if (!this.#closed.has(file)) this.#add(slot);
           resolve();
         },
       };
-      queue.push(file, caller, waiting);
+      ticket?.beginWait();
+      lane.requests.add(waiting);
+      waiting.queue.push(file, caller, waiting, priority);
       const stopWaiting = onAbort(signal, () => {
-        if (queue.remove(file, caller, waiting)) reject(aborted(signal as AbortSignal, { retry: 'safe' }));
+        if (!waiting.queue.remove(file, caller, waiting)) return;
+        leave();
+        reject(aborted(signal as AbortSignal, { retry: 'safe' }));
       });
     });
+  }
+
+  #merge(lane: Lane): void {
+    lane.priority = null;
+    const { light } = this.#queues;
+    for (const waiting of lane.requests) {
+      if (waiting.queue === light) continue;
+      const { file, caller, priority } = waiting.slot;
+      waiting.queue.remove(file, caller, waiting);
+      waiting.queue = light;
+      light.push(file, caller, waiting, priority);
+    }
   }
 }

@@ -127,22 +127,34 @@ function lowerPriority(pid: number): void {
   }
 }
 
+/** How long queries in this thread run before the event loop continues. Until then, a query of a higher priority cannot arrive. */
+const sliceMs = 10;
+
 class SameThread implements ThreadPort {
   readonly #serve: (request: Request) => Reply;
+  readonly #yields: boolean;
+  #busyMs = 0;
   #last = Promise.resolve();
   #listener: ((reply: Reply) => void) | null = null;
 
   constructor(data: ThreadData) {
     this.#serve = serve(data, systemWorkerPorts);
+    this.#yields = data.purpose === 'query';
   }
 
   postMessage(request: Request): void {
     // The caller must not be called back before it has returned.
-    this.#last = this.#last.then(() => this.#reply(request));
+    this.#last = this.#last.then(() => {
+      if (!this.#yields || this.#busyMs < sliceMs) return this.#reply(request);
+      this.#busyMs = 0;
+      return new Promise((resolve) => setImmediate(resolve)).then(() => this.#reply(request));
+    });
   }
 
   #reply(request: Request): void {
+    const startMs = performance.now();
     const reply = this.#serve(request);
+    this.#busyMs += performance.now() - startMs;
     this.#listener?.(reply);
   }
 

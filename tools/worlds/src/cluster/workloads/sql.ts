@@ -2,6 +2,7 @@
 import { ClusterError } from '@cluster/core';
 import type { QueryOptions, SqlValue } from '@cluster/manager';
 import { libsqlClient, type SqliteDatabase } from '@cluster/sql';
+import { pendingMax } from '../deployment.ts';
 import type { History, Lists, Pending } from '../history.ts';
 import { invariants } from '../invariants.ts';
 import type { Machine } from '../machine.ts';
@@ -93,7 +94,11 @@ export async function append(operation: Operation, options: QueryOptions = {}, t
   let index = 0;
   const pending = await statement(operation, true, async (sql, params) => {
     const send = async (): Promise<void> => {
-      const result = await api.query(`${sql} RETURNING element`, { ...options, params });
+      const result = await api.query(`${sql} RETURNING element`, {
+        ...deployment.nextPriority(),
+        ...options,
+        params,
+      });
       if (result.rows.join() !== params[1])
         await deployment.fail(invariants.ownResult, `${id} got [${result.rows.join()}]`);
       index = result.index ?? 0;
@@ -110,17 +115,32 @@ export async function append(operation: Operation, options: QueryOptions = {}, t
   return { key, element, index, pending, history: history() };
 }
 
+/** More Low writes than a node admits, and then Critical ones. The history shows a displaced write that was applied all the same. */
+export async function burst(operation: Operation): Promise<void> {
+  const { deployment, id, process } = operation;
+  const writes = (priority: 'Critical' | 'Low', length: number): Promise<unknown>[] =>
+    Array.from({ length }, (_, at) =>
+      append({ ...operation, id: `${id}.${priority}${at}` }, { priority }).catch((error: unknown) => {
+        if (errorText(error).includes('displaced')) deployment.world.counters.add('displaced');
+      }),
+    );
+  const low = writes('Low', pendingMax);
+  await process.sleep(operation.prng.exponential(1));
+  await Promise.all([...low, ...writes('Critical', pendingMax)]);
+}
+
 /** A linearizable read. */
 export const read = (operation: Operation): Promise<unknown> =>
   statement(operation, false, (sql, params) =>
-    operation.api.query(sql, { params, consistency: 'linearizable' }),
+    operation.api.query(sql, { ...operation.deployment.nextPriority(), params, consistency: 'linearizable' }),
   );
 
 /** A read by `rows()`, which is linearizable too. */
 export const stream = (operation: Operation): Promise<unknown> =>
   statement(operation, false, async (sql, params) => {
     const rows: (readonly SqlValue[])[] = [];
-    for await (const row of operation.api.rows(sql, { params })) rows.push(row);
+    for await (const row of operation.api.rows(sql, { ...operation.deployment.nextPriority(), params }))
+      rows.push(row);
     return { rows };
   });
 

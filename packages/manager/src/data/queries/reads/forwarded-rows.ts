@@ -71,10 +71,10 @@ export function isTransient(error: unknown): boolean {
 function pagesOfHost(
   { messenger, silence }: Forwarder,
   to: string,
-  { client, deadline, group }: ForwardedStream,
+  { client, deadline, group, priority }: ForwardedStream,
   isLastHost: boolean,
 ): AskPage {
-  const released = pagesOf(group === mainGroup ? messenger : inGroup(messenger, group), to);
+  const released = pagesOf(group === mainGroup ? messenger : inGroup(messenger, group), to, priority);
   let isOutdated = false;
   const ask = async (
     request: RowsRequest,
@@ -92,9 +92,9 @@ function pagesOfHost(
   };
   return async (request, timeoutMs) => {
     if (isOutdated) return released(request, timeoutMs);
-    if (request.minIndex !== 0) return ask(request, { timeoutMs, failFast: true });
+    if (request.minIndex !== 0) return ask(request, { timeoutMs, priority, failFast: true });
     deadline?.check('MANAGER_QUERY_TIMEOUT');
-    const call = { timeoutMs: Math.ceil(deadline?.leftMs ?? timeoutMs), failFast: true };
+    const call = { timeoutMs: Math.ceil(deadline?.leftMs ?? timeoutMs), priority, failFast: true };
     try {
       if (isLastHost) return await ask(request, call);
       // A frozen host must leave time for the next one.
@@ -144,6 +144,7 @@ export function serveForwardedRows(
         sender: identityOf(peer.role, peer.from),
         client,
         group,
+        priority: peer.priority,
         snapshotTimeoutMs: snapshotTimeoutMs ?? undefined,
         isCancelled: () => isCancelled(peer),
       };

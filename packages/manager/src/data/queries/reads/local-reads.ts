@@ -1,7 +1,7 @@
 /** Executes reads on this node's replica of one database, once that is as fresh as each read requires. */
 import type { Clock, Counter } from '@cluster/core';
 import { isPromise } from '@cluster/core/support';
-import { LazySignal } from '@cluster/core/support';
+import { LazySignal, ticketOf, withTicket } from '@cluster/core/support';
 import type { Database, QueryResult, QueryRows } from '@cluster/transactions';
 import type { ManagerMetrics } from '../../../base/metrics.ts';
 import { takesSignal } from '../../../base/takes-signal.ts';
@@ -48,7 +48,11 @@ function shortRead(
   deadline: Deadline,
 ): QueryRows | Promise<QueryRows | null> | null {
   const result = database?.readNow?.(sql, params) ?? null;
-  return isPromise(result) ? deadline.limit(Promise.resolve(result), 'MANAGER_QUERY_TIMEOUT') : result;
+  if (!isPromise(result)) return result;
+  // A database that has deferred the read finds the ticket on its own promise.
+  const deferred = Promise.resolve(result);
+  if (Object.isExtensible(deferred)) void withTicket(deferred, ticketOf(deadline.signal));
+  return deadline.limit(deferred, 'MANAGER_QUERY_TIMEOUT');
 }
 
 /** Reads the data as it is now. */
@@ -58,9 +62,11 @@ export async function executeRead(database: Database, read: Read, deadline: Dead
   if (found) return found;
   deadline.check('MANAGER_QUERY_TIMEOUT');
   const stop = new LazySignal();
+  const ticket = ticketOf(deadline.signal);
+  if (ticket !== undefined) ticket.executions++;
   try {
     // oxlint-disable-next-line typescript/unbound-method -- it is inspected, not called
-    const signal = takesSignal(database.read, 3) ? stop.native : stop;
+    const signal = takesSignal(database.read, 3) ? withTicket(stop.native, ticket) : stop;
     return await deadline.limit(
       database.read(read.sql, read.params, signal, read.caller),
       'MANAGER_QUERY_TIMEOUT',
@@ -68,6 +74,8 @@ export async function executeRead(database: Database, read: Read, deadline: Dead
   } catch (error) {
     stop.abort(error);
     throw error;
+  } finally {
+    if (ticket !== undefined) ticket.executions--;
   }
 }
 

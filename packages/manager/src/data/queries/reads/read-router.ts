@@ -6,7 +6,7 @@
  * attempt wins, or at the caller's deadline. Retries and hedges draw on one budget.
  */
 import { type Clock, ClusterError } from '@cluster/core';
-import { LazySignal } from '@cluster/core/support';
+import { LazySignal, ticketOf, withTicket } from '@cluster/core/support';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import type { ManagerMetrics } from '../../../base/metrics.ts';
 import { Deadline, messageTimeoutMs, retryPauseMs } from '../../../base/deadline.ts';
@@ -149,7 +149,11 @@ export class ReadRouter {
         codeOf(last) === 'TRANSPORT_PEER_STOPPING' ||
         (last.code === 'MANAGER_REPLICA_BEHIND' && clock.nowMs() - sentMs < attemptTimeoutMs / 2);
       if (isRejected) choice.refused(route.nodeId);
-      isFree = isRejected || (isClient && isUnavailable(last));
+      // A query that this one has displaced holds its place at the peer until the cancellation arrives.
+      const isEarly =
+        codeOf(last) === 'TRANSPORT_OVERLOADED' &&
+        (request.priority === 'High' || request.priority === 'Critical');
+      isFree = isRejected || isEarly || (isClient && isUnavailable(last));
       if (fallback === 'unused' && request.own !== undefined && last.message.endsWith(beyondLogHint)) {
         fallback = 'next';
         isFree = true;
@@ -214,7 +218,11 @@ export class ReadRouter {
       if (nodeId === local?.nodeId) {
         const result = await local.read(
           request,
-          new Deadline(clock, deadline.dueMs - startMs, signal).ofRead(),
+          new Deadline(
+            clock,
+            deadline.dueMs - startMs,
+            withTicket(signal, ticketOf(deadline.signal)),
+          ).ofRead(),
         );
         done(true, local.load());
         return result;

@@ -1,9 +1,9 @@
 /** `read()` and `rows()`: on the local replica, or on that of another member. */
-import { throwIfAborted } from '@cluster/core/support';
+import { throwIfAborted, Ticket, withTicket } from '@cluster/core/support';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
-import { shardCounter } from '../../../base/metrics.ts';
+import { type ManagerMetrics, shardCounter } from '../../../base/metrics.ts';
 import { type CompleteContext, queryDeadline } from '../../../base/context.ts';
-import { Deadline, messageTimeoutMs, retryPauseMs } from '../../../base/deadline.ts';
+import { type Deadline, messageTimeoutMs, retryPauseMs } from '../../../base/deadline.ts';
 import { logMissing, managerError } from '../../../base/errors.ts';
 import { MessageCodec } from '../../../network/messaging/codec.ts';
 import { handleControl, settled, unwrap } from '../../../network/messaging/control.ts';
@@ -38,6 +38,7 @@ export interface ReplicaReadsOptions {
   readonly context: CompleteContext;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
+  readonly metrics: Pick<ManagerMetrics, 'queryEnded'>;
 }
 
 export class ReplicaReads {
@@ -54,14 +55,11 @@ export class ReplicaReads {
       [controlMessages.forwardedRead, wideCodec],
     ] as const;
     for (const [message, codec] of codecs)
-      handleControl(messenger, message, ({ group, consistency, payload }, { signal }) =>
+      handleControl(messenger, message, ({ group, consistency, payload }, { priority, signal }) =>
         settled(context.nodeId, async () => {
           const { sql, params, timeoutMs } = codec.decode('Query', payload);
-          const deadline = new Deadline(context.clock, timeoutMs, signal).ofRead();
-          const found = await this.#readHere(
-            replicas.requireServing(group),
-            { sql, params, consistency },
-            deadline,
+          const found = await this.#asQuery({ priority, signal, timeoutMs }, (deadline) =>
+            this.#readHere(replicas.requireServing(group), { sql, params, consistency }, deadline),
           ).catch((error: unknown) => Promise.reject(databaseError(error)));
           const result = { nodeId: context.nodeId, columns: [...found.columns], rows: rowsToSend(found) };
           return this.#codec.encode({ kind: 'QueryResult', ...result });
@@ -69,12 +67,34 @@ export class ReplicaReads {
       );
   }
 
-  async read(text: string, params: Params, options: Omit<ReadOptions, 'params'>): Promise<QueryRows> {
-    const { context, replicas } = this.#options;
+  read(text: string, params: Params, options: Omit<ReadOptions, 'params'>): Promise<QueryRows> {
+    return this.#asQuery(options, (deadline) => this.#read(text, params, options, deadline));
+  }
+
+  /** Runs a read with a ticket. */
+  async #asQuery(
+    { priority, signal, timeoutMs }: Pick<RowsOptions, 'priority' | 'signal' | 'timeoutMs'>,
+    read: (deadline: Deadline) => Promise<QueryRows>,
+  ): Promise<QueryRows> {
+    const { context, metrics } = this.#options;
+    const ticket = new Ticket(context.clock, priority, signal);
+    try {
+      return await read(queryDeadline(context, { signal: ticket, timeoutMs }).ofRead());
+    } finally {
+      metrics.queryEnded(ticket);
+    }
+  }
+
+  async #read(
+    text: string,
+    params: Params,
+    options: Omit<ReadOptions, 'params'>,
+    deadline: Deadline,
+  ): Promise<QueryRows> {
+    const { replicas } = this.#options;
     const { consistency: level = 'linearizable', group = mainGroup, minIndex = 0, priority } = options;
     replicas.locate(group);
     const database = this.#database(group);
-    const deadline = queryDeadline(context, options).ofRead();
     const { readOnly, sql } = classifyStatement(database, text, params);
     if (!readOnly) {
       const advice = 'Use query() for statements that write.';
@@ -108,8 +128,8 @@ export class ReplicaReads {
     options: RowsOptions,
     reader?: Reader & Pick<RowsRequest, 'timeoutMs'>,
   ): Rows {
-    const { context, messenger, replicas } = this.#options;
-    const { group = mainGroup, signal, timeoutMs } = options;
+    const { context, messenger, metrics, replicas } = this.#options;
+    const { group = mainGroup, priority = 'Normal', signal, timeoutMs } = options;
     const locator = replicas.locate(group);
     const database = this.#database(group);
     const deadline = queryDeadline(context, options).ofRead();
@@ -121,17 +141,19 @@ export class ReplicaReads {
       if (replica && release) {
         try {
           if (database.rows === undefined)
-            return yield* (await this.read(sql, params, { ...options, group })).rows;
+            return yield* (await this.read(sql, params, { ...options, group, priority })).rows;
           await replica.barrier({ timeoutMs: deadline.leftMs, signal });
           await replica.decided(deadline);
           hasBegun = true;
-          for await (const row of database.rows(
-            sql,
-            params,
-            reader?.client ?? reader?.sender ?? replicas.self,
-          )) {
-            throwIfAborted(signal);
-            yield row;
+          const caller = reader?.client ?? reader?.sender ?? replicas.self;
+          const ticket = new Ticket(context.clock, priority, undefined, caller);
+          try {
+            for await (const row of database.rows(sql, withTicket([...params], ticket), caller)) {
+              throwIfAborted(signal);
+              yield row;
+            }
+          } finally {
+            metrics.queryEnded(ticket);
           }
           return;
         } catch (error) {
@@ -149,6 +171,7 @@ export class ReplicaReads {
         sql,
         params,
         group,
+        priority,
         signal,
         isRetried,
         client: reader?.sender ?? null,

@@ -8,6 +8,7 @@ import { type CallOptions, type Clock, ClusterError, type TimerHandle } from '@c
 import { abortable, aborted, failureOf, formatDuration, Shares, throwIfAborted } from '@cluster/core/support';
 import type { SqlParams, SqlValue, ShardKey } from '@cluster/transactions';
 import { messageTimeoutMs } from '../../../base/deadline.ts';
+import type { Priority } from '../../../base/types.ts';
 import type { MessengerComponent } from '../../../network/messaging/ports.ts';
 import { asClusterError, managerError } from '../../../base/errors.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
@@ -24,6 +25,8 @@ export interface RowsOptions extends Pick<CallOptions, 'signal'> {
   readonly shardKey?: ShardKey;
   /** Limits the wait for the snapshot and for each page from another node, not the whole stream. */
   readonly timeoutMs?: number | undefined;
+  /** As for `query()`. Default `Normal`. */
+  readonly priority?: Priority | undefined;
 }
 
 type Row = readonly SqlValue[];
@@ -35,6 +38,8 @@ const pageMs = 250;
 /** How long a reader may take from one page to the next. */
 export const idleMs = 60_000;
 const streamsMax = 64;
+/** Low streams leave so many of their holder's share to higher priorities. */
+const streamsReserved = 4;
 /** How long a node may take for a page, by default. */
 const pageTimeoutMs = 30_000;
 
@@ -46,6 +51,7 @@ export interface Reader {
   readonly client?: string | null;
   /** Undefined: the default database of the sender. */
   readonly group?: number | undefined;
+  readonly priority?: Priority | undefined;
   readonly snapshotTimeoutMs?: number | undefined;
   /** Whether the sender no longer waits for the page. */
   readonly isCancelled?: () => boolean;
@@ -115,7 +121,8 @@ export class RowStreams {
     const { group } = reader;
     // Streams that wait for a lost shard may have taken the holder's share.
     const isFirst = this.#byDatabase.of(`${holder} ${group}`) === 0 && this.#shares.hasRoom(streamsMax / 4);
-    if (holder !== null && !isFirst && !this.#shares.fits(holder))
+    const needed = reader.priority === 'Low' ? 1 + streamsReserved : 1;
+    if (holder !== null && !isFirst && !this.#shares.fits(holder, needed))
       throw managerError(
         'MANAGER_OVERLOADED',
         `${holder} has reached its fair share of ${this.#shares.of(holder)} open result streams on this node.`,
@@ -170,6 +177,7 @@ async function pageOf(
 export interface StreamedQuery extends CallOptions {
   readonly sql: string;
   readonly params: readonly SqlValue[];
+  readonly priority?: Priority | undefined;
 }
 
 /** Requests one page from a node. */
@@ -177,9 +185,11 @@ export type AskPage = (request: RowsRequest, timeoutMs: number) => Promise<RowsP
 
 /** Uses the released message. */
 export const pagesOf =
-  (messenger: Pick<MessengerComponent, 'request'>, to: string): AskPage =>
+  (messenger: Pick<MessengerComponent, 'request'>, to: string, priority?: Priority): AskPage =>
   async (request, timeoutMs) =>
-    orThrow(await tryControl(messenger, to, controlMessages.rows, request, { timeoutMs, failFast: true }));
+    orThrow(
+      await tryControl(messenger, to, controlMessages.rows, request, { timeoutMs, priority, failFast: true }),
+    );
 
 /** As `rowsOf`, for a client. */
 export const rowsOfNodes = (
@@ -188,7 +198,7 @@ export const rowsOfNodes = (
   query: StreamedQuery,
 ): AsyncGenerator<Row> =>
   rowsOf(
-    nodes.map((to) => pagesOf(messenger, to)),
+    nodes.map((to) => pagesOf(messenger, to, query.priority)),
     query,
   );
 

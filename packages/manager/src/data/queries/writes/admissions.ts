@@ -5,7 +5,7 @@
  * wait for it.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
-import { notBegun } from '@cluster/core/support';
+import { notBegun, type Ticket, ticketOf, withTicket } from '@cluster/core/support';
 import type { Database, SessionMark, SqlValue, WriteAdmission } from '@cluster/transactions';
 import { type Deadline, renewed } from '../../../base/deadline.ts';
 import { managerError } from '../../../base/errors.ts';
@@ -32,6 +32,8 @@ class Check implements WriteAdmission {
   isRunning = false;
   result: Promise<void> | undefined;
   expiry: TimerHandle | null = null;
+  /** That of the latest attempt. */
+  ticket: Ticket | undefined;
   readonly #options: AdmissionsOptions;
   /** Made on demand, because most writes are admitted immediately. */
   #cancel: AbortController | null = null;
@@ -41,7 +43,7 @@ class Check implements WriteAdmission {
   }
 
   get signal(): AbortSignal {
-    return (this.#cancel ??= new AbortController()).signal;
+    return withTicket((this.#cancel ??= new AbortController()).signal, this.ticket);
   }
 
   async catchUp(): Promise<void> {
@@ -50,6 +52,7 @@ class Check implements WriteAdmission {
 
   started(): void {
     this.isRunning = true;
+    this.ticket?.pin();
   }
 
   cancel(): void {
@@ -73,6 +76,8 @@ export class Admissions {
     const known =
       retriedAs === undefined || this.#retried.size === 0 ? undefined : this.#retried.get(keyOf(write));
     const check = known ?? new Check(this.#options);
+    check.ticket = ticketOf(deadline.signal);
+    if (check.isRunning) check.ticket?.pin();
     const result = (check.result ??= database.admitWrite?.(sql, params, actor, check));
     if (result === undefined) return undefined;
     return retriedAs === undefined
@@ -114,6 +119,7 @@ export class Admissions {
       forget();
       throw error;
     });
+    if (ticketOf(deadline.signal)?.isDisplaced === true && !check.isRunning) forget();
     if (!hasEnded && check.isRunning)
       throw managerError('MANAGER_WRITE_PENDING', 'The dry run of the write has not ended yet.');
     if (!hasEnded) throw managerError('MANAGER_WRITES_BLOCKED', 'The write waits for its admission check.');

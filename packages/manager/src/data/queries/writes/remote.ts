@@ -5,6 +5,7 @@
  * response was lost is not executed twice.
  */
 import { type Clock, ClusterError, describeError } from '@cluster/core';
+import { ticketOf } from '@cluster/core/support';
 import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
 import type { Deadline } from '../../../base/deadline.ts';
 import { managerError } from '../../../base/errors.ts';
@@ -13,6 +14,7 @@ import { orThrow, type Reply } from '../../../network/messaging/peer-support.ts'
 import { type BoundMark, type BoundSession, plainMark } from '../../../network/messaging/session-owner.ts';
 import type { Priority } from '../../../base/types.ts';
 import type { Failover } from '../../../replication/failover.ts';
+import { CallerWindows } from '../../../replication/proposals/caller-windows.ts';
 import { rejectedAt } from '../../../replication/proposals/write-outcome.ts';
 import { isSessionLost, type Release, sessionLost, Writer } from '../../../replication/proposals/writer.ts';
 
@@ -78,6 +80,7 @@ export interface RemoteOptions {
 export class RemoteQueries {
   readonly #options: RemoteOptions;
   readonly #writer: Writer;
+  readonly #windows = new CallerWindows();
   /** Why a node has refused the last attempt to open a client session; null: not because of a long write. */
   #openBlocker: ClusterError | null = null;
 
@@ -103,7 +106,10 @@ export class RemoteQueries {
     deadline: Deadline,
     isRelayed = false,
   ): Promise<QueryResult> {
-    if (session !== undefined) return this.#askAs(query, session, priority, deadline, { isRelayed });
+    if (session !== undefined)
+      return this.#windows.run(session, deadline, () =>
+        this.#askAs(query, session, priority, deadline, { isRelayed }),
+      );
     let isSent = false;
     try {
       return await this.#writer.use(deadline, (mark) => {
@@ -112,7 +118,9 @@ export class RemoteQueries {
       });
     } catch (error) {
       throw (
-        (!isSent && this.#writer.marks === null && deadline.leftMs <= 0 ? this.#openBlocker : null) ?? error
+        (!isSent && this.#writer.of(priority).marks === null && deadline.leftMs <= 0
+          ? this.#openBlocker
+          : null) ?? error
       );
     }
   }
@@ -156,6 +164,7 @@ export class RemoteQueries {
     deadline: Deadline,
     { isImplicit = false, isRelayed = false },
   ): Promise<QueryResult> {
+    ticketOf(deadline.signal)?.pin();
     let refusedBy: Set<string> | undefined;
     const seeksLeader = !query.routed || this.#options.staysAtNode !== true;
     const answer = await this.#options.failover.call(

@@ -5,7 +5,7 @@
  * 2. *Admit:* the write waits for long writes ahead of it, and for the database's admission check.
  * 3. *Encode* it as a deterministic command, and check who owns its client session. If it then has to wait, it is encoded again, so that
  *    its time is that after the wait.
- * 4. *Queue* it fairly among the writes of clients.
+ * 4. *Queue* it fairly among the writes of clients, and by priority for each. A node's own write is queued only if it is Low.
  * 5. `Replica.proposeFor` waits for the write lock, and *batches*, *numbers* and *proposes* it. `manager.propose()` enters there.
  */
 import { type Clock, ClusterError, type Counter } from '@cluster/core';
@@ -16,6 +16,7 @@ import { type Deadline, renewed } from '../../../base/deadline.ts';
 import { managerError } from '../../../base/errors.ts';
 import { identityOf } from '../../../network/messaging/writer-wire.ts';
 import type { Committed } from '../../../replication/ports.ts';
+import { CallerWindows } from '../../../replication/proposals/caller-windows.ts';
 import type { CommandSource } from '../../../replication/proposals/proposer.ts';
 import { isInterruption, type Replica } from '../../../replication/replica.ts';
 import { rejectedAt } from '../../../replication/proposals/write-outcome.ts';
@@ -66,6 +67,7 @@ export class WritePipeline {
   readonly #shardWrites: Counter | null;
   readonly #admissions: Admissions;
   readonly #queue: WriteQueue | null;
+  readonly #windows = new CallerWindows();
 
   constructor(options: WritePipelineOptions) {
     const { clock, nodeId, replica } = options;
@@ -76,7 +78,14 @@ export class WritePipeline {
     this.#queue = replica && new WriteQueue(clock, replica.log);
   }
 
-  async write(write: Write, firstDeadline: Deadline): Promise<QueryResult> {
+  write(write: Write, deadline: Deadline): Promise<QueryResult> {
+    const { session } = write;
+    return session === undefined
+      ? this.#write(write, deadline)
+      : this.#windows.run(session, deadline, () => this.#write(write, deadline));
+  }
+
+  async #write(write: Write, firstDeadline: Deadline): Promise<QueryResult> {
     const { metrics, replica } = this.#options;
     const { actor, database, idempotencyKey, params, session, sql } = write;
     if (replica === null || replica.isBypassed) return this.#forward(write, firstDeadline);
@@ -194,7 +203,7 @@ export class WritePipeline {
     };
     const propose = (): Promise<QueryResult> => replica.proposeFor(source, deadline, mark, decode);
     try {
-      return await (this.#queue !== null && isClient(actor)
+      return await (this.#queue !== null && (isClient(actor) || write.priority === 'Low')
         ? this.#queue.run(actor, deadline, propose)
         : propose());
     } catch (error) {

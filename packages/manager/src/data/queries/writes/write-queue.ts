@@ -1,13 +1,15 @@
 /**
- * Fair scheduling and backpressure for client writes. Replicas apply writes serially, so one client's entries delay
+ * Fair scheduling and backpressure for the writes of clients, and for all Low writes. Replicas apply writes serially, so one client's entries delay
  * everyone who writes later. While the database lags behind the Raft log, fewer writes are admitted, and the rest queue
  * here.
  *
  * The limit is AIMD, like TCP's congestion window: it halves when the database lags, and otherwise grows with each write
  * while others wait. A slow disk or network does not lower it, since then the log itself is the bottleneck.
+ *
+ * Nothing overtakes a write in the log. So Low writes have a further limit, which halves as soon as they delay each other.
  */
 import type { Clock } from '@cluster/core';
-import { notBegun } from '@cluster/core/support';
+import { notBegun, ticketOf } from '@cluster/core/support';
 import { Semaphore } from '../../../base/semaphore.ts';
 import type { Deadline } from '../../../base/deadline.ts';
 import type { CompleteLog } from '../../../replication/ports.ts';
@@ -16,11 +18,16 @@ import type { CompleteLog } from '../../../replication/ports.ts';
 const lagMs = 50;
 const limitMin = 2;
 const limitAtStart = 8;
+/** How much longer than the fastest one a Low write may take. */
+const lowDelayMs = 20;
 
 export class WriteQueue {
   readonly #clock: Clock;
   readonly #log: Pick<CompleteLog, 'position' | 'status'>;
   readonly #inFlight: Semaphore;
+  readonly #lowInFlight: Semaphore;
+  #lowFastestMs = Infinity;
+  #lowHalvedMs = -Infinity;
   /** A commit index that the database has yet to apply, and when it was observed. */
   #mark = { index: 0, atMs: 0 };
 
@@ -28,10 +35,47 @@ export class WriteQueue {
     this.#clock = clock;
     this.#log = log;
     this.#inFlight = new Semaphore(clock, limitAtStart);
+    this.#lowInFlight = new Semaphore(clock, limitMin);
   }
 
   /** Proposes a write once it is admitted. */
-  async run<T>(client: string, deadline: Deadline, write: () => Promise<T>): Promise<T> {
+  run<T>(client: string, deadline: Deadline, write: () => Promise<T>): Promise<T> {
+    return ticketOf(deadline.signal)?.priority === 'Low'
+      ? this.#runLow(client, deadline, write)
+      : this.#run(client, deadline, write);
+  }
+
+  async #runLow<T>(client: string, deadline: Deadline, write: () => Promise<T>): Promise<T> {
+    if (this.#lowInFlight.takeNow() === null)
+      await this.#lowInFlight.wait(deadline.with(notBegun), 'MANAGER_QUERY_TIMEOUT', client);
+    const startMs = this.#clock.nowMs();
+    try {
+      const result = await this.#run(client, deadline, write);
+      this.#adaptLow(startMs);
+      return result;
+    } finally {
+      this.#lowInFlight.release();
+    }
+  }
+
+  #adaptLow(startMs: number): void {
+    // Only writes admitted after a decrease show its effect.
+    if (startMs < this.#lowHalvedMs) return;
+    const { permits } = this.#lowInFlight;
+    const nowMs = this.#clock.nowMs();
+    const tookMs = nowMs - startMs;
+    this.#lowFastestMs = Math.min(this.#lowFastestMs, tookMs);
+    if (tookMs <= this.#lowFastestMs + lowDelayMs) {
+      if (permits.taken >= permits.limit) permits.limit++;
+      return;
+    }
+    // At the minimum, the delay has another cause, such as a slower network.
+    if (permits.limit === limitMin) this.#lowFastestMs = tookMs;
+    permits.limit = Math.max(limitMin, Math.floor(Math.min(permits.limit, permits.taken) / 2));
+    this.#lowHalvedMs = nowMs;
+  }
+
+  async #run<T>(client: string, deadline: Deadline, write: () => Promise<T>): Promise<T> {
     if (this.#inFlight.takeNow() === null)
       await this.#inFlight.wait(deadline.with(notBegun), 'MANAGER_QUERY_TIMEOUT', client);
     try {
