@@ -17,6 +17,7 @@ export { benchPlacement, placementDefaults, placementQuick } from './placement/b
 export { benchShards, shardsDefaults, shardsQuick } from './shards/bench.ts';
 export { benchGroups, groupsDefaults, groupsQuick } from './raft/groups-bench.ts';
 export { raftDefaults, raftQuick } from './raft/options.ts';
+export { benchPriority, priorityDefaults, priorityQuick } from './priority/bench.ts';
 export { benchRouting, routingDefaults, routingQuick } from './routing/bench.ts';
 export { benchSwim, swimDefaults, swimQuick } from './swim/bench.ts';
 export { benchJoin, joinDefaults, joinQuick } from './swim/join-bench.ts';

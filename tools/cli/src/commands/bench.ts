@@ -37,7 +37,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .description('benchmark the packages against a baseline and other projects, in one run')
     .argument(
       '[benchmarks...]',
-      'stepper, balancer, transport, raft, groups, manager, sql, placement, shards, routing, swim, swim-join, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
+      'stepper, balancer, transport, raft, groups, manager, sql, placement, shards, routing, priority, swim, swim-join, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
     )
     .option('--rounds <n>', 'number of rounds for each contender', integer(1, 1000))
     .option('--quick', 'smoke test: short runs with unreliable figures')
@@ -67,7 +67,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--beside <checkout>',
-      'balancer (statement costs), transport, raft, manager (proposals), sql: compare with another checkout, instead of the baseline and the peers',
+      'balancer (statement costs), transport, raft, manager (proposals), sql, priority: compare with another checkout, instead of the baseline and the peers',
     )
     .option('--clients <list>', 'raft, manager, sql: numbers of clients, e.g. 1,8,64', integers(1, 10_000))
     .option(
@@ -131,12 +131,12 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--dir <directory>',
-      'raft, groups, manager, sql, placement, shards, cluster: directory for the Raft logs; balancer: directory for the plot',
+      'raft, groups, manager, sql, placement, shards, priority, cluster: directory for the Raft logs; balancer: directory for the plot',
       tmpdir(),
     )
     .option(
       '--profile <directory>',
-      'transport, raft, groups, manager, sql, placement, cluster: write CPU profiles to this directory',
+      'transport, raft, groups, manager, sql, placement, priority, cluster: write CPU profiles to this directory',
     )
     .option('--json', 'print one line of JSON for each benchmark; tables go to standard error')
     .option('--write', 'update the tables in docs/benchmarks')
@@ -245,6 +245,10 @@ function benchmarks(
     },
     routing: () =>
       bench.benchRouting(override(base(bench.routingDefaults, bench.routingQuick), { rounds }), say),
+    priority: () => {
+      const given = { ...compared, folder };
+      return bench.benchPriority(override(base(bench.priorityDefaults, bench.priorityQuick), given), say);
+    },
     sim: () => {
       const own = base(bench.simDefaults, bench.simQuick);
       const chosen = cases(['pools', 'slow', 'deaths', ...Object.keys(bench.troubleCases)]);
