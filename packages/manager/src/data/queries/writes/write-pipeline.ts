@@ -24,6 +24,7 @@ import type { Priority } from '../../../base/types.ts';
 import { Admissions } from './admissions.ts';
 import { joinIdempotencyKey, type Statement } from '../statement.ts';
 import type { RemoteQueries } from './remote.ts';
+import { LowWriteLimit } from './low-write-limit.ts';
 import { WriteQueue } from './write-queue.ts';
 
 export interface WritePipelineOptions {
@@ -67,6 +68,7 @@ export class WritePipeline {
   readonly #shardWrites: Counter | null;
   readonly #admissions: Admissions;
   readonly #queue: WriteQueue | null;
+  readonly #lowLimit: LowWriteLimit;
   readonly #windows = new CallerWindows();
 
   constructor(options: WritePipelineOptions) {
@@ -75,6 +77,7 @@ export class WritePipeline {
     this.#shardWrites = options.metrics.ofShard('shard_writes', replica?.group);
     this.#self = identityOf('node', nodeId);
     this.#admissions = new Admissions({ ...options, log: replica?.log ?? null });
+    this.#lowLimit = new LowWriteLimit(clock);
     this.#queue = replica && new WriteQueue(clock, replica.log);
   }
 
@@ -202,10 +205,12 @@ export class WritePipeline {
       isShortened: write.isShortened,
     };
     const propose = (): Promise<QueryResult> => replica.proposeFor(source, deadline, mark, decode);
-    try {
-      return await (this.#queue !== null && (isClient(actor) || write.priority === 'Low')
+    const queue = (): Promise<QueryResult> =>
+      this.#queue !== null && (isClient(actor) || write.priority === 'Low')
         ? this.#queue.run(actor, deadline, propose)
-        : propose());
+        : propose();
+    try {
+      return await this.#lowLimit.run(actor, write.priority, deadline, queue);
     } catch (error) {
       if (isInterruption(error) && (replica.isRetired || replica.isBypassed))
         return this.#forward(write, deadline);
