@@ -297,7 +297,8 @@ export class PortableClient implements AsyncDisposable {
     const { nodes } = this.#parts;
     const { messenger, route: shard } = this.#database((await this.#shards.withGroup('rows', options)).group);
     this.#reads.view.refresh();
-    const route = this.#reads.balancer.pick({ candidates: shard.hosts() ?? this.#reads.view.candidates() });
+    const candidates = shard.hosts() ?? this.#reads.view.candidates();
+    const route = this.#reads.balancer.pick({ candidates, priority: options.priority });
     route?.done({ ok: null });
     yield* rowsOfNodes(messenger, [...new Set([...(route ? [route.nodeId] : []), ...nodes])], {
       sql,
