@@ -9,7 +9,8 @@ export const sqlErrors = {
   SQL_ARGUMENT_INVALID: 'An argument is invalid. Nothing has changed.',
   SQL_CORRUPT: 'The replica of this node is corrupt, and serves nothing until it is repaired from another.',
   SQL_DATABASE_FAILED: 'The database of this node has failed.',
-  SQL_DISK_FULL: 'The disk of this node is almost full, so it rejects writes.',
+  SQL_DISK_FULL:
+    'A write was rejected, because the disk of this node is almost full, or the shard is filling the disks of its hosts.',
   SQL_EMPTY: 'The SQL string contains no statement.',
   SQL_ENTRY_SKIPPED: 'A warning: the deprecated option `skipEntries` has skipped a Raft log entry.',
   SQL_IDEMPOTENCY_KEY_REUSED:

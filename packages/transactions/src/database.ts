@@ -22,6 +22,7 @@ export type {
   DatabaseStorage,
   DatabaseWriting,
   DatabaseRules,
+  DatabaseSpace,
   ComparisonState,
   DatabaseEngine,
   IndexCheck,

@@ -50,6 +50,7 @@ export type {
   Database,
   DatabaseLoad,
   DatabaseRules,
+  DatabaseSpace,
   ComparisonState,
   DatabaseEngine,
   IndexCheck,

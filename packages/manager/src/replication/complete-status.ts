@@ -19,4 +19,5 @@ export const completeStatus = (given: LogStatus): CompleteStatus => ({
   snapshotStall: given.snapshotStall,
   repair: given.repair ?? null,
   isLogIncomplete: given.isLogIncomplete ?? false,
+  logBytes: given.logBytes ?? 0,
 });

@@ -55,6 +55,11 @@ export class DiskProblems {
     return (task, error) => this.#report(`${task} ${name}`, task, error);
   }
 
+  /** @param error why a shard rejects the writes that add data; null: it accepts them. */
+  reportGrowth(group: number, error: ClusterError | null): void {
+    this.#report(`growth ${group}`, 'writes', error);
+  }
+
   /** Listens to the databases until {@link stop}. */
   watch(shards: readonly Pick<Shard, 'follow' | 'group' | 'isCounted'>[]): void {
     for (const shard of shards) {

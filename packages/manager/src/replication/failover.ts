@@ -7,6 +7,7 @@
  */
 import type { Clock, ClusterError } from '@cluster/core';
 import { type Deadline, messageTimeoutMs, renewed, retryPauseMs } from '../base/deadline.ts';
+import { isDiskFull } from '../base/disk-problem.ts';
 import { codeOf, managerError, stoppedMeanwhile } from '../base/errors.ts';
 import { classify } from '../network/messaging/peer-support.ts';
 import { Attempts, type Ended, mayHaveRun, type Send, type Sent } from './attempts.ts';
@@ -77,6 +78,8 @@ class RunningCall<T> {
   /** Whether an attempt has ended with an unknown outcome, at a node that is known to support the call. */
   #isInDoubt = false;
   #outdated: Set<string> | undefined;
+  /** The last error of each node, unless that node has made the write wait. */
+  #refusals: Map<string, ClusterError> | undefined;
   /** Until then, a node with an attempt in flight gets no other. */
   #resendAtMs = -Infinity;
   #result: { readonly value: T } | null = null;
@@ -206,12 +209,23 @@ class RunningCall<T> {
     if (!isWaiting(error)) {
       this.#mayBeInLog = true;
       this.#isInDoubt ||= mayHaveRun(error) && !mayBeOld;
-      return;
+      (this.#refusals ??= new Map()).set(to, error);
+      return this.#failIfFull();
     }
+    this.#refusals?.delete(to);
     this.#waitingAt ??= to;
     // As at a replica, the default timeout starts again while the write is being checked, or may be in the log.
     this.#renewal = renewed(clock, this.#deadline);
     if (error.code === 'MANAGER_WRITE_PENDING') this.#deadline = this.#renewal ?? this.#deadline;
+  }
+
+  /** Space does not return within a timeout. So a write ends when every node has failed it, most of them for lack of space. */
+  #failIfFull(): void {
+    if (this.#call.isWrite !== true || this.#isInDoubt || this.#hasInFlight) return;
+    const errors = this.#options.targets.all().map((node) => this.#refusals?.get(node));
+    const full = errors.filter((error) => error && (isDiskFull(error) || error.code === 'SQL_WRITES_WAIT'));
+    if (full[0] !== undefined && 2 * full.length > errors.length && !errors.includes(undefined))
+      throw full[0];
   }
 }
 

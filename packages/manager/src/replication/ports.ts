@@ -60,6 +60,8 @@ export interface LogStatus {
   readonly repair?: { readonly reason: string } | null;
   /** The local Raft log may have lost acknowledged entries, and has not caught up yet. */
   readonly isLogIncomplete?: boolean;
+  /** The size of the entries that have not been compacted. */
+  readonly logBytes?: number;
 }
 
 export type CompleteStatus = Required<LogStatus>;

@@ -3,6 +3,7 @@ import { ClusterError, type Logger } from '@cluster/core';
 
 /** Each part closes before those that it uses. */
 const closingOrder = [
+  'growthWatch',
   'catalogue',
   'paths',
   'balancer',

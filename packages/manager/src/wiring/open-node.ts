@@ -62,6 +62,7 @@ import { openQuorum } from '../replication/quorum/open-quorum.ts';
 import { applicationChannels } from '../replication/application-channel-adapter.ts';
 import { warnOfShardCount } from '../replication/databases.ts';
 import { DiskProblems } from '../replication/disk-problems.ts';
+import { GrowthWatch } from '../replication/growth-watch.ts';
 import { GroupFoundings } from '../replication/founding/group-foundings.ts';
 import { LeadershipTransfers } from '../replication/leadership-transfers.ts';
 import { ShardLineages } from '../replication/lineage/shard-lineages.ts';
@@ -447,6 +448,15 @@ async function openNode(
     },
   });
   closers.leaderFitness = () => fitness.stop();
+  const growth = new GrowthWatch({
+    clock,
+    logger,
+    membership,
+    problems: parts.diskProblems,
+    shards: databases,
+    statusOf: (group) => opened.get(group)?.status(),
+  });
+  closers.growthWatch = () => growth.stop();
   // A new node must be able to start again with the corrected setting.
   closers.databaseClaims = () =>
     catalogue.isMismatched &&

@@ -32,6 +32,7 @@ export type {
   DatabaseHost,
   DatabaseManager,
   DatabaseRules,
+  DatabaseSpace,
   ReplicaChecksums,
   DatabaseTransactions,
   Holder,

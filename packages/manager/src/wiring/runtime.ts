@@ -434,6 +434,7 @@ export class Runtime {
           context,
           coordination: coordination.coordination,
           dispatcher,
+          membership,
           messenger,
           logs,
           replicas,

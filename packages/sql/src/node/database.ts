@@ -6,6 +6,7 @@ import type {
   Database,
   DatabaseLoad,
   DatabaseRules,
+  DatabaseSpace,
   DatabaseTransactions,
   QueryRows,
   ReplicaChecksums,
@@ -26,6 +27,7 @@ import {
 import { calls } from '../arguments.ts';
 import { sqliteDefaults } from '../defaults.ts';
 import { accepted, diskFull, waiting } from '../errors.ts';
+import { mayGrow } from '../growth.ts';
 import { packShared, readResult, splitResults } from '../packed.ts';
 import type { SqlColumn } from '../results.ts';
 import { initialCounters, packOutcome, readScript, type Script, scriptKind } from '../script.ts';
@@ -414,6 +416,13 @@ export class SqliteDatabase implements Database {
   scrubStatus(): { readonly pagesVerified: number; readonly lastScrubAtMs: number | null } {
     return { ...this.#files.counters };
   }
+
+  /** Lets the manager stop a shard before it fills the disks of its hosts. */
+  readonly space: DatabaseSpace = {
+    freeBytes: () => this.#disk.freeBytes,
+    usedBytes: () => this.#open?.reading.position()?.usedBytes ?? null,
+    mayGrow,
+  };
 
   readonly rules: DatabaseRules = this.#version.port;
 

@@ -217,6 +217,8 @@ export interface DatabaseWriting {
   isInTransaction?(sql: string, params: readonly SqlValue[]): boolean;
   /** Why no replica can apply writes now, such as full disks. New writes are rejected with this error, and those in the log wait. */
   obstacle?(): ClusterError | null;
+  /** With it, a shard stops growing before it fills the disks of a majority of its hosts. */
+  readonly space?: DatabaseSpace;
   /** Batches writes into one log entry. Without it, each write has its own entry. */
   readonly sharing?: WriteSharing;
   /** Command versions for rolling upgrades. Without them, all releases must apply every command identically. */
@@ -232,6 +234,16 @@ export interface DatabaseWriting {
    * @param client the name of a client, whose permissions the database must check; null: it has all.
    */
   serveConnection?(request: Uint8Array, client: string | null): Promise<Uint8Array>;
+}
+
+/** The disk space of a replica. The manager measures it up to ten times a second. */
+export interface DatabaseSpace {
+  /** The free space on its disk; Infinity if it is unknown. */
+  freeBytes(): number;
+  /** The size of its data, without space that it can reuse; null if it cannot tell now. */
+  usedBytes(): number | null;
+  /** False for a statement that only reads or deletes. It runs even while the shard may not grow. */
+  mayGrow(sql: string, params: readonly SqlValue[]): boolean;
 }
 
 /** Optional: load reports and detection of divergence. */

@@ -8,6 +8,7 @@ import type { ManagerMetrics } from '../../base/metrics.ts';
 import type { CompleteContext } from '../../base/context.ts';
 import { logMissing, managerError } from '../../base/errors.ts';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
+import type { MembershipPort } from '../../network/membership/ports.ts';
 import type { Dispatcher } from '../../network/messaging/dispatcher.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import { requestControl } from '../../network/messaging/control.ts';
@@ -16,6 +17,7 @@ import { inGroup, requestQuery } from '../../network/messaging/group-calls.ts';
 import { tryControl } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { UniversalSupport } from '../../network/messaging/universal-support.ts';
+import { growthRefusal, hasSpaceElsewhere } from '../../replication/disk-space.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import { GroupQueries } from './group-queries.ts';
@@ -29,6 +31,7 @@ import { type RemotePort, RemoteQueries } from './writes/remote.ts';
 
 export interface QueryPathsOptions {
   readonly context: CompleteContext;
+  readonly membership: Pick<MembershipPort, 'member' | 'members'>;
   readonly messenger: MessengerComponent;
   readonly dispatcher: Dispatcher;
   readonly balancer: BalancerPort;
@@ -186,6 +189,8 @@ export class QueryPaths {
         );
       },
     });
+    const { membership } = this.#options;
+    const voters = (): readonly string[] => replica?.log.position().voters ?? [];
     const queries = new GroupQueries({
       nodeId,
       clock,
@@ -206,6 +211,14 @@ export class QueryPaths {
         standsInForHost() && replicas.data !== null
           ? managerError('MANAGER_NO_LEADER', `${what} failed: no node has a replica.`, { retry: 'safe' })
           : this.#noVoters(what),
+      disks: {
+        growthRefusal: (write) =>
+          growthRefusal(membership, { database: write.database, group, voters }, write),
+        // Without shards, the one database has filled the disk itself, and would only go on to fill the others.
+        hasSpaceElsewhere: () =>
+          replicas.databases.some((shard) => shard.group !== mainGroup) &&
+          hasSpaceElsewhere(membership, nodeId, voters()),
+      },
       waitsForReplica: standsInForHost,
       isStopped: () => replicas.isStopped,
       onRouted: () => this.heartbeats.routed(),

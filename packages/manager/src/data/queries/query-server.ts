@@ -12,7 +12,6 @@ import { mainParticipant, withNumbers } from '@cluster/transactions/database';
 import { Deadline } from '../../base/deadline.ts';
 import { asClusterError, askAnother, managerError, resultUndeliverable } from '../../base/errors.ts';
 import { toNodeInfo } from '../../network/membership/node-info.ts';
-import type { MembershipPort } from '../../network/membership/ports.ts';
 import { isCancelled, lazySignalOf } from '../../network/messaging/cancellation.ts';
 import { errorForSender, handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
@@ -52,7 +51,6 @@ type Query = MessageOf<'Query'>;
 type Response = ClusterMessageInput | Promise<ClusterMessageInput>;
 
 export interface QueryServerOptions extends QueryPathsOptions {
-  readonly membership: Pick<MembershipPort, 'members'>;
   readonly guard: ClientGuard;
   readonly paths: QueryPaths;
   readonly reads: ReplicaReads;

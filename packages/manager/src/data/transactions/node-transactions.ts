@@ -30,6 +30,7 @@ import {
   ParticipationEngine,
   type PartKey,
   recordsNameOf,
+  type Statement,
   type StatementResult,
   TransactionEngine,
   type TransactionOutcome,
@@ -37,6 +38,8 @@ import {
   type Vote,
 } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
+import type { MembershipPort } from '../../network/membership/ports.ts';
+import { growthRefusal } from '../../replication/disk-space.ts';
 import type { OpenTransactions } from '../../replication/handoff.ts';
 import type { LogChange } from '../../replication/ports.ts';
 import type { Replicas } from '../../replication/replicas.ts';
@@ -64,6 +67,7 @@ export interface NodeTransactionsOptions {
     readonly lease: NodeLease;
     addReconciler(reconciler: Reconciler): void;
   };
+  readonly membership: Pick<MembershipPort, 'member'>;
   readonly messenger: MessengerComponent;
   readonly dispatcher: Dispatcher;
   /** Databases of the application, by name. */
@@ -139,7 +143,11 @@ export class NodeTransactions {
         timeouts,
         (clientId) => replicas.of(shard.group)?.proposer.isOwn(clientId) === true,
       );
-      this.#shards.set(shard.name, new ShardParticipant(shard.name, participant));
+      const { group, name } = shard;
+      const voters = (): readonly string[] => replicas.of(group)?.log.position().voters ?? [];
+      const refusalOf = (statement: Statement): ClusterError | null =>
+        growthRefusal(options.membership, { database: shard.database, group, voters }, statement);
+      this.#shards.set(name, new ShardParticipant(name, participant, refusalOf));
     }
     this.#participations = new ParticipationEngine({
       nodeId,

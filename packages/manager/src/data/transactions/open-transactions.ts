@@ -7,7 +7,7 @@ import { NodeTransactions, type NodeTransactionsOptions } from './node-transacti
 
 export interface OpenTransactionsOptions extends Pick<
   NodeTransactionsOptions,
-  'dispatcher' | 'messenger' | 'onBug' | 'onSettled'
+  'dispatcher' | 'membership' | 'messenger' | 'onBug' | 'onSettled'
 > {
   readonly context: CompleteContext;
   readonly coordination: Coordination;

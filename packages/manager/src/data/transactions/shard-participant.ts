@@ -4,7 +4,7 @@
  * The calls in flight then fail. Otherwise they would wait for entries that never arrive, or would take the empty database of the next
  * replica as proof that a transaction is no longer prepared.
  */
-import type { Done } from '@cluster/core';
+import type { ClusterError, Done } from '@cluster/core';
 import type {
   Participant,
   Statement,
@@ -19,15 +19,24 @@ import { namingShard } from '../../replication/shard-resolver.ts';
 export class ShardParticipant implements Participant {
   readonly #name: string;
   readonly #inner: Participant;
+  readonly #refusalOf: (statement: Statement) => ClusterError | null;
   #calls = new Set<Done<never>>();
 
-  constructor(name: string, inner: Participant) {
+  /** @param refusalOf why a statement may not run now; null: it may. */
+  constructor(
+    name: string,
+    inner: Participant,
+    refusalOf: (statement: Statement) => ClusterError | null = () => null,
+  ) {
+    this.#refusalOf = refusalOf;
     this.#name = name;
     this.#inner = inner;
   }
 
   work(id: string, statement: Statement, done: Done<StatementResult>): void {
-    this.#inner.work(id, statement, this.#tracked(done));
+    const error = this.#refusalOf(statement);
+    if (error === null) this.#inner.work(id, statement, this.#tracked(done));
+    else done({ ok: false, error });
   }
 
   prepare(id: string, done: Done<Vote>): void {

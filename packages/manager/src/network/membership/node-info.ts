@@ -16,6 +16,7 @@ export const tagNames = {
   unready: '~unready',
   storage: '~st',
   shortage: '~disk',
+  lowSpace: '~low',
 } as const;
 
 const own: ReadonlySet<string> = new Set([
@@ -28,6 +29,7 @@ const own: ReadonlySet<string> = new Set([
   tagNames.unready,
   tagNames.storage,
   tagNames.shortage,
+  tagNames.lowSpace,
 ]);
 
 export function toNodeInfo(member: MemberView, state: NodeState, wallNowMs: number): NodeInfo {

@@ -57,6 +57,7 @@ export class Network {
     const reconcilers: Reconciler[] = [];
     const settled: string[] = [];
     const node = new NodeTransactions({
+      membership: { member: () => undefined },
       nodeId: name,
       clock,
       wallClock: clock,

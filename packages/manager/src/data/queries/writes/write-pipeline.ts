@@ -1,7 +1,7 @@
 /**
  * The path of a statement that writes, the same for the main database and each shard:
  *
- * 1. *Route:* without a usable replica, the node sends the statement to a member, which starts here again.
+ * 1. *Route:* without a usable replica or disk space, the node sends the statement to a member, which starts here again.
  * 2. *Admit:* the write waits for long writes ahead of it, and for the database's admission check.
  * 3. *Encode* it as a deterministic command, and check who owns its client session. If it then has to wait, it is encoded again, so that
  *    its time is that after the wait.
@@ -13,6 +13,7 @@ import { notBegun } from '@cluster/core/support';
 import type { Database, QueryResult, SessionMark } from '@cluster/transactions';
 import type { ManagerMetrics } from '../../../base/metrics.ts';
 import { type Deadline, renewed } from '../../../base/deadline.ts';
+import { isDiskFull } from '../../../base/disk-problem.ts';
 import { managerError } from '../../../base/errors.ts';
 import { identityOf } from '../../../network/messaging/writer-wire.ts';
 import type { Committed } from '../../../replication/ports.ts';
@@ -39,6 +40,11 @@ export interface WritePipelineOptions {
   readonly replicas: () => readonly string[];
   /** The error for a write when no voters are known. */
   readonly noVoters: (what: string) => ClusterError;
+  /** What gossip says about the disks of the voters: see `disk-space.ts`. */
+  readonly disks?: {
+    growthRefusal(write: Write): ClusterError | null;
+    hasSpaceElsewhere(): boolean;
+  };
 }
 
 /** Who writes. */
@@ -89,12 +95,15 @@ export class WritePipeline {
   }
 
   async #write(write: Write, firstDeadline: Deadline): Promise<QueryResult> {
-    const { metrics, replica } = this.#options;
+    const { disks, metrics, replica } = this.#options;
     const { actor, database, idempotencyKey, params, session, sql } = write;
     if (replica === null || replica.isBypassed) return this.#forward(write, firstDeadline);
     let deadline = firstDeadline;
     let source: CommandSource;
     try {
+      const obstacle = disks?.growthRefusal(write) ?? database.obstacle?.();
+      if (obstacle && this.#leavesToOthers(write, obstacle)) return this.#forward(write, deadline);
+      if (obstacle) throw obstacle;
       const admitted = this.#admit(replica, write, deadline);
       if (admitted !== undefined) deadline = await admitted;
       replica.assertCurrent();
@@ -119,6 +128,12 @@ export class WritePipeline {
 
   stop(): void {
     this.#admissions.stop();
+  }
+
+  /** Whether only this node's disk is in the way. The sender of a routed write tries the other hosts itself. */
+  #leavesToOthers({ source }: Write, obstacle: ClusterError): boolean {
+    const isOfThisNode = isDiskFull(obstacle) && obstacle.fault !== 'caller';
+    return isOfThisNode && source !== 'routed' && this.#options.disks?.hasSpaceElsewhere() === true;
   }
 
   /** The first encoding has validated the write. It is used only if the write has not waited since. */
@@ -159,8 +174,6 @@ export class WritePipeline {
   /** Resolves to the deadline for the rest of the write. Undefined: it is admitted immediately, as most are. */
   #admit(replica: Replica, write: Write, deadline: Deadline): Promise<Deadline> | undefined {
     const { actor, database, params, session, source, sql } = write;
-    const obstacle = database.obstacle?.();
-    if (obstacle) throw obstacle;
     const retriedAs = source === 'application' ? undefined : session;
     // A sender that retries has to get the response before it tries another node.
     const writable = (until: Deadline): Promise<void> | undefined =>
