@@ -14,7 +14,7 @@ import {
 } from '@cluster/core/support';
 import type { ControlStore, NodeLease } from '@cluster/leases';
 import * as z from 'zod';
-import type { TransactionEngine } from './coordinator/transaction-engine.ts';
+import { stopped, type TransactionEngine } from './coordinator/transaction-engine.ts';
 import { transactionsError, type TransactionsErrorCode } from './errors.ts';
 import { settleOnce } from './outcome/settle.ts';
 import { parseTransactionId } from './outcome/transaction-id.ts';
@@ -206,7 +206,7 @@ export class Transactions implements TransactionManager {
           // Without the lock, it would only be refused again.
           if (lock.database !== null)
             await transaction.query('BEGIN IMMEDIATE', { participant: lock.database }).catch(() => undefined);
-          const result = await resultOf(Promise.resolve(body(transaction)), transaction, deadline);
+          const result = await resultOf(Promise.resolve(body(transaction)), transaction, deadline, parts);
           if (transaction.isOpen) await transaction.commit();
           return result;
         } catch (error) {
@@ -477,16 +477,19 @@ function isOptions(sql: string, given: StatementOptions | SqlParams | undefined)
 
 /**
  * The result of a body. One that hangs is not waited for when its time is up, unless it has begun to commit.
- * @throws ClusterError `MANAGER_TRANSACTION_REFUSED`, `MANAGER_ABORTED`
+ * @throws ClusterError `MANAGER_TRANSACTION_REFUSED`, `MANAGER_ABORTED`, `MANAGER_STOPPED`
  */
 async function resultOf<T>(
   work: Promise<T>,
   transaction: OpenTransaction,
   deadline: Deadline<TransactionsErrorCode>,
+  { engine }: TransactionParts,
 ): Promise<T> {
   if (await endsWithin(work, deadline)) return work;
   throwIfAborted(deadline.signal);
   if (!transaction.isOpen) return work;
+  // A node that closes ends the wait before the deadline.
+  if (engine.isStopped) throw stopped(transaction.id);
   const message = `Transaction ${transaction.id} was aborted: its callback timed out.${usedBy(transaction)}`;
   throw transactionsError('MANAGER_TRANSACTION_REFUSED', message);
 }

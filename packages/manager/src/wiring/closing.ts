@@ -16,8 +16,9 @@ const closingOrder = [
   'messenger',
   'batchTimers',
   'lockWaits',
-  'sleepingCalls',
   'databases',
+  // After the databases, so that a call that waits for one fails with its error, and not as if it had timed out.
+  'sleepingCalls',
   'traceSaver',
   'foundings',
   'leaderFitness',

@@ -397,7 +397,8 @@ const over = (id: string): ClusterError =>
     'MANAGER_TRANSACTION_ENDED',
     `Transaction ${id} has ended, or is committing or aborting.`,
   );
-const stopped = (id: string): ClusterError =>
+/** @internal */
+export const stopped = (id: string): ClusterError =>
   transactionsError('MANAGER_STOPPED', `This node stopped before transaction ${id} was committed.`, {
     advice: 'The transaction was rolled back. Retry it at another node, or with a new manager.',
     retry: 'safe',
