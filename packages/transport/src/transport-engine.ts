@@ -155,6 +155,19 @@ export class TransportEngine {
     this.#local.handlers.isRefused = isRefused;
   }
 
+  /** Frees the port, and keeps the connections. @internal */
+  stopListening(): void {
+    this.#listener?.close();
+    this.#listener = null;
+  }
+
+  /** Counts as a running handler until the returned function is called, so that a drain keeps the connections. @internal */
+  hold(): () => void {
+    const { drain } = this.#local;
+    drain.handlerStarted();
+    return () => drain.handlerFinished();
+  }
+
   start(done: Done<Address | null>): void {
     if (this.config.bind === null) done({ ok: true, value: null });
     else

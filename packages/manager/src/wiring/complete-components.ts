@@ -220,7 +220,7 @@ export const completeComponents = (given: Components): NodeComponents => ({
     given.raftChannel?.(groupId) ??
     unsupported('MANAGER_INTERNAL', 'The transport of this manager has no Raft channels.')(),
   serveBackups: (take) => given.serveBackups?.(take),
-  markDraining: () => given.markDraining?.(),
+  markDraining: (hasReplica) => given.markDraining?.(hasReplica),
   markStarted: () => given.markStarted?.(),
   release: async () => given.release?.(),
 });

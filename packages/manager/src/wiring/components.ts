@@ -56,8 +56,8 @@ export interface Components {
   serveBackups?(take: TakeBackup): void;
   /** Called when all message handlers are registered. */
   markStarted?(): void;
-  /** Called when `stop()` begins to wait for the application's handlers. @internal */
-  markDraining?(): void;
+  /** Called when `stop()` begins to wait for the application's handlers. `hasReplica`: of any Raft group. @internal */
+  markDraining?(hasReplica: boolean): void;
   /** Releases further resources, such as the data directory, after all other components have closed. */
   release?(): Promise<void>;
 }

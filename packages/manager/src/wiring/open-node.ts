@@ -29,6 +29,7 @@ import { type Database, type StateMachine, volatileStateMachine } from '@cluster
 import type { Transport } from '@cluster/transport';
 import { engineOf } from '@cluster/transport/engine';
 import { closeEach, type Closers } from './closing.ts';
+import { yieldToSuccessor } from './yield-to-successor.ts';
 import type { Components, OnComponentFailed, TakeBackup } from './components.ts';
 import type { MembershipPort } from '../network/membership/ports.ts';
 import { componentDefaults } from '../base/defaults.ts';
@@ -481,11 +482,17 @@ async function openNode(
     catalogue,
     foundingProblem: () => catalogue.problem ?? catalogue.placementProblem ?? foundings.problem,
     serveBackups: (take) => void (takeBackup = take),
-    // The process that connects last wins, so this one would displace a successor at a node that it has not met.
-    markDraining: () => {
-      const met = new Set(directory.nodes.filter((id) => plain.isConnected(id)));
-      directory.isDialable = (id) => met.has(id);
-    },
+    markDraining: (hasReplica) =>
+      yieldToSuccessor({
+        config,
+        closers,
+        directory,
+        hasReplica,
+        messenger: plain,
+        swim,
+        transport,
+        engine: engineOf(transport),
+      }),
     markStarted: () => void (engineOf(transport).isStarting = false),
   };
 }

@@ -160,7 +160,8 @@ export class Runtime {
         },
         leave: () => this.#started().departure.drain(),
         drain: () => {
-          this.#components?.markDraining();
+          const { components, replicas } = this.#started();
+          components.markDraining(replicas.all.length > 0);
           return this.dispatcher.drain.idle();
         },
         abandonHandlers: () => this.dispatcher.drain.abandon(),

@@ -64,12 +64,41 @@ describe('stop() waits for the handlers', () => {
     expect(counts).toEqual({ started: 10, finished: 10 });
   });
 
-  it('of a one-way message that the node has just sent to itself', async () => {
-    const { counts, name, serve, stop, worker } = await stage();
-    serve(100, () => worker.query('ADD jobs 1').then(() => undefined));
-    void worker.sendMessage(name, job, oneWay);
+  it.each<Role>(['follower', 'gateway'])(
+    'of a one-way message that a %s has just sent to itself',
+    async (role) => {
+      const { counts, name, serve, stop, worker } = await stage(role);
+      serve(1000, () => worker.query('ADD jobs 1').then(() => undefined));
+      void worker.sendMessage(name, job, oneWay);
+      await stop();
+      expect(counts.finished).toBe(1);
+    },
+  );
+
+  it.each([0, 1, 3000])(
+    'of a gateway that began to leave %i ms before, without a warning',
+    async (leaveMs) => {
+      const { cluster, counts, name, serve, shop, stop, worker, world } = await stage('gateway');
+      serve(2000, () => worker.query('ADD jobs 1').then(() => undefined));
+      await world.settle(shop.sendMessage(name, job, oneWay));
+      void errorOf(worker.leave());
+      await world.pass(leaveMs);
+      await world.settle(shop.sendMessage(name, job, oneWay));
+      await stop();
+      expect([counts.finished, cluster.warnings.filter((line) => line.startsWith(name))]).toEqual([2, []]);
+    },
+  );
+
+  it('of a gateway that the other nodes have declared dead meanwhile', async () => {
+    const { cluster, counts, name, serve, shop, stop, worker, world } = await stage('gateway');
+    serve(18_000, async () => {
+      await worker.query('ADD jobs 1');
+      await worker.transactions.run((transaction) => transaction.query('ADD jobs 1'));
+    });
+    await world.settle(shop.sendMessage(name, job, oneWay));
     await stop();
-    expect(counts.finished).toBe(1);
+    expect(shop.getAliveMembers().map(({ id }) => id)).not.toContain(name);
+    expect([counts.finished, cluster.warnings.filter((line) => line.startsWith(name))]).toEqual([1, []]);
   });
 
   it('once, if it is called twice or by a handler', async () => {
@@ -160,6 +189,24 @@ describe('during the drain', () => {
   });
 });
 
+it('a draining node does not dial a node that has restarted, where it could displace its successor', async () => {
+  const { cluster, name, serve, shop, stop, worker, world } = await stage('follower', {}, true);
+  const startOther = async (): Promise<void> => {
+    await cluster.start('other', {});
+    cluster.at('other').onMessage('Custom', () => done);
+  };
+  await startOther();
+  expect(await world.settle(worker.sendMessage('other', job))).toMatchObject(done);
+  let outcome: unknown;
+  serve(10_000, async () => void (outcome = await errorOf(worker.sendMessage('other', job))));
+  await world.settle(shop.sendMessage(name, job, oneWay));
+  void worker.stop();
+  await world.settle(cluster.at('other').stop());
+  await startOther();
+  await stop();
+  expect(outcome).toMatchObject({ retry: 'safe' });
+});
+
 it.each<[Role, boolean]>([
   ['leader', false],
   ['leader', true],
@@ -192,6 +239,15 @@ it.each<[Role, boolean]>([
     expect(Number(await cluster.query('shop', 'GET jobs'))).toBe(acknowledged);
   },
 );
+
+it('drainTimeoutMs also bounds the drain of a gateway once', async () => {
+  const { name, shop, stop, worker, world } = await stage('gateway', { messaging: { drainTimeoutMs: 3000 } });
+  worker.onMessage('Custom', () => world.wait(60_000));
+  const answer = errorOf(shop.sendMessage(name, job, { timeoutMs: 60_000 }));
+  await world.pass(100);
+  expect(await stop()).toBeLessThan(3200);
+  expect(await world.settle(answer)).toMatchObject({ retry: 'unsafe' });
+});
 
 it('drainTimeoutMs bounds the drain once: the handler is aborted, and its caller learns that it may have run', async () => {
   const { cluster, name, shop, stop, worker, world } = await stage('follower', {
@@ -237,4 +293,17 @@ it('a node that has left rejects calls again when its last handler has finished'
   expect(await world.settle(shop.sendMessage(name, job))).toMatchObject(done);
   expect(counts.finished).toBe(1);
   await expect(worker.query('GET jobs')).rejects.toMatchObject({ code: 'MANAGER_LEFT' });
+});
+
+it('a transaction whose callback is running at stop() fails with MANAGER_STOPPED, not with a timeout', async () => {
+  const { stop, worker, world } = await stage();
+  const outcome = errorOf(
+    worker.transactions.run(async (transaction) => {
+      await transaction.query('ADD jobs 1');
+      await world.wait(5000);
+    }),
+  );
+  await world.pass(2000);
+  await stop();
+  expect(await world.settle(outcome)).toMatchObject({ code: 'MANAGER_STOPPED', retry: 'safe' });
 });
