@@ -103,21 +103,62 @@ it.each([
   expect(await granted(slots, [{ ...request(20), ticket: ticketFor('Normal') }])).toBe(1);
 });
 
-it("light Critical work overtakes the same caller's heavy work, which Low still gets a turn beside", async () => {
-  const slots = new FairSlots(ports.backgroundClock, { max: 2 });
+it.each([false, true])(
+  "light Critical work overtakes the same caller's heavy work, which still gets turns (limited: %s)",
+  async (limits) => {
+    const slots = new FairSlots(ports.backgroundClock, { max: 2 });
+    const free = await take(slots, { file });
+    const order: Priority[] = [];
+    const run = async (priority: Priority, isHeavy: boolean): Promise<void> => {
+      const leave = await take(slots, {
+        file,
+        isHeavy,
+        isLimited: isHeavy && limits,
+        ticket: ticketFor(priority),
+      });
+      order.push(priority);
+      leave();
+    };
+    const all = [
+      run('Normal', true),
+      run('Low', true),
+      ...Array.from({ length: 20 }, () => run('Critical', false)),
+    ];
+    free();
+    await Promise.all(all);
+    expect([order.indexOf('Low'), order.indexOf('Normal')]).toEqual(limits ? [16, 15] : [15, 16]);
+  },
+);
+
+it("heavy Low work leaves a slot for the same caller's heavy Critical work", async () => {
+  const slots = new FairSlots(ports.backgroundClock, { max: 8, limitedMax: 6 });
+  const heavy = (priority: Priority): SlotRequest => ({ file, isLimited: true, ticket: ticketFor(priority) });
+  expect(
+    await granted(
+      slots,
+      times(20, () => heavy('Low')),
+    ),
+  ).toBe(2);
+  expect(await granted(slots, [heavy('Critical')])).toBe(1);
+});
+
+it('light work gets the slot that heavy work may not take, also when priorities are mixed', async () => {
+  const slots = new FairSlots(ports.backgroundClock, { max: 8, limitedMax: 6 });
+  await granted(
+    slots,
+    times(4, () => ({ file, isLimited: true })),
+  );
   const free = await take(slots, { file });
-  const order: Priority[] = [];
-  const run = async (priority: Priority, isHeavy: boolean): Promise<void> => {
-    const leave = await take(slots, { file, isHeavy, ticket: ticketFor(priority) });
-    order.push(priority);
-    leave();
-  };
-  const all = [
-    run('Normal', true),
-    run('Low', true),
-    ...Array.from({ length: 20 }, () => run('Critical', false)),
-  ];
+  const order: string[] = [];
+  const run = (name: string, priority: Priority, isLimited: boolean): void =>
+    void slots.take({ file, isLimited, ticket: ticketFor(priority) }, (leave) => {
+      order.push(name);
+      leave();
+    });
+  run('Normal light', 'Normal', false);
+  run('High heavy', 'High', true);
+  run('High light', 'High', false);
   free();
-  await Promise.all(all);
-  expect([order.indexOf('Low'), order.indexOf('Normal')]).toEqual([15, 16]);
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(order).toEqual(['High light', 'Normal light']);
 });

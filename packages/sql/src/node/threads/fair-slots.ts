@@ -3,10 +3,18 @@
  * for each database that has none, except the last free one. So an endless query in one shard does not stop that caller's other shards.
  *
  * A priority orders the requests of one caller. Low work shares three quarters of the slots in the same way, so it never holds all those of
- * the node, of a database or of a caller.
+ * the node, of a database or of a caller, nor all those for limited work.
  */
 import type { Clock } from '@cluster/core';
-import { aborted, onAbort, type Priority, Shares, type Ticket, ticketOf } from '@cluster/core/support';
+import {
+  aborted,
+  onAbort,
+  type Priority,
+  rankOf,
+  Shares,
+  type Ticket,
+  ticketOf,
+} from '@cluster/core/support';
 import { DatabaseQueue } from './database-queue.ts';
 import type { SharedFile } from './shared-thread.ts';
 import { failed } from './thread.ts';
@@ -39,6 +47,7 @@ interface Slot {
 
 interface Waiting {
   readonly slot: Slot;
+  readonly lane: Lane;
   readonly sinceMs: number;
   readonly go: () => void;
   queue: DatabaseQueue<Waiting>;
@@ -47,9 +56,30 @@ interface Waiting {
 /** The waiting requests of one caller for one database, oldest first. */
 interface Lane {
   readonly requests: Set<Waiting>;
-  /** Null: they have had different priorities. They then share one queue, or a heavy one would overtake a light one of a higher priority. */
+  /**
+   * Null: they have had different priorities. They then share one queue, or a heavy one would overtake a light one of a higher priority.
+   * Limited ones keep their own queue, where they cannot block the slot that they may not take.
+   */
   priority: Priority | null;
+  /** How many were served. */
+  turns: number;
+  /** The value of `turns` after the last limited request of each priority. */
+  readonly limitedTurns: Partial<Record<Priority, number>>;
 }
+
+/** As in `PriorityQueue`. */
+const passesMax = 15;
+
+/** Whether a limited request leaves its turn to another request of its lane. */
+function isOutranked({ lane, slot }: Waiting): boolean {
+  if (!slot.isLimited || lane.priority !== null) return false;
+  if (lane.turns - (lane.limitedTurns[slot.priority] ?? 0) >= passesMax) return false;
+  for (const { slot: other } of lane.requests)
+    if (!other.isLimited && rankOf(other.priority) < rankOf(slot.priority)) return true;
+  return false;
+}
+
+const lowShares = (max: number): Shares => new Shares(Math.ceil(0.75 * max));
 
 export class FairSlots {
   readonly #clock: Clock;
@@ -58,6 +88,7 @@ export class FairSlots {
   readonly #limitedByCaller: Shares;
   readonly #byDatabase: Shares;
   readonly #lowByCaller: Shares;
+  readonly #lowLimitedByCaller: Shares;
   readonly #lowByDatabase: Shares;
   readonly #lanes = new Map<string, Lane>();
   readonly #held = new Set<Slot>();
@@ -75,9 +106,9 @@ export class FairSlots {
     this.#byCaller = new Shares(max);
     this.#limitedByCaller = new Shares(limitedMax);
     this.#byDatabase = new Shares(max);
-    const lowMax = Math.ceil(0.75 * max);
-    this.#lowByCaller = new Shares(lowMax);
-    this.#lowByDatabase = new Shares(lowMax);
+    this.#lowByCaller = lowShares(max);
+    this.#lowLimitedByCaller = lowShares(limitedMax);
+    this.#lowByDatabase = lowShares(max);
   }
 
   /** How long the oldest request of a database has waited. */
@@ -121,7 +152,8 @@ export class FairSlots {
       (priority !== 'Low' || (fitsDatabase(this.#lowByDatabase) && fitsCaller(this.#lowByCaller))) &&
       fitsDatabase(this.#byDatabase) &&
       fitsCaller(this.#byCaller) &&
-      (!isLimited || fitsCaller(this.#limitedByCaller))
+      (!isLimited ||
+        (fitsCaller(this.#limitedByCaller) && (priority !== 'Low' || fitsCaller(this.#lowLimitedByCaller))))
     );
   }
 
@@ -137,6 +169,7 @@ export class FairSlots {
     if (priority !== 'Low') return;
     this.#lowByDatabase.add(file.path, amount);
     this.#lowByCaller.add(caller, amount);
+    if (isLimited) this.#lowLimitedByCaller.add(caller, amount);
   }
 
   #free(slot: Slot): void {
@@ -147,7 +180,7 @@ export class FairSlots {
 
   #next(): Waiting | undefined {
     for (const queue of Object.values(this.#queues)) {
-      const waiting = queue.shift(({ slot }) => this.#fits(slot));
+      const waiting = queue.shift((one) => this.#fits(one.slot) && !isOutranked(one));
       if (waiting !== undefined) return waiting;
     }
     return undefined;
@@ -156,10 +189,10 @@ export class FairSlots {
   #wait(slot: Slot, { signal, isHeavy = false }: SlotRequest, ticket: Ticket | undefined): Promise<void> {
     const { file, caller, isLimited, priority } = slot;
     const name = `${caller} ${file.path}`;
-    const lane = this.#lanes.get(name) ?? { requests: new Set(), priority };
+    const lane: Lane = this.#lanes.get(name) ?? { requests: new Set(), priority, turns: 0, limitedTurns: {} };
     this.#lanes.set(name, lane);
     if (lane.priority !== null && lane.priority !== priority) this.#merge(lane);
-    const kind = lane.priority === null ? 'light' : isLimited ? 'limited' : isHeavy ? 'heavy' : 'light';
+    const kind = isLimited ? 'limited' : isHeavy && lane.priority !== null ? 'heavy' : 'light';
     return new Promise((resolve, reject) => {
       const leave = (): void => {
         ticket?.endWait();
@@ -168,11 +201,14 @@ export class FairSlots {
       };
       const waiting: Waiting = {
         slot,
+        lane,
         sinceMs: this.#clock.nowMs(),
         queue: this.#queues[kind],
         go: () => {
           stopWaiting();
           leave();
+          lane.turns++;
+          if (isLimited) lane.limitedTurns[priority] = lane.turns;
           if (!this.#closed.has(file)) this.#add(slot);
           resolve();
         },
@@ -190,9 +226,9 @@ export class FairSlots {
 
   #merge(lane: Lane): void {
     lane.priority = null;
-    const { light } = this.#queues;
+    const { heavy, light } = this.#queues;
     for (const waiting of lane.requests) {
-      if (waiting.queue === light) continue;
+      if (waiting.queue !== heavy) continue;
       const { file, caller, priority } = waiting.slot;
       waiting.queue.remove(file, caller, waiting);
       waiting.queue = light;
