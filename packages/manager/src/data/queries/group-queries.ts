@@ -182,7 +182,7 @@ export class GroupQueries {
       deadline.checkFirst('MANAGER_QUERY_TIMEOUT');
       const before = own?.index ?? 0;
       const result = await (statement.readOnly
-        ? this.#read(statement, options, origin, deadline.ofRead())
+        ? this.#read(statement, options, origin, deadline)
         : this.write(
             statement,
             options,
@@ -240,20 +240,21 @@ export class GroupQueries {
     statement: Statement,
     options: Options,
     origin: Origin,
-    deadline: Deadline,
+    queryDeadline: Deadline,
   ): Promise<QueryResult> {
     const { sql, params } = statement;
     const { consistency: level = 'read-your-writes', key, sessionId } = options;
-    const priority = ticketOf(deadline.signal)?.priority;
     const required = options.minIndex ?? 0;
     const { actor: caller = this.#self, ownerId } = origin;
     if (this.#mayReadNow(options, origin)) {
-      const result = await this.local.readNow(statement, level === 'linearizable', required, deadline);
+      const result = await this.local.readNow(statement, level === 'linearizable', required, queryDeadline);
       if (result !== null) {
         this.options.onRouted?.();
         return result;
       }
     }
+    const deadline = queryDeadline.ofRead();
+    const priority = ticketOf(deadline.signal)?.priority;
     const own = required === 0 ? origin.own : undefined;
     const read = ({ consistency, minIndex }: ReadNeeds): Promise<QueryResult> =>
       origin.isRouted === true

@@ -41,7 +41,7 @@ export interface LocalRead extends Read, Pick<ReadRequest, 'consistency' | 'minI
 
 const applyPollMs = 2;
 
-/** Calls `readNow`. Only an asynchronous result costs a timer. */
+/** Calls `readNow`. Only an asynchronous result costs a timer, and a deadline of its own. */
 function shortRead(
   database: Database | null,
   { sql, params }: Read,
@@ -52,7 +52,7 @@ function shortRead(
   // A database that has deferred the read finds the ticket on its own promise.
   const deferred = Promise.resolve(result);
   if (Object.isExtensible(deferred)) void withTicket(deferred, ticketOf(deadline.signal));
-  return deadline.limit(deferred, 'MANAGER_QUERY_TIMEOUT');
+  return deadline.ofRead().limit(deferred, 'MANAGER_QUERY_TIMEOUT');
 }
 
 /** Reads the data as it is now. */
@@ -166,7 +166,9 @@ export class LocalReads {
       let result = await shortRead(database, read, deadline);
       if (result && isLinearizable && replica !== null) {
         const readAt = index;
-        index = await this.#barrier(replica, { barrierMs: attemptTimeoutMs }, deadline).catch(() => null);
+        index = await this.#barrier(replica, { barrierMs: attemptTimeoutMs }, deadline.ofRead()).catch(
+          () => null,
+        );
         if (index === null) return null;
         // Otherwise the result already has every write that was acknowledged before the call.
         if (index !== readAt) result = await shortRead(database, read, deadline);
