@@ -1,6 +1,6 @@
 // Priorities on every path of a query: whole nodes in virtual time, whose shard is slow.
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { ClusterError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
 import { ticketOf } from '@cluster/core/support';
 import type { Database, QueryResult } from '@cluster/transactions';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -315,6 +315,40 @@ describe('at the pending limit', () => {
       expect([(await rejected)?.code, await cluster.valueAt(key)]).toEqual(['MANAGER_OVERLOADED', limit]);
     },
   );
+
+  it('a write whose retry is displaced is reported as in doubt', async () => {
+    const [key, local] = [cluster.newKey(), { timeoutMs: 60_000, local: true }];
+    const others: Promise<unknown>[] = [];
+    const fillShare = (priority: Priority, count: number): void =>
+      void others.push(
+        ...times(count, () => failureOf(cluster.send('a client', 'ADD', 'a', priority, local))),
+      );
+    const { values } = cluster.databaseOf(cluster.host.nodeId, group);
+    const client = await simulatedClient(cluster, 'lossy', [cluster.host.nodeId], (messenger) => ({
+      ...messenger,
+      request: async (to, type, bytes, call) => {
+        const response = messenger.request(to, type, bytes, call);
+        if (!Buffer.from(bytes).includes(key)) return response;
+        if (values.has(key)) {
+          world.after(5, () => fillShare('Critical', limit / 2));
+          return response;
+        }
+        // The client first tries an unknown statement as a read.
+        await response;
+        if (!values.has(key)) return response;
+        fillShare('Low', limit / 4);
+        const lost = { code: 'TRANSPORT_CONNECTION_LOST', message: 'The response was lost.', advice: '' };
+        throw new ClusterError({ ...lost, fault: 'peer', retry: 'unsafe', stateChanged: true });
+      },
+    }));
+    const error = await world.settle(
+      failureOf(client.query(`ADD ${key} 1`, { group, priority: 'Low', ...local })),
+    );
+    await world.settle(Promise.all(others));
+    expect(error?.message).toContain('displaced');
+    expect([error?.retry, error?.stateChanged]).toEqual(['unsafe', true]);
+    expect(await cluster.valueAt(key)).toBe(1);
+  });
 
   it('the commit of a transaction is not displaced', async () => {
     const database: Database = cluster.databaseOf(cluster.host.nodeId, group);
