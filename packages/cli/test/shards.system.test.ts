@@ -147,7 +147,7 @@ it('`shards` lists the shards, and finds that of a key', async () => {
   await expect
     .poll(() => output('shards', '--data', data()))
     .toMatch(
-      /\nshard-3 +3 +a +[\d.]+ MB +0(?: +[\d.]+){2} +a\nshard-4 +4 +a +[\d.]+ MB +0(?: +[\d.]+){2} +a\n(?:.*: hot, .*\n)?$/,
+      /\nshard-3 +3 +a +[\d.]+ MB +0(?: +[\d.]+){2} +a\nshard-4 +4 +a +[\d.]+ MB +0(?: +[\d.]+){2} +a\nsize by host: a [\d.]+ MB\n(?:.*: hot, .*\n)?$/,
     );
   expect(await output('status', '--data', data())).toMatch(/^2 shards, [\d.]+ MB: a leads 2$/m);
   // The check value of CRC-32C is 0xe3069283, which is odd.

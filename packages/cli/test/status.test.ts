@@ -1,6 +1,6 @@
 import type { NodeActivity, ShardStatus } from '@cluster/manager';
 import { expect, it } from 'vitest';
-import { hotLine, shardTable } from '../src/node/shard-text.ts';
+import { hostSizesLine, hotLine, shardTable } from '../src/node/shard-text.ts';
 import { statusText } from '../src/node/commands/operate.ts';
 
 const snapshot = { type: 'snapshot', database: 'main', to: 'd', bytes: 0, totalBytes: 2e9 } as const;
@@ -86,6 +86,20 @@ it('`shards` shows the call rates, and names a hot shard', () => {
   ];
   expect(shardTable(shards)).toMatch(/reads\/s +writes\/s[^]* 2\.5 +7\.5[^]* 190 +0\b/);
   expect(hotLine(shards)).toBe('s4: hot, with 95% of all calls\n');
+});
+
+it("`shards` sums each host's bytes", () => {
+  const shard = (sizeBytes: number | null, ...ids: readonly string[]): ShardStatus => ({
+    group: 3,
+    name: 's',
+    leaderId: 'a',
+    failureMargin: 1,
+    sizeBytes,
+    hosts: ids.map((id) => ({ id, state: 'voting' })),
+  });
+  expect(hostSizesLine([shard(4e6, 'b', 'c'), shard(1.5e6, 'a', 'b'), shard(null, 'c')])).toBe(
+    'size by host: a 1.5 MB, b 5.5 MB, c at least 4.0 MB\n',
+  );
 });
 
 it('summarises 256 shards in three lines', () => {

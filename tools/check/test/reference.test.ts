@@ -76,6 +76,7 @@ it('the settings of counted shards are listed with their defaults', () => {
     '| `shards.open` | required ',
     "| `shards.replicas` | `'all'` ",
     '| `shards.replaceAfterMs` | `300000` ',
+    "| `shards.balanceBy` | `'size'` ",
   ]);
 });
 

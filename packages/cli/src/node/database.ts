@@ -56,6 +56,10 @@ export const shardSchemas = {
     description:
       'How long a host may be down before its replicas are rebuilt on other hosts. Default 300000.',
   },
+  shardBalanceBy: {
+    enum: ['size', 'count'],
+    description: 'Whether the hosts are balanced by bytes, or by the number of replicas. Default size.',
+  },
 } as const;
 
 /** Not validated yet: see `splitShards()`. */
@@ -67,7 +71,7 @@ export function splitShards<Given extends ShardSettings & Pick<CreateOptions, 'v
   given: Given,
   hasDatabase: boolean,
 ): { readonly shards: Shards | null; readonly others: Omit<Given, keyof ShardSettings> } {
-  const { shards, shardReplicas = 'all', shardReplaceAfterMs, ...others } = given;
+  const { shards, shardReplicas = 'all', shardReplaceAfterMs, shardBalanceBy, ...others } = given;
   const count = shardCountOf(shards, hasDatabase);
   const replicas = shardSchemas.shardReplicas.enum.find((one) =>
     [one, String(one)].includes(shardReplicas as string),
@@ -92,7 +96,13 @@ export function splitShards<Given extends ShardSettings & Pick<CreateOptions, 'v
       `shardReplaceAfterMs must be an integer from ${minimum} to ${maximum}, but is ${JSON.stringify(replaceAfterMs)}.`,
       'Correct CLUSTER_SHARD_REPLACE_AFTER_MS or the config file.',
     );
-  return { shards: count === null ? null : { count, replicas, replaceAfterMs }, others };
+  const balanceBy = shardSchemas.shardBalanceBy.enum.find((one) => one === shardBalanceBy);
+  if (balanceBy !== shardBalanceBy)
+    throw invalidSetting(
+      `shardBalanceBy must be size or count, but is ${JSON.stringify(shardBalanceBy)}.`,
+      'Correct CLUSTER_SHARD_BALANCE_BY or the config file.',
+    );
+  return { shards: count === null ? null : { count, replicas, replaceAfterMs, balanceBy }, others };
 }
 
 export async function withDatabase(

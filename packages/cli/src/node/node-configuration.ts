@@ -48,6 +48,7 @@ export async function sourcesOf(options: NodeOptions) {
       shards: 'number',
       shardReplicas: 'string',
       shardReplaceAfterMs: 'number',
+      shardBalanceBy: 'string',
     } as const,
     options: {
       nodeId: options.id,

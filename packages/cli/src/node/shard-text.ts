@@ -27,6 +27,17 @@ export const shardTable = (shards: readonly ShardStatus[]): string =>
     ]),
   );
 
+/** The sum of each host's shards. A shard without a known size makes it a lower bound. */
+export function hostSizesLine(shards: readonly ShardStatus[]): string {
+  const ids = new Set(shards.flatMap(({ hosts }) => hosts.map(({ id }) => id)));
+  const texts = [...ids].toSorted().map((id) => {
+    const own = shards.filter(({ hosts }) => hosts.some((host) => host.id === id));
+    const size = sizeText(own.reduce((sum, { sizeBytes }) => sum + (sizeBytes ?? 0), 0));
+    return `${id} ${own.some(({ sizeBytes }) => sizeBytes === null) ? 'at least ' : ''}${size}`;
+  });
+  return texts.length === 0 ? '' : line`size by host: ${texts.join(', ')}`;
+}
+
 export function hotLine(shards: readonly ShardStatus[]): string {
   const hot = shards.filter(({ calls }) => calls?.isHot === true);
   const callsTo = (some: readonly ShardStatus[]): number =>

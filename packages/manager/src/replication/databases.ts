@@ -41,6 +41,11 @@ export interface CountedShards {
   readonly replicas?: 3 | 5 | 'all' | undefined;
   /** With a number of `replicas`: how long a host may be down before its replicas are rebuilt on other hosts. Default 300000. */
   readonly replaceAfterMs?: number | undefined;
+  /**
+   * With a number of `replicas`: what the hosts get in proportion to their `capacity`. With `'size'`, the default, it is bytes, and a nearly
+   * full host gives replicas away. With `'count'` at any host, it is replicas, and no size starts a move.
+   */
+  readonly balanceBy?: 'size' | 'count' | undefined;
 }
 
 /** Either form of the `shards` option. */
@@ -56,7 +61,13 @@ export interface DatabasesInput<Shards extends ShardsSetting = readonly ShardInp
 
 /** The tested number. Releases before 0.7 accepted any number, so a larger one is not rejected. */
 const shardsMax = 256;
-const countedSettings: ReadonlySet<string> = new Set(['count', 'open', 'replicas', 'replaceAfterMs']);
+const countedSettings: ReadonlySet<string> = new Set([
+  'count',
+  'open',
+  'replicas',
+  'replaceAfterMs',
+  'balanceBy',
+]);
 const replaceAfter = { minMs: 100, maxMs: 604_800_000, defaultMs: 300_000 };
 const namePattern = /^[A-Za-z0-9_-]{1,32}$/;
 const calls = ['work', 'prepare', 'finish', 'inDoubt'] as const;
@@ -71,17 +82,18 @@ export function placementOf(
 ): PlacementSettings | undefined {
   if (!isCounted(shards)) return undefined;
   const { minMs, maxMs, defaultMs } = replaceAfter;
-  const { replicas = 'all', replaceAfterMs = defaultMs } = shards;
+  const { replicas = 'all', replaceAfterMs = defaultMs, balanceBy = 'size' } = shards;
   if (![3, 5, 'all'].includes(replicas))
     refuse(`shards.replicas must be 3, 5 or 'all', not ${describeValue(replicas)}`);
   if (!Number.isInteger(replaceAfterMs) || replaceAfterMs < minMs || replaceAfterMs > maxMs)
     refuse(
       `shards.replaceAfterMs must be an integer from ${minMs} to ${maxMs}, not ${describeValue(replaceAfterMs)}`,
     );
+  if (!['size', 'count'].includes(balanceBy)) refuse("shards.balanceBy must be 'size' or 'count'");
   if (replicas === 'all') return undefined;
   if (autopilot === undefined)
     refuse(`shards.replicas: ${replicas} needs \`voters: { expect }\`, which adds and removes the hosts`);
-  return { replicas, replaceAfterMs };
+  return { replicas, replaceAfterMs, balanceBy };
 }
 
 const describeValue = (value: unknown): string => (typeof value === 'number' ? String(value) : typeof value);

@@ -297,7 +297,7 @@ async function openNode(
   throwIfAborted(signal);
 
   const swim = await ports.startSwim(
-    membershipSettings(parts, tagsOf(config, bootId, tombstones.initial.storageId, transport.local)),
+    membershipSettings(parts, tagsOf(parts, bootId, tombstones.initial.storageId, transport.local)),
     protocol(scopes.gossip),
   );
   closers.membership = () => swim.stop();
@@ -561,11 +561,11 @@ function membershipSettings({ config, nodeId }: NodeParts, tags: Record<string, 
   };
 }
 
-/** Of the 512 bytes for tags. Beyond it, the storage ID is added later, so that it cannot make the start fail. */
+/** Of the 512 bytes for tags. Beyond it, the storage ID and the balancing tag are added later, so that they cannot make the start fail. */
 const roomyTagBytes = 400;
 
 function tagsOf(
-  config: ManagerConfig,
+  { config, placement }: NodeParts,
   bootId: string,
   storageId: string,
   local: Address,
@@ -581,6 +581,8 @@ function tagsOf(
   if (config.rack !== '') tags[tagNames.rack] = config.rack;
   if (config.capacity !== 1) tags[tagNames.capacity] = String(config.capacity);
   if (config.version !== '') tags[tagNames.version] = config.version;
-  if (encodeJson(tags).length <= roomyTagBytes) tags[tagNames.storage] = storageId;
+  if (encodeJson(tags).length > roomyTagBytes) return tags;
+  tags[tagNames.storage] = storageId;
+  if (placement?.balanceBy === 'size') tags[tagNames.balancesBySize] = '1';
   return tags;
 }

@@ -117,7 +117,8 @@ describe('the number of replicas', () => {
     const config = { autopilot: { expect: 3, replaceAfterMs: 1000 } };
     const parse = (setting: object, given: object = config) =>
       placementOf({ count: 1, ...setting } as never, given);
-    expect(parse({ replicas: 5 })).toEqual({ replicas: 5, replaceAfterMs: 300_000 });
+    expect(parse({ replicas: 5 })).toEqual({ replicas: 5, replaceAfterMs: 300_000, balanceBy: 'size' });
+    expect(() => parse({ replicas: 3, balanceBy: 'load' })).toThrow('shards.balanceBy');
     expect(parse({}, {})).toBeUndefined();
     for (const replicas of [1, 4, '3', null])
       expect(() => parse({ replicas })).toThrow("must be 3, 5 or 'all'");

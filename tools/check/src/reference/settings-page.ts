@@ -157,8 +157,8 @@ that you give, as \`health.timeoutMs\` does with \`health.intervalMs: 1000\`, it
 }
 
 const shardsNote = `The settings of [counted shards](../guides/sharding.md). \`shards\` can also be [an array](../guides/sharding.md#add-rename-or-retire-a-shard).
-\`cluster node\` opens the databases itself, and takes the other settings as \`shards\`, \`shardReplicas\` and \`shardReplaceAfterMs\`: in its config file, or as
-\`CLUSTER_SHARDS\`, \`CLUSTER_SHARD_REPLICAS\` and \`CLUSTER_SHARD_REPLACE_AFTER_MS\`. The first two have the flags \`--shards\` and \`--replicas\`.`;
+\`cluster node\` opens the databases itself, and takes the other settings as \`shards\`, \`shardReplicas\`, \`shardReplaceAfterMs\` and \`shardBalanceBy\`: in its config file, or as
+\`CLUSTER_SHARDS\`, \`CLUSTER_SHARD_REPLICAS\`, \`CLUSTER_SHARD_REPLACE_AFTER_MS\` and \`CLUSTER_SHARD_BALANCE_BY\`. The first two have the flags \`--shards\` and \`--replicas\`.`;
 
 interface ShardSetting {
   readonly key: string;

@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { line } from '../safe-output.ts';
 import { nodeOutdated, shardOfRunning } from '../shard-flag.ts';
-import { drainLine, hotLine, moveLines, shardTable } from '../shard-text.ts';
+import { drainLine, hostSizesLine, hotLine, moveLines, shardTable } from '../shard-text.ts';
 import { renderJson } from '../table.ts';
 import { integer } from '../usage.ts';
 import { onNode } from './operate.ts';
@@ -40,7 +40,13 @@ export const shardsCommand: MakeCommand = ({ out }, done) =>
         out(
           shards.length === 0
             ? 'no shards\n'
-            : [shardTable(shards), hotLine(shards), ...moveLines(shards), ...drains.map(drainLine)].join(''),
+            : [
+                shardTable(shards),
+                hostSizesLine(shards),
+                hotLine(shards),
+                ...moveLines(shards),
+                ...drains.map(drainLine),
+              ].join(''),
         );
       done(shards.every(({ leaderId }) => leaderId !== null) ? 0 : 1);
     });

@@ -17,6 +17,7 @@ export const tagNames = {
   storage: '~st',
   shortage: '~disk',
   lowSpace: '~low',
+  balancesBySize: '~size',
 } as const;
 
 const own: ReadonlySet<string> = new Set([
@@ -30,6 +31,7 @@ const own: ReadonlySet<string> = new Set([
   tagNames.storage,
   tagNames.shortage,
   tagNames.lowSpace,
+  tagNames.balancesBySize,
 ]);
 
 export function toNodeInfo(member: MemberView, state: NodeState, wallNowMs: number): NodeInfo {

@@ -1,6 +1,7 @@
 /** The planner's input, and the cluster as it will be once the moves that are planned so far have ended. */
+import type { PlacementSettings } from '../../../base/context.ts';
 import type { MoveReason } from '../../../network/messaging/target-schemas.ts';
-import { crowdingWith, imbalanceWith, type Site } from '../../../replication/targets/spread.ts';
+import { crowdingWith, type Site } from '../../../replication/targets/spread.ts';
 
 /** A member of the main group or of a shard. Each reason is a phrase that names the host. */
 export interface Host extends Site {
@@ -10,6 +11,8 @@ export interface Host extends Site {
   /** It is draining, or has been outside the main group for `replaceAfterMs`. */
   readonly mustLeave: boolean;
   readonly freeBytes: number;
+  /** A shard of it has just moved, so it may be about to delete a replica or a snapshot. */
+  readonly isFreeingSpace: boolean;
   /** Why it takes no replica. */
   readonly refusal: string | null;
   /** Why it takes one only for a repair or a drain. */
@@ -42,6 +45,8 @@ export interface ShardView {
   /** Its move in the last plan. */
   readonly previous: Move | null;
   readonly bytes: number;
+  /** Its size without recent growth that may be temporary. Null if no leader has reported one to this planner. */
+  readonly steadyBytes: number | null;
   readonly faults: ReadonlyMap<string, Fault>;
   /** Why a host takes no replica of this shard. */
   readonly refusals: ReadonlyMap<string, string>;
@@ -49,6 +54,7 @@ export interface ShardView {
 
 export interface ClusterView {
   readonly replicas: number;
+  readonly balanceBy: PlacementSettings['balanceBy'];
   /** Their order breaks ties. */
   readonly hosts: readonly Host[];
   readonly shards: readonly ShardView[];
@@ -58,6 +64,8 @@ export interface ClusterView {
 
 export interface LoadedHost extends Host {
   readonly shards: Set<ShardView>;
+  /** The sum of their weights. */
+  load: number;
   moves: number;
   reservation: string | null;
   storedBytes: number;
@@ -68,14 +76,26 @@ export const movesPerHostMax = 2;
 const mebi = 1024 * 1024;
 /** The receiver stores a snapshot before it installs it, and Raft keeps a reserve. */
 const bytesToReceive = ({ bytes }: ShardView): number => 2 * bytes + 64 * mebi;
+/** What Raft requires of a sender. */
+const bytesToSend = ({ bytes }: ShardView): number =>
+  bytes <= mebi ? 0 : bytes + Math.min(Math.max(bytes, 24 * mebi), 64 * mebi);
 /** An optional move leaves room for the host's data to grow by this much. */
 const headroom = 0.25;
+/** Near the reserve at which a host rejects writes, and less than any move leaves. */
+const freeBytesMin = 48 * mebi;
+/** The size of a shard that weighs 1. */
+const unit = { ofMean: 0.25, bytesMin: 64 * mebi };
+
+/** With less free space, a host is short. It is half the headroom, so a replica that a host has given away cannot return. */
+export const shortBelowBytes = ({ storedBytes }: LoadedHost): number =>
+  Math.max(freeBytesMin, (headroom / 2) * storedBytes);
 
 export const isIdle = ({ moves }: LoadedHost): boolean => moves < movesPerHostMax;
-export const costOfAdding = ({ capacity, shards }: LoadedHost): number =>
-  imbalanceWith(shards.size, capacity);
-export const gainOfRemoving = ({ capacity, shards }: LoadedHost): number =>
-  imbalanceWith(shards.size - 1, capacity);
+/** The imbalance is the sum of `load² / capacity` over all hosts. These are its changes, per unit of the replica's weight. */
+export const costOfAdding = ({ capacity, load }: LoadedHost, weight: number): number =>
+  (2 * load + weight) / capacity;
+export const gainOfRemoving = ({ capacity, load }: LoadedHost, weight: number): number =>
+  (2 * load - weight) / capacity;
 
 /** The first of those whose costs are lowest, compared in their order. */
 export function cheapest<T>(items: Iterable<T>, costsOf: (item: T) => readonly number[]): T | undefined {
@@ -94,11 +114,21 @@ export class Layout {
   readonly moves = new Map<number, Move>();
   /** Why a shard's move cannot begin, or is cancelled. */
   readonly waits = new Map<number, { readonly reason: MoveReason; readonly problem: string }>();
+  /** Whether any shard weighs more than 1. */
+  readonly isWeighted: boolean;
   readonly #byId: ReadonlyMap<string, LoadedHost>;
+  readonly #isBySize: boolean;
+  readonly #unitBytes: number;
 
-  constructor({ hosts, shards }: ClusterView) {
+  constructor({ balanceBy, hosts, shards }: ClusterView) {
+    const sizes = shards.flatMap(({ steadyBytes }) => steadyBytes ?? []);
+    const meanBytes = sizes.reduce((sum, bytes) => sum + bytes / sizes.length, 0);
+    this.#isBySize = balanceBy === 'size';
+    this.#unitBytes = this.#isBySize ? Math.max(unit.bytesMin, unit.ofMean * meanBytes) : Infinity;
+    this.isWeighted = shards.some((shard) => this.weightOf(shard) > 1);
     this.hosts = hosts.map((host) => ({
       shards: new Set(),
+      load: 0,
       moves: 0,
       storedBytes: 0,
       reservedBytes: 0,
@@ -108,8 +138,34 @@ export class Layout {
     for (const shard of shards)
       for (const host of this.hostsOf(shard.target ?? [...shard.voters, ...shard.learners])) {
         host.shards.add(shard);
+        host.load += this.weightOf(shard);
         host.storedBytes += shard.bytes;
       }
+  }
+
+  /** Small shards all weigh 1, so they are balanced by count. */
+  weightOf({ steadyBytes }: ShardView): number {
+    return Math.max(1, (steadyBytes ?? 0) / this.#unitBytes);
+  }
+
+  /** Whether it is so short of disk space that it gives replicas away. */
+  isShort(host: LoadedHost): boolean {
+    return this.#isBySize && host.freeBytes < shortBelowBytes(host);
+  }
+
+  /** Whether a voter has the space for a snapshot. A leader without it transfers its leadership. */
+  canSend(shard: ShardView): boolean {
+    return this.hostsOf(shard.voters).some(({ freeBytes }) => freeBytes >= bytesToSend(shard));
+  }
+
+  keepsHeadroom(shard: ShardView, host: LoadedHost): boolean {
+    return this.#neededBytes(shard, host, true) <= host.freeBytes;
+  }
+
+  /** A large shard needs headroom for itself too, or it could make an empty host short. */
+  #neededBytes(shard: ShardView, host: LoadedHost, hasHeadroom: boolean): number {
+    const storedBytes = host.storedBytes + (this.weightOf(shard) > 1 ? shard.bytes : 0);
+    return bytesToReceive(shard) + host.reservedBytes + (hasHeadroom ? headroom * storedBytes : 0);
   }
 
   hostsOf(ids: readonly (string | null)[]): LoadedHost[] {
@@ -124,8 +180,7 @@ export class Layout {
   /** Why this host cannot receive this shard; null if it can. */
   obstacle(shard: ShardView, host: LoadedHost, isOptional: boolean): string | null {
     const refusal = host.refusal ?? shard.refusals.get(host.id) ?? (isOptional ? host.reservation : null);
-    const needed =
-      bytesToReceive(shard) + host.reservedBytes + (isOptional ? headroom * host.storedBytes : 0);
+    const needed = this.#neededBytes(shard, host, isOptional);
     if (refusal !== null || needed <= host.freeBytes) return refusal;
     return `${host.id} needs ${Math.ceil(needed / mebi)} MiB of free disk space, and has ${Math.floor(host.freeBytes / mebi)} MiB`;
   }
@@ -142,7 +197,8 @@ export class Layout {
       Number(preferred.includes(host.id)),
       Number(host.isMember),
       -crowdingWith(hosts, host),
-      -(host.shards.has(shard) ? gainOfRemoving(host) : costOfAdding(host)),
+      -Number(this.isShort(host)),
+      -(host.shards.has(shard) ? gainOfRemoving : costOfAdding)(host, this.weightOf(shard)),
       Number(host.id === shard.leaderId),
     ])?.id;
   }
@@ -150,7 +206,9 @@ export class Layout {
   add(shard: ShardView, move: Omit<Move, 'group'>): void {
     this.moves.set(shard.group, { ...move, group: shard.group });
     for (const host of this.hosts) {
-      if (move.voters.includes(host.id)) host.shards.add(shard);
+      const isVoter = move.voters.includes(host.id);
+      host.load += (Number(isVoter) - Number(host.shards.has(shard))) * this.weightOf(shard);
+      if (isVoter) host.shards.add(shard);
       else host.shards.delete(shard);
       if (host.shards.has(shard) && !shard.voters.includes(host.id))
         host.reservedBytes += bytesToReceive(shard);

@@ -8,6 +8,7 @@ import { CatchUp } from '../../voters/catch-up.ts';
 import { Downtimes } from '../../voters/downtimes.ts';
 import type { ClusterView, Fault, Host, Move, ShardView } from './layout.ts';
 import type { PlannerOptions } from './ports.ts';
+import { SizeHistory } from './size-history.ts';
 
 export type Leader = LedShard & { readonly nodeId: string };
 
@@ -26,6 +27,8 @@ const limitsMs = {
   /** How long a host may be unreachable while another one waits to leave. The main group allows its voters the same. */
   departed: 2500,
   stall: 60_000,
+  /** How long after a move its hosts may take to delete the old replica. */
+  freeing: 15_000,
   /** A longer gap between two observations was not witnessed. */
   gap: 8000,
   backoff: 5000,
@@ -64,6 +67,11 @@ export class Observations {
   readonly #catchUps = new Map<number, { readonly catchUp: CatchUp; readonly voters: string }>();
   /** The consecutive failed moves to each host. */
   readonly #failures = new Map<string, Backoff & { count: number; readonly groups: Map<number, Backoff> }>();
+  readonly #sizes = new Map<number, SizeHistory>();
+  /** When each host last took part in a move. */
+  readonly #movedMs = new Map<string, number>();
+  /** The members whose planner would undo a move by size: they run a release before 0.10, or have `balanceBy: 'count'`. */
+  #byCount: readonly string[] = [];
 
   constructor(options: PlannerOptions) {
     this.#options = options;
@@ -102,11 +110,19 @@ export class Observations {
   }
 
   view(survey: Survey, replicas: number, moves: ReadonlyMap<number, Move>): ClusterView {
-    const { context, logs } = this.#options;
+    const { context, logs, membership } = this.#options;
     this.#elapsedMs = Math.min(context.clock.nowMs() - this.#surveyedMs, limitsMs.gap);
     this.#surveyedMs = context.clock.nowMs();
     [this.#before, this.#durations] = [this.#durations, new Map()];
     for (const id of this.#failures.keys()) if (!survey.members.includes(id)) this.#failures.delete(id);
+    for (const [id, atMs] of this.#movedMs)
+      if (this.#surveyedMs - atMs >= limitsMs.freeing) this.#movedMs.delete(id);
+    for (const { from, voters } of moves.values())
+      for (const id of from === null ? voters : [from, ...voters]) this.#movedMs.set(id, this.#surveyedMs);
+    this.#byCount = survey.members.filter((id) => {
+      const tags = membership.member(id)?.tags;
+      return tags === undefined ? this.#byCount.includes(id) : tags[tagNames.balancesBySize] === undefined;
+    });
     const shards = shardsIn(logs).map(([group]) => this.#shard(survey, group, moves.get(group) ?? null));
     const listed = shards.flatMap(({ learners, target, voters }) => [
       ...voters,
@@ -115,6 +131,7 @@ export class Observations {
     ]);
     return {
       replicas,
+      balanceBy: this.#byCount.length > 0 ? 'count' : 'size',
       hosts: [...new Set([...survey.members, ...listed])].toSorted().map((id) => this.#host(survey, id)),
       shards,
       isInMaintenance: [...survey.hosts.values()].some(({ isInMaintenance }) => isInMaintenance),
@@ -153,6 +170,7 @@ export class Observations {
         catalogue.draining.includes(id) ||
         (!members.includes(id) && this.#heldMs(`outside ${id}`) >= Math.max(replaceAfterMs, limitsMs.stall)),
       freeBytes: report?.freeBytes ?? Infinity,
+      isFreeingSpace: this.#movedMs.has(id),
       refusal: firstOf(
         !isUp && 'does not respond',
         !members.includes(id) && 'is not a member of the main group',
@@ -170,10 +188,14 @@ export class Observations {
   #shard(survey: Survey, group: number, previous: Move | null): ShardView {
     const [faults, refusals] = [new Map<string, Fault>(), new Map<string, string>()];
     const leader = survey.leaders.get(group);
+    const sizes = this.#sizes.get(group) ?? new SizeHistory();
+    this.#sizes.set(group, sizes);
+    sizes.record(leader?.bytes ?? 0, this.#surveyedMs);
+    const { lastBytes, steadyBytes } = sizes;
     if (leader === undefined) {
       const { voters = [] } = this.#options.reports.configurationOf(group) ?? {};
       const isElecting = this.#heldMs(`leaderless ${group}`) < limitsMs.grace;
-      const unknown = { leaderId: null, learners: [], target: null, bytes: 0 };
+      const unknown = { leaderId: null, learners: [], target: null, bytes: lastBytes ?? 0, steadyBytes };
       return { ...unknown, group, voters, previous: isElecting ? previous : null, faults, refusals };
     }
     const { bytes, learners, nodeId: leaderId, target, voters } = leader;
@@ -189,7 +211,7 @@ export class Observations {
       const reason = this.#reasonOf(groups.get(group));
       if (reason !== null) refusals.set(id, reason);
     }
-    return { group, leaderId, voters, learners, target, previous, bytes, faults, refusals };
+    return { group, leaderId, voters, learners, target, previous, bytes, steadyBytes, faults, refusals };
   }
 
   /** The shard's leader decides whether a replica responds. A host that only the planner cannot reach keeps its replicas. */

@@ -1,5 +1,6 @@
 /** Starts the planner where the node may come to run it, and lets any node ask for its moves. */
-import type { CallOptions } from '@cluster/core';
+import { type CallOptions, describeError } from '@cluster/core';
+import { tagNames } from '../../../network/membership/node-info.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
 import { tryControl } from '../../../network/messaging/peer-support.ts';
 import type { PlannedMove } from '../../../network/messaging/target-schemas.ts';
@@ -12,9 +13,25 @@ export interface Placement {
   stop(): void;
 }
 
+/** A node with much metadata starts without this tag. */
+function announceBalancingBySize({
+  context,
+  membership,
+}: Pick<PlannerOptions, 'context' | 'membership'>): void {
+  if (membership.self().tags[tagNames.balancesBySize] !== undefined) return;
+  try {
+    membership.setTag(tagNames.balancesBySize, '1');
+  } catch (error) {
+    context.logger.log('warn', 'shards are balanced by count: the metadata leaves no room for a gossip tag', {
+      error: describeError(error),
+    });
+  }
+}
+
 export function openPlacement(options: Omit<PlannerOptions, 'replaceAfterMs'>): Placement {
   const { context, logs, messenger, replicas, reports } = options;
   const { placement } = context;
+  if (placement?.balanceBy === 'size') announceBalancingBySize(options);
   const planner =
     placement && logs.size > 0 ? new Planner({ ...options, replaceAfterMs: placement.replaceAfterMs }) : null;
   return {

@@ -90,7 +90,12 @@ function addVoter(
   const candidates = layout.hosts.filter(({ id, mustLeave }) => !mustLeave && !shard.voters.includes(id));
   const to = cheapest(
     candidates.filter((host) => layout.obstacle(shard, host, false) === null),
-    (host) => [crowdingWith(others, host), Number(!isIdle(host)), costOfAdding(host)],
+    (host) => [
+      crowdingWith(others, host),
+      Number(!layout.keepsHeadroom(shard, host)),
+      Number(!isIdle(host)),
+      costOfAdding(host, layout.weightOf(shard)),
+    ],
   );
   if (to === undefined) {
     const obstacles = candidates.slice(0, 3).map((host) => layout.obstacle(shard, host, false));

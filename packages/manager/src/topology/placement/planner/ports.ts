@@ -19,7 +19,7 @@ export interface PlannerOptions {
     onBlocked(listener: () => void): void;
   };
   readonly logs: ReadonlyMap<number, CompleteLog>;
-  readonly membership: Pick<MembershipPort, 'member' | 'onEvent'>;
+  readonly membership: Pick<MembershipPort, 'member' | 'onEvent' | 'self' | 'setTag'>;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
   readonly reports: VoterReports;
