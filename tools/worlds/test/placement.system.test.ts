@@ -42,3 +42,10 @@ test('the world finds a voter that is removed before it is replaced', async () =
   const { world } = await (await buildPlacement(mutant)).runPlacement(1, false, { ...small, ...mutant.plan });
   expect(mutant.breaks).toContain(world.broke?.invariant);
 });
+
+test('a host whose shards outgrow its disk is relieved, and the moves settle', async () => {
+  const plan = { ...small, ...planOf('outgrowDisk', { hasSizes: true }) };
+  const { world } = await runPlacement(1, false, plan);
+  expect(world.broke).toBeNull();
+  expect(world.counters.get('replica.filesRemoved')).toBeGreaterThan(0);
+});

@@ -1,7 +1,7 @@
 /** One process of a node: the program that the guides show, with its databases. */
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Disk } from '@cluster/core';
+import type { Disk, DiskFile } from '@cluster/core';
 import type { CountedShards, ManagerConfigInput, ShardInput } from '@cluster/manager';
 import { simulatedManager } from '@cluster/manager/simulated';
 import type { NodePorts, World } from '@cluster/sim';
@@ -35,6 +35,8 @@ export interface ProcessOptions {
   /** They take the place of all databases but the main one. */
   readonly counted?: Omit<CountedShards, 'open'> & {
     readonly freeBytes: () => number;
+    /** The size that a file seems to have; undefined: its real one. */
+    readonly sizeOf: (path: string) => number | undefined;
     readonly onFileRemoved: (path: string) => void;
   };
   /** Lists take the place of SQLite. */
@@ -55,6 +57,16 @@ export interface ProcessOptions {
 export function copyDatabases(from: string, to: string): void {
   if (existsSync(from)) cpSync(from, to, { recursive: true, filter: (path) => !path.endsWith('-shm') });
 }
+
+/** A file that claims this size, and can be read whole. */
+const withSize = (file: DiskFile, bytes: number): DiskFile => ({
+  ...file,
+  size: (done) => done({ ok: true, value: bytes }),
+  read: (offset, length, done) =>
+    file.size((size) =>
+      size.ok ? file.read(offset, Math.min(length, size.value - offset), done) : done(size),
+    ),
+});
 
 /** A closed connection waits up to a second for the peer's FIN, so that its last frames arrive. `stop()` must not wait for a dead peer. */
 const socketLinger = /^in (?:\d{1,3}|1000) ms: \(\) ?=> ?stream\d*\.destroy\(\)/;
@@ -150,11 +162,17 @@ export class NodeProcess extends Process<Manager> {
     const { counted, databases } = this.options;
     if (counted === undefined)
       return { disk, shards: databases.slice(1).map((one) => ({ ...one, database: this.#open(one) })) };
-    const { freeBytes, onFileRemoved, ...setting } = counted;
+    const { freeBytes, onFileRemoved, sizeOf, ...setting } = counted;
     return {
       shards: { ...setting, open: ({ dir, group }) => this.#open({ group, name: dir }) },
       disk: {
         ...disk,
+        open: (path, options, done) => {
+          const bytes = sizeOf(path);
+          disk.open(path, options, (file) =>
+            done(file.ok && bytes !== undefined ? { ok: true, value: withSize(file.value, bytes) } : file),
+          );
+        },
         remove: (path, done) => {
           onFileRemoved(path);
           disk.remove(path, done);

@@ -38,12 +38,12 @@ function replicationProblem(fleet: Fleet, group: number): string | null {
   return orphan === undefined ? null : `${has}, but ${orphan.name} has files of it`;
 }
 
-/** Without racks to spread over, no host has two replicas more than another. */
+/** Without racks to spread over or sizes to weigh, no host has two replicas more than another. */
 function balanceProblem({ groups, hosts, mix, observer, replicas }: Fleet): string | null {
   if (replicas === 'all') return null;
   const outsider = hosts.find(({ name }) => !observer.membersOf(0).includes(name));
   if (outsider !== undefined) return `${outsider.name} is not a member of the main group`;
-  if (mix.racks > 1) return null;
+  if (mix.racks > 1 || mix.hasSizes) return null;
   const voters = groups.flatMap((group) => observer.votersOf(group));
   const counts = hosts.map(({ name }) => voters.filter((id) => id === name).length);
   return Math.max(...counts) - Math.min(...counts) > 1
@@ -109,6 +109,7 @@ export const finish: Action = async (fleet, workload) => {
       );
       return result.ok ? null : `a read at ${caller.name}: ${result.error}`;
     });
+  await fleet.sizes?.expectSettled();
   const quietMs = fleet.prng.chance(0.05) ? 20_000 : 3000;
   await fleet.expect(invariants.movesStop, () =>
     world.nowMs - observer.changedAtMs < quietMs

@@ -11,6 +11,7 @@ import { Operator } from '../cluster/operator.ts';
 import { invariants } from './invariants.ts';
 import { type Mix, timingsOf } from './mix.ts';
 import { Observer } from './observer.ts';
+import { Sizes, snapshotPrefix } from './sizes.ts';
 
 export class Fleet extends Deployment {
   declare readonly mix: Mix;
@@ -20,6 +21,8 @@ export class Fleet extends Deployment {
   readonly observer: Observer = new Observer(this);
   /** The Raft groups of the shards. */
   readonly groups: readonly number[];
+  /** Null: the shards have their real, small sizes, and the disks are large. */
+  readonly sizes: Sizes | null;
   /** The hosts that have a reason to refuse their start. */
   readonly mayExit = new Set<Machine>();
   /** They start without a number of replicas, so their handshake is that of a release without placement. */
@@ -42,6 +45,7 @@ export class Fleet extends Deployment {
     this.prng = world.prng.fork('operator');
     this.operator = new Operator(this, new Clients(this, world.prng.fork('clients')), this.prng);
     this.groups = this.databases.slice(1).map(({ group }) => group);
+    this.sizes = mix.hasSizes ? new Sizes(this) : null;
   }
 
   get hosts(): Machine[] {
@@ -60,7 +64,7 @@ export class Fleet extends Deployment {
 
   /** Whether a disk has the database or a snapshot of a shard. */
   hasFilesOf({ disk }: Machine, group: number): boolean {
-    const prefixes = [`${shardName(group)}/`, `shards/snapshots/${group.toString(16).padStart(8, '0')}-`];
+    const prefixes = [`${shardName(group)}/`, snapshotPrefix(group)];
     return disk.names.files().some((path) => prefixes.some((prefix) => path.startsWith(prefix)));
   }
 
@@ -109,7 +113,14 @@ export class Fleet extends Deployment {
       counted: {
         count: mix.shards,
         ...(isPlacing && { replicas, replaceAfterMs }),
-        freeBytes: () => (machine.disk.full || this.shortOfSpace.has(machine) ? 0 : 2 ** 40),
+        freeBytes: () =>
+          machine.disk.full || this.shortOfSpace.has(machine)
+            ? 0
+            : (this.sizes?.freeBytes(machine) ?? 2 ** 40),
+        sizeOf: (path) => {
+          const group = this.groups.find((one) => shardFile(one) === path);
+          return group === undefined ? undefined : this.sizes?.measure(group);
+        },
         onFileRemoved: (path) => {
           const group = this.groups.find((one) => shardFile(one) === path);
           if (group !== undefined) observer.deletes('filesRemoved', machine.name, group);

@@ -35,6 +35,8 @@ export const invariants = {
   callsSucceed: 'a call fails only after a fault, which no move, drain or growth is',
   converges: 'after the faults, every shard has its voters and no orphan remains',
   movesStop: 'after the faults, the moves stop',
+  movesSettle: 'while the sizes of the shards only vary a little, the moves settle',
+  relieved: 'a nearly full host gives replicas away',
   quiesces: 'after the faults, every idle shard quiesces',
   serves: 'after the faults, every node is ready and serves every shard',
   noFailure: 'no node fails by itself',

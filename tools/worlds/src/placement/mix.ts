@@ -8,6 +8,8 @@ export interface Mix extends ClusterMix {
   readonly replicas: 3 | 5 | 'all';
   readonly racks: number;
   readonly hasGateway: boolean;
+  /** Whether the shards seem large and change their sizes, and some disks seem small. */
+  readonly hasSizes: boolean;
   /** Whether the file of a list database is the base of the Raft log. */
   readonly flushes: boolean;
 }
@@ -37,6 +39,7 @@ export function drawMix(prng: Prng): Mix {
     hasRelays: false,
     hasQuorum: false,
     hasGateway: caller === 'gateway',
+    hasSizes: false,
     hasService: caller === 'client',
     flushes: prng.chance(0.5),
     isAged: prng.chance(0.6),

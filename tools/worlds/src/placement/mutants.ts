@@ -177,9 +177,25 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
   },
   balancesForever: {
     name: 'balance: the planner makes moves that do not reduce the imbalance',
-    patches: patch('planner/rebalance.ts', 'imbalanceOf(swap) < -epsilon', 'imbalanceOf(swap) < epsilon'),
+    patches: patch('planner/rebalance.ts', 'marginOf(swap) < -epsilon', 'marginOf(swap) < epsilon'),
     breaks: [invariants.movesStop, invariants.converges, invariants.noStorm],
     plan: during('grow', { nodes: 3, shards: 2 }),
+  },
+  overshoots: {
+    name: 'balance: a replica moves to any host with less load, whatever its own size',
+    patches: patch(
+      'planner/rebalance.ts',
+      'costOfAdding(to, weight) - gainOfRemoving(from, weight)',
+      'costOfAdding(to, 1) - gainOfRemoving(from, 1)',
+    ),
+    breaks: [invariants.movesSettle],
+    plan: during('outgrowDisk', { hasSizes: true, shards: 2 }),
+  },
+  fullHostKeepsReplicas: {
+    name: 'balance: a nearly full host keeps its replicas',
+    patches: [prepend('planner/layout.ts', 'isShort', 'return false')],
+    breaks: [invariants.relieved],
+    plan: during('outgrowDisk', { hasSizes: true, nodes: 5, shards: 3 }),
   },
   leaveStartsNoRepair: {
     name: 'blocked leave: a shard waits for `replaceAfterMs` although a host is waiting to leave',

@@ -404,6 +404,12 @@ const fullTarget: Action = async (fleet) => {
   host.disk.full = false;
 };
 
+/** A host's shards outgrow its disk, and the operator adds a host. */
+const outgrowDisk: Action = async (fleet, workload) => {
+  fleet.did('outgrowDisk');
+  await Promise.all([fleet.sizes?.expectRelief(), grow(fleet, workload)]);
+};
+
 export const operations = {
   grow,
   drain,
@@ -425,4 +431,5 @@ export const operations = {
   setNumber,
   oldNode,
   fullTarget,
+  outgrowDisk,
 };

@@ -21,6 +21,8 @@ const mustHappen = [
     'returnLate',
     'wipeHost',
     'setNumber',
+    'resize',
+    'smallDisk',
   ],
   ['cluster backup', 'loseShard'],
   ['opened', 'founded', 'staged', 'promoted', 'removed', 'closed', 'tombstone', 'filesRemoved'].flatMap(

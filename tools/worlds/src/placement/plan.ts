@@ -86,6 +86,7 @@ export const planOf = (
   replicas: 3,
   nodes: 4,
   voters: 3,
+  hasSizes: false,
   foundingFaults: 'none',
   rounds: [{ actions: [action], faults }],
   ...stagings[action],
@@ -93,6 +94,16 @@ export const planOf = (
 });
 
 export function drawPlan(seed: number): Plan {
+  const plan = drawPlanWithoutSizes(seed);
+  // Its own generator keeps the plans of the other seeds as they are.
+  const prng = Prng.fromSeed(seed, 'sizes');
+  if (plan.replicas === 'all' || !prng.chance(0.3)) return plan;
+  if (plan.replicas === 5 || !prng.chance(0.3)) return { ...plan, hasSizes: true };
+  const faults = pick(prng, ['none', 'nemesis', 'steps', 'steps'] as const);
+  return { ...plan, ...planOf('outgrowDisk', { hasSizes: true, racks: 1 }, faults) };
+}
+
+function drawPlanWithoutSizes(seed: number): Plan {
   const prng = Prng.fromSeed(seed, 'placement');
   // Every call of this world has to succeed, so none is shed.
   const mix: Mix = { ...drawMix(prng), priorities: drawPriorities(seed) && 'mixed' };

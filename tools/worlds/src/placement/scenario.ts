@@ -35,6 +35,7 @@ export async function runScenario(fleet: Fleet, plan: Plan): Promise<void> {
   };
   observer.onStep = (step, node, group) => {
     stepFaults.onStep(step, node, group);
+    if (step === 'promoted') fleet.sizes?.onPromoted(node, group);
     // The handoff of the old replica follows.
     if (step === 'promoted' && prng.chance(0.8))
       world.after(prng.exponential(60), () => workload.contend(group));
@@ -56,7 +57,10 @@ export async function runScenario(fleet: Fleet, plan: Plan): Promise<void> {
       round.faults,
       steps.filter((step) => step !== 'founded'),
       async () => {
-        for (const action of round.actions) await actions[action](fleet, workload);
+        for (const action of round.actions) {
+          const run = (): Promise<void> => actions[action](fleet, workload);
+          await (fleet.sizes === null || action === 'outgrowDisk' ? run() : fleet.sizes.varyDuring(run));
+        }
       },
     );
   if (observer.history !== 'forked') await finish(fleet, workload);
