@@ -11,6 +11,12 @@ export { listenOptions } from './node/listen-options.ts';
 export { makeFolder, renameDurably } from './node/make-folder.ts';
 export { jsonLogger, lineLogger, type LineLoggerOptions } from './node/logger.ts';
 export { markShared } from './node/mark-shared.ts';
+/** @internal */
+export {
+  describeOpenFilesLimit,
+  keepOpenFilesLimitReadable,
+  openFilesLimit,
+} from './node/open-files-limit.ts';
 export { systemRandom } from './node/random.ts';
 export { createRecording, recordingChannel, type RecordingSource, withRecording } from './node/recording.ts';
 /** @internal */

@@ -12,6 +12,7 @@ import { ReadDispatch } from '../src/node/reads/read-dispatch.ts';
 import type { DatabaseFile } from '../src/node/sqlite/driver.ts';
 import type { ThreadData } from '../src/node/threads/messages.ts';
 import type { ThreadPort } from '../src/node/threads/thread.ts';
+import { systemWorkerPorts } from '../src/node/threads/worker/system-worker-ports.ts';
 import { initialCounters } from '../src/script.ts';
 import { fakeableClock, ports as system } from './support/ports.ts';
 import { Replica } from './support/replica.ts';
@@ -108,6 +109,39 @@ it('40 shards answer from their own files, within the budgets of the node', asyn
   expect(live.size).toBe(2);
   await Promise.all(shards.map((shard) => shard.close()));
   expect(live.size).toBe(0);
+});
+
+it('a shard keeps one idle connection for read transactions and one for streams, and only for a while', async () => {
+  const nodes = shardsOfNode(64).slice(0, 6);
+  const shards = nodes.map((node, at) => new ReadDispatch(ports, createFile(at), { node }));
+  await vi.advanceTimersByTimeAsync(0);
+  const connect = vi.spyOn(systemWorkerPorts, 'connect');
+  const open = (): number =>
+    connect.mock.results.filter(({ value }) => (value as DatabaseFile).isOpen).length;
+  // Each round puts every shard on another thread.
+  for (let round = 0; round < shards.length; round++) {
+    const inOrder = [...shards.slice(round), ...shards.slice(0, round)];
+    const streams = inOrder.map((shard) => shard.rows(short));
+    for (const [at, shard] of inOrder.entries()) {
+      expect((await streams[at]?.next())?.value).toEqual([shards.indexOf(shard)]);
+      expect(await inTransaction(shard, round)).toMatchObject({ rows: [[BigInt(shards.indexOf(shard))]] });
+    }
+    for (const stream of streams) await stream.return(undefined);
+    for (const shard of shards) shard.endSnapshot(round);
+    await vi.advanceTimersByTimeAsync(10);
+  }
+  expect(open()).toBe(2 * shards.length);
+
+  // One shard keeps the threads alive, and its transaction open.
+  const [first, second] = shards as [ReadDispatch, ReadDispatch];
+  for (const shard of shards) await shard.query(short, 1000);
+  await inTransaction(first, 100);
+  await vi.advanceTimersByTimeAsync(31_000);
+  expect(open()).toBe(1);
+  expect(await inTransaction(first, 100)).toMatchObject({ rows: [[0n]] });
+  expect(await second.query(short, 1000)).toMatchObject({ rows: [[1]] });
+  connect.mockRestore();
+  await Promise.all(shards.map((shard) => shard.close()));
 });
 
 it('a merge opens a long query on each of 12 shards, and a database keeps its own limit', async () => {

@@ -1,6 +1,6 @@
 // The writer pool in virtual time, on real files. Its threads run in this one, and a test decides where they get stuck or crash.
 import { EventEmitter } from 'node:events';
-import { cpSync, existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Prng, toPromise } from '@cluster/core';
@@ -16,7 +16,7 @@ import { type LocalReplica, localReplicas } from '../src/node/transactions/local
 import { initialCounters, packScript, scriptSql } from '../src/script.ts';
 import { fakeableClock, ports as threadless } from './support/ports.ts';
 import { shardReplica } from './support/shard-replica.ts';
-import { bytesOf, flip, imageOf, isCorrupt, StoredReplica } from './support/stored-replica.ts';
+import { bytesOf, flip, imageOf, isCorrupt, runElsewhere, StoredReplica } from './support/stored-replica.ts';
 
 const startMs = 300;
 let folder = '';
@@ -300,6 +300,38 @@ describe('during an endless write', () => {
     expect(alive()).toHaveLength(2);
   });
 
+  it.each([
+    ['the same update', () => 'UPDATE t SET n = n + 1', 'INSERT INTO t VALUES (1)'],
+    ['the same update', () => 'UPDATE t SET n = n + 1', 'DELETE FROM t WHERE rowid < 0'],
+    [
+      'different updates',
+      (at: number) => `UPDATE t SET n = 1${' + n'.repeat(at)}`,
+      'DELETE FROM t WHERE n = 5',
+    ],
+  ])('short writes pass %s in many shards after one detection', async (_job, long, short) => {
+    const [last, ...others] = await shards(13);
+    durationOf = (path) => (path === last.path ? 0 : Infinity);
+    const writes = others.map((shard, at) => shard.write(long(at)));
+    const waits: number[] = [];
+    for (; waits.length < 40; await pass(100)) waits.push(await tookMs(last.write(short)));
+    expect(waits[0]).toBeLessThan(150);
+    expect(Math.max(...waits)).toBeLessThan(150 + startMs);
+    expect(alive().filter(({ running }) => running !== null)).toHaveLength(12);
+    durationOf = () => 0;
+    for (const thread of alive()) thread.release();
+    await settled(Promise.all(writes));
+  });
+
+  it('a long write takes the last free thread if no other can start', async () => {
+    const [a, b] = await shards(2);
+    canStart = false;
+    durationOf = (path) => (path === a.path ? Infinity : 0);
+    const endless = a.write('UPDATE t SET n = 1');
+    expect(await tookMs(b.write('UPDATE t SET n = 2'))).toBeLessThan(200 + startMs);
+    for (const thread of alive()) thread.release();
+    await settled(endless);
+  });
+
   it('a neighbour installs a snapshot, and the old connection leaves the new files alone', async () => {
     const [a, b, c] = (await shards(3)) as [StoredReplica, StoredReplica, StoredReplica];
     for (const shard of [b, c, c, c]) await settled(insert(shard));
@@ -379,6 +411,29 @@ describe('during an endless write', () => {
     const c = await open('shard-2');
     await settled(c.install(b.index, imageOf(image)));
     expect([await count(c), await afterKill(b)]).toEqual([3, 3]);
+  });
+
+  it('the new writer stays intact when another program empties a WAL whose checksums are stored', async () => {
+    const [a, b] = await shards(2);
+    await settled(insert(b));
+    await settled(b.flush());
+    await getStuck(a);
+    await settled(toPromise((done) => b.database.stateMachine.restore(done)));
+    runElsewhere(b.path, 'SELECT 1');
+    await settled(b.take().then(bytesOf));
+    await settled(insert(b));
+    await settled(b.flush());
+    expect([b.reasons, await afterKill(b)]).toEqual([[], 2]);
+  });
+
+  it('the new writer finds that such a WAL was lost without a checkpoint', async () => {
+    const [a, b] = await shards(2);
+    await settled(insert(b));
+    await settled(b.flush());
+    await getStuck(a);
+    await settled(toPromise((done) => b.database.stateMachine.restore(done)));
+    truncateSync(`${b.path}-wal`);
+    await expect(settled(b.flush())).rejects.toMatchObject(isCorrupt);
   });
 
   it('a neighbour moves and flushes while a dry run has the write lock of its file', async () => {
@@ -528,6 +583,26 @@ describe('the lock of a prepared transaction stays visible', () => {
     durationOf = () => (seen.add(holderOf(b)), 0);
     await settled(b.install(a.index, image));
     expect([...seen]).toEqual(['transfer']);
+  });
+});
+
+describe('after a checkpoint of another program', () => {
+  it('a snapshot has the pages that were in the WAL', async () => {
+    const a = await open('a');
+    await settled(insert(a, 'original'));
+    await settled(a.flush());
+    runElsewhere(a.path, 'SELECT 1');
+    expect((await settled(a.take().then(bytesOf))).includes('original')).toBe(true);
+  });
+
+  it('a replica whose last entry had no effect is unverified, and not corrupt', async () => {
+    const a = await open('a');
+    await settled(insert(a));
+    await settled(a.flush());
+    await settled(a.write('DELETE FROM t WHERE n = 5'));
+    runElsewhere(a.path, 'SELECT 1');
+    await settled(a.flush());
+    expect([a.reasons, existsSync(unverifiedMarkerOf(a.path)), await count(a)]).toEqual([[], true, 1]);
   });
 });
 

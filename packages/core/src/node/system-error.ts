@@ -1,6 +1,7 @@
 /** Translates errors of the operating system to the error codes of the ports. */
 import type { ClusterError } from '../errors.ts';
 import { type DiskErrorCode, diskError, type NetworkErrorCode, networkError } from '../port-errors.ts';
+import { describeOpenFilesLimit } from './open-files-limit.ts';
 
 const disk: Readonly<Record<string, DiskErrorCode>> = {
   ENOENT: 'DISK_NOT_FOUND',
@@ -46,14 +47,17 @@ const network: Readonly<Record<string, NetworkErrorCode>> = {
 
 const codeOf = (failure: unknown): string => String((failure as { code?: unknown } | null)?.code ?? failure);
 
+const messageOf = (what: string, code: string): string =>
+  `${what} (${code})${code === 'EMFILE' || code === 'ENFILE' ? `: ${describeOpenFilesLimit(code)}` : ''}.`;
+
 /** @param what the failed attempt, e.g. `Cannot open the file wal/0001`. */
 export function fromDiskFailure(failure: unknown, what: string): ClusterError {
   const code = codeOf(failure);
-  return diskError(disk[code] ?? 'DISK_IO', `${what} (${code}).`, failure);
+  return diskError(disk[code] ?? 'DISK_IO', messageOf(what, code), failure);
 }
 
 /** @param what the failed attempt, e.g. `Cannot listen on 127.0.0.1:7000`. */
 export function fromNetworkFailure(failure: unknown, what: string): ClusterError {
   const code = codeOf(failure);
-  return networkError(network[code] ?? 'NET_IO', `${what} (${code}).`, failure);
+  return networkError(network[code] ?? 'NET_IO', messageOf(what, code), failure);
 }

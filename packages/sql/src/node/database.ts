@@ -58,6 +58,7 @@ import type { SqlPorts } from './ports.ts';
 import type { ReaderThread } from './reads/read-pool.ts';
 import type { ShortResult } from './reads/short-reads.ts';
 import { ShellService } from './shell/shell-service.ts';
+import type { Retry } from './snapshots/snapshot-install.ts';
 import { Snapshots } from './snapshots/snapshots.ts';
 import { suggestsCorruption } from './sqlite/node-failures.ts';
 import { systemPorts } from './system-ports.ts';
@@ -175,6 +176,7 @@ export class SqliteDatabase implements Database {
   readonly #pause: DiskPause;
   readonly #skipEntries: readonly number[];
   #obstacle: ClusterError | null = null;
+  readonly #retry: Retry = (step, only) => this.#pause.retry(step, () => this.#files.isLocked, only);
   /** Of the batch that was applied last. */
   #lockOutcomes: readonly LockOutcome[] = [];
 
@@ -196,7 +198,7 @@ export class SqliteDatabase implements Database {
     this.#dir = dir;
     this.#skipEntries = skipEntries;
     this.#disk = new DiskSpace(dir, ports);
-    this.#pause = new DiskPause(dir, ports.clock);
+    this.#pause = new DiskPause(dir, ports.clock, node);
     this.logDir = join(dir, 'log');
     this.#resultBytesMax = resultBytesMax;
     const path = join(dir, fileName);
@@ -253,7 +255,7 @@ export class SqliteDatabase implements Database {
       ports,
       path,
       files: this.#files,
-      pause: this.#pause,
+      retry: this.#retry,
       // A dry run may have the write lock of the old file.
       replace: (index) => this.#writer.whenResumed(() => this.#replace(index)),
     });
@@ -545,11 +547,15 @@ export class SqliteDatabase implements Database {
   /** Switches to the snapshot that has been received. */
   async #replace(index: number): Promise<void> {
     this.#checksums.clear();
-    await this.#files.replace();
+    await this.#files.replace(this.#retry);
     // The snapshot may come from a different cluster.
     this.#schemaChanged();
-    const { comparison, hasComputedIndexes, rules } = await toPromise<ReturnType<WriterCalls['installed']>>(
-      (done) => this.#writer.call('installed', [index], done),
+    const { comparison, hasComputedIndexes, rules } = await this.#retry(
+      () =>
+        toPromise<ReturnType<WriterCalls['installed']>>((done) =>
+          this.#writer.call('installed', [index], done),
+        ),
+      'DISK_TOO_MANY_FILES',
     );
     this.#checksums.engine.comparison = comparison;
     this.#staleIndexes.opened(hasComputedIndexes);

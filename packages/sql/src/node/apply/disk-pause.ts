@@ -1,5 +1,8 @@
 /** Tracks whether this replica is paused for lack of disk space or file descriptors. It resumes by itself. */
-import { type Clock, type ClusterError, describeError, diskError } from '@cluster/core';
+import { type Clock, type ClusterError, diskError } from '@cluster/core';
+import { describeShortage } from '../files/descriptor-needs.ts';
+import { describeFailure } from '../files/descriptor-shortage.ts';
+import type { NodeResources } from '../node-resources.ts';
 import { full } from '../sqlite/node-failures.ts';
 import { sleep } from '../ports.ts';
 
@@ -10,11 +13,13 @@ type Listener = (error: ClusterError | null, isPaused?: boolean) => void;
 export class DiskPause {
   readonly #dir: string;
   readonly #clock: Clock;
+  readonly #node: Pick<NodeResources, 'shardCount'>;
   readonly #listeners = new Set<Listener>();
   #error: ClusterError | null = null;
   #isUsedUp = false;
 
-  constructor(dir: string, clock: Clock) {
+  constructor(dir: string, clock: Clock, node: Pick<NodeResources, 'shardCount'>) {
+    this.#node = node;
     this.#clock = clock;
     this.#dir = dir;
   }
@@ -47,34 +52,43 @@ export class DiskPause {
       listener(isUsedUp ? diskError('DISK_FULL', message) : null, false);
   }
 
-  /** Retries a step while it fails for such a reason. @param isOpen whether the database is still in use. */
-  async retry<T>(step: () => Promise<T> | T, isOpen: () => boolean): Promise<T> {
+  /**
+   * Retries a step while it fails for such a reason.
+   * @param isOpen whether the database is still in use.
+   * @param only the one shortage after which a retry is safe.
+   */
+  async retry<T>(
+    step: () => Promise<T> | T,
+    isOpen: () => boolean,
+    only?: 'DISK_TOO_MANY_FILES',
+  ): Promise<T> {
+    let hasPaused = false;
     try {
       for (;;) {
         try {
           return await step();
         } catch (error) {
-          if (!this.report(error) || !isOpen()) throw error;
+          const code = this.#shortageOf(error)?.code;
+          if (code === undefined || code !== (only ?? code) || !isOpen()) throw error;
+          hasPaused = true;
+          this.report(error);
         }
         await sleep(this.#clock, retryMs);
       }
     } finally {
-      this.report(null);
+      if (hasPaused) this.report(null);
     }
   }
 
   /** Failures of the writer thread arrive as text. */
   #shortageOf(failure: unknown): ClusterError | null {
-    const text = describeError(failure);
+    const text = describeFailure(failure);
     const paused = `The database in ${this.#dir} is paused`;
     if (text.includes(full) || /\b(?:ENOSPC|EDQUOT)\b/.test(text))
       return diskError('DISK_FULL', `${paused}, because its disk is full.`, failure);
-    if (/\b(?:EMFILE|ENFILE)\b/.test(text))
-      return diskError(
-        'DISK_TOO_MANY_FILES',
-        `${paused}, because the process has no free file descriptor.`,
-        failure,
-      );
-    return null;
+    const shortage = describeShortage(text, this.#node.shardCount);
+    return shortage === null
+      ? null
+      : diskError('DISK_TOO_MANY_FILES', `${paused}, because ${shortage}.`, failure);
   }
 }

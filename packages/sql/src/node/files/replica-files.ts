@@ -8,15 +8,23 @@ import { ClusterError, describeError, toPromise } from '@cluster/core';
 import type { FolderLock } from '@cluster/core/node';
 import { Corruption } from '../integrity/corruption.ts';
 import type { ApplyOptions } from '../apply/worker/engine.ts';
+import { checkFreeDescriptors, describeFailure, shortageCodeIn } from './descriptor-shortage.ts';
+import { type BudgetedWal, createWalBudget } from './wal-budget.ts';
 import { MainDescriptor } from './main-descriptor.ts';
 import type { HolderMark, Reply, WriterCalls } from '../threads/messages.ts';
 import { ReadDispatch } from '../reads/read-dispatch.ts';
 import { type ScrubCounters, Scrubber } from '../integrity/scrubber.ts';
-import { finishInstall, removeSnapshotFiles } from '../snapshots/snapshot-install.ts';
+import { finishInstall, removeSnapshotFiles, type Retry } from '../snapshots/snapshot-install.ts';
 import { failed, Thread, type ThreadPort } from '../threads/thread.ts';
 import { startWriter } from '../threads/writer-pool.ts';
 import type { NodeResources } from '../node-resources.ts';
 import type { SqlPorts } from '../ports.ts';
+
+/** Opening takes nearly as many. So when descriptors run out while a node starts, it is here, where the error can say how many it needs. */
+const descriptorsToOpen = 16;
+
+/** A start fails instead of waiting. */
+const once: Retry = async (step) => step();
 
 /** The open parts of the database while a node runs. */
 export interface Open {
@@ -50,6 +58,8 @@ export class ReplicaFiles {
   #holderAtClose: HolderMark = null;
   /** Of the last attempt to open the database. */
   #main: MainDescriptor | null = null;
+  /** Null while the files are closed, and for the only database of a node. */
+  #wal: BudgetedWal | null = null;
 
   constructor(options: ReplicaFilesOptions) {
     this.#options = options;
@@ -80,7 +90,7 @@ export class ReplicaFiles {
 
   /** Opens the files if necessary. @throws ClusterError `SQL_CORRUPT`, `SQL_DATABASE_FAILED`, `DISK_LOCKED` */
   async ready(): Promise<Open> {
-    const open = await (this.#opening ?? this.#openAfter(this.lock()));
+    const open = await (this.#opening ?? this.#openAfter(this.lock(), once));
     this.corruption.check();
     return open;
   }
@@ -97,10 +107,11 @@ export class ReplicaFiles {
 
   /**
    * Replaces the database by the snapshot that `snapshot-install.ts` has staged. Queries and transactions in flight fail; new calls wait.
+   * @param retry waits for file descriptors.
    */
-  replace(): Promise<Open> {
+  replace(retry: Retry): Promise<Open> {
     if (!this.isLocked) return Promise.reject(failed('it is closed'));
-    return this.#openAfter(this.#close());
+    return this.#openAfter(this.#close(), retry);
   }
 
   async release(): Promise<void> {
@@ -131,39 +142,50 @@ export class ReplicaFiles {
     }
   }
 
-  #openAfter(before: Promise<unknown>): Promise<Open> {
+  #openAfter(before: Promise<unknown>, retry: Retry): Promise<Open> {
     const opening: Promise<Open> = before
-      .then(() => this.#openFiles())
+      .then(() => this.#finishInstall(retry))
+      .then(() => retry(() => this.#openFiles(), 'DISK_TOO_MANY_FILES'))
       .then(
         (open) => (this.#open = open),
         (error: unknown) => {
           // The next call tries again.
           if (this.#opening === opening) this.#opening = null;
-          throw ClusterError.is(error) ? error : failed(describeError(error));
+          const why = describeFailure(error);
+          const isKept =
+            ClusterError.is(error) && (error.code !== 'SQL_DATABASE_FAILED' || shortageCodeIn(why) === null);
+          throw isKept ? error : failed(why, this.#options.node.shardCount);
         },
       );
     return (this.#opening = opening);
   }
 
+  async #finishInstall(retry: Retry): Promise<void> {
+    const { path, ports } = this.#options;
+    if (!(await finishInstall(path, ports.files, retry))) return;
+    this.corruption.forget();
+    await this.discardIfDeleted();
+  }
+
   async #openFiles(): Promise<Open> {
-    const { path, ports, applying, lightFirst, scrubBytesPerSecond: bytesPerSecond } = this.#options;
-    if (await finishInstall(path, ports.files)) {
-      this.corruption.forget();
-      await this.discardIfDeleted();
-    }
+    const { path, ports, node, applying, lightFirst, scrubBytesPerSecond: bytesPerSecond } = this.#options;
+    checkFreeDescriptors(descriptorsToOpen);
     this.corruption.load();
     this.corruption.check();
     const main = (this.#main = await MainDescriptor.open(path, ports.files));
-    const data = { purpose: 'write', path, applying, descriptor: main.handle.fd } as const;
-    const writer = main.keepFor(
-      new Thread<WriterCalls>(this.#guarded(startWriter(data, ports, this.#options.node))),
-    );
+    const data = {
+      purpose: 'write',
+      path,
+      applying,
+      descriptor: main.handle.fd,
+      reportsWal: !node.isAlone,
+    } as const;
+    const writer = main.keepFor(new Thread<WriterCalls>(this.#guarded(startWriter(data, ports, node))));
     try {
       // SQLite gives its other files the same permissions. Only the owner may change them.
       if (statSync(path).uid === process.getuid?.()) chmodSync(path, 0o600);
       // Two threads that create a file concurrently conflict.
       await toPromise<void>((done) => writer.call('start', [], done));
-      const { node } = this.#options;
       // A shared thread may outlive the rest, and keep its connection until then.
       const guard = (port: ThreadPort): ThreadPort => main.keepFor(this.#guarded(port));
       const reading = main.keepFor(new ReadDispatch(ports, path, { node, lightFirst, guard }));
@@ -176,6 +198,8 @@ export class ReplicaFiles {
         counters: this.counters,
         checkStructure,
       });
+      if (data.reportsWal)
+        this.#wal = node.shared(createWalBudget).open((done) => writer.call('checkpoint', [], done));
       return { writer, reading, scrubber, main };
     } catch (error) {
       await writer.close();
@@ -192,6 +216,8 @@ export class ReplicaFiles {
     this.#open = null;
     this.#options.onClosing();
     open.scrubber.stop();
+    this.#wal?.close();
+    this.#wal = null;
     await Promise.all([open.writer.close(), open.reading.close()]);
   }
 
@@ -200,6 +226,9 @@ export class ReplicaFiles {
   /** Once the replica is corrupt, every reply is that error, also for the calls in flight. */
   readonly #screen = (reply: Reply, deliver: (error: ClusterError | null) => void): void => {
     if (!reply.ok && reply.isCorrupt === true) this.corruption.report(reply.error);
+    if (!reply.ok && shortageCodeIn(reply.error) !== null)
+      return deliver(this.corruption.error ?? failed(reply.error, this.#options.node.shardCount));
+    if (reply.ok && reply.walBytes !== undefined) this.#wal?.report(reply.walBytes);
     const scrubber = reply.isSuspect === true ? this.open?.scrubber : undefined;
     if (scrubber === undefined) deliver(this.corruption.error);
     else void scrubber.investigate().then(() => deliver(this.corruption.error));

@@ -13,6 +13,7 @@ import { columnsOf, type SqlColumn, type SqlResult } from '../../results.ts';
 import { readScript, scriptKind } from '../../script.ts';
 import type { ReaderCalls, SnapshotCalls } from '../threads/messages.ts';
 import { FairSlots, type SlotRequest } from '../threads/fair-slots.ts';
+import { IdleConnections } from '../threads/idle-connections.ts';
 import type { SharedFile } from '../threads/shared-thread.ts';
 import { type PooledWorker, WorkerPool } from '../threads/worker-pool.ts';
 import { ReadPool, type ReaderThread } from './read-pool.ts';
@@ -38,6 +39,8 @@ const streamsMax = 32;
 const pausedAfterMs = 1000;
 /** Beyond so many databases with open read transactions, some share a thread. */
 const snapshotThreadsMax = 16;
+/** The databases of a node divide these, for streams and again for read transactions. Each keeps at least one. */
+const keptConnections = 64;
 const largeLength = 512 * 1024;
 
 const mayBeLong = (result: SqlResult): boolean => !result.ok && result.mayBeLong === true;
@@ -66,18 +69,25 @@ interface Pools {
   readonly processSlots: FairSlots;
 }
 
-function createPools(ports: SqlPorts, { isAlone }: Pick<NodeResources, 'isAlone'>): Pools {
+function createPools(
+  ports: SqlPorts,
+  { isAlone, shardCount }: Pick<NodeResources, 'isAlone' | 'shardCount'>,
+): Pools {
   const { backgroundClock: clock, startProcess } = ports;
   const isOnlyForShort = startProcess !== null;
   const startReader = (path: string): ThreadPort =>
     ports.startThread({ purpose: 'query', path, isOnlyForShort });
+  const perFile = Math.max(1, Math.floor(keptConnections / (shardCount + 1)));
+  const connections = (): IdleConnections | undefined =>
+    isAlone ? undefined : new IdleConnections(clock, perFile);
   return {
     readers: new ReadPool(startReader, clock, !isAlone),
-    streams: new WorkerPool(startReader, clock, streamsMax),
+    streams: new WorkerPool(startReader, clock, streamsMax, connections()),
     snapshots: new WorkerPool(
       (path) => ports.startThread({ purpose: 'snapshot', path }),
       clock,
       snapshotThreadsMax,
+      connections(),
     ),
     processes: startProcess && new WorkerPool((path) => startProcess({ purpose: 'query', path }), clock),
     processSlots: new FairSlots(clock, { max: processesMax, limitedMax: heavyMax, isDivided: !isAlone }),

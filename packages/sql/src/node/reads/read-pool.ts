@@ -5,6 +5,7 @@
 import { type Clock, type ClusterError, type Done, type TimerHandle, toPromise } from '@cluster/core';
 import { aborted, onAbort, Shares, ticketOf } from '@cluster/core/support';
 import { DatabaseQueue } from '../threads/database-queue.ts';
+import { IdleConnections } from '../threads/idle-connections.ts';
 import type { ReaderCalls } from '../threads/messages.ts';
 import { type SharedFile, SharedThread } from '../threads/shared-thread.ts';
 import { failed, type Thread, type ThreadPort } from '../threads/thread.ts';
@@ -36,6 +37,8 @@ export class ReadPool {
   readonly #start: (path: string) => ThreadPort;
   readonly #clock: Clock;
   readonly #threadsMin: number;
+  /** Null for the only database of a node. */
+  readonly #connections: IdleConnections | null;
   /** The open files, each with the time when one of its queries was last served. */
   readonly #servedMs = new Map<SharedFile, number>();
   readonly #all = new Set<Reader>();
@@ -60,6 +63,7 @@ export class ReadPool {
 
   constructor(start: (path: string) => ThreadPort, clock: Clock, hasSpare = false) {
     this.#threadsMin = hasSpare ? 2 : 1;
+    this.#connections = hasSpare ? new IdleConnections(clock, threadsMax / 2) : null;
     this.#start = start;
     this.#clock = clock;
   }
@@ -87,6 +91,7 @@ export class ReadPool {
   /** Waits for the running queries of this file, and refuses new ones. The last file ends all threads. */
   async close(file: SharedFile): Promise<void> {
     this.#servedMs.delete(file);
+    this.#connections?.forget(file);
     for (const { done } of this.#waiting.drain(file)) done({ ok: false, error: closed() });
     for (const reader of this.#all) if (reader.hasServed(file)) this.#stale.add(reader);
     if (this.#servedMs.size === 0) return this.#endAll();
@@ -168,6 +173,7 @@ export class ReadPool {
 
   #lease(reader: Reader, file: SharedFile): ReaderThread {
     const thread = reader.connect(file);
+    this.#connections?.use(file, thread);
     this.#busy.set(thread, { reader, file });
     this.#shares.add(file.path);
     return thread;
@@ -179,6 +185,7 @@ export class ReadPool {
     const { reader, file } = lease;
     this.#busy.delete(thread);
     this.#shares.remove(file.path);
+    this.#connections?.release(file, thread, () => reader.suspend(thread));
     if (this.#servedMs.has(file)) this.#servedMs.set(file, this.#clock.nowMs());
     return reader;
   }

@@ -3,6 +3,7 @@
  * One of several databases returns its thread when its last transaction has ended.
  */
 import { toPromise } from '@cluster/core';
+import { shortageCodeIn } from '../files/descriptor-shortage.ts';
 import type { SnapshotCalls } from '../threads/messages.ts';
 import type { SharedFile } from '../threads/shared-thread.ts';
 import { failed } from '../threads/thread.ts';
@@ -35,7 +36,11 @@ export class ReadTransactions {
     return toPromise((done) =>
       thread.call('read', call, (outcome) => {
         // A thread that could not start, for lack of file descriptors, holds no snapshot. The next read tries again.
-        if (!outcome.ok && outcome.error.message.includes('Worker initialization failure'))
+        const why = outcome.ok ? '' : outcome.error.message;
+        if (
+          thread.hasFailed &&
+          (why.includes('Worker initialization failure') || shortageCodeIn(why) !== null)
+        )
           this.end(transaction);
         done(outcome);
       }),

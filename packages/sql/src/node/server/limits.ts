@@ -1,8 +1,7 @@
 /** The connections and the memory of one SQL server, and their division among its clients. */
-import { readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { HttpConnections } from '@cluster/core/node';
+import { HttpConnections, openFilesLimit } from '@cluster/core/node';
 import { Shares } from '@cluster/core/support';
 import { serverDefaults } from '../../defaults.ts';
 import { HttpError } from './http-error.ts';
@@ -20,15 +19,6 @@ export const stalledMaxMs = 300_000;
 /** File descriptors that are left for the Raft log, the database and the other nodes: a quarter, and at least so many. */
 const reservedDescriptors = 256;
 const connectionsMin = 16;
-
-/** The limit of this process; Infinity if the system does not report one. Null: it cannot be read now. */
-function descriptorLimit(): number | null {
-  try {
-    return Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity);
-  } catch {
-    return null;
-  }
-}
 
 export class ServerLimits {
   /** Requests, from their first byte until they are executed. Parsing takes several times as much. */
@@ -90,7 +80,7 @@ export class ServerLimits {
     if (this.#given !== undefined) return this.#given;
     const nowMs = performance.now();
     if (nowMs > this.#descriptors.readMs + 100)
-      this.#descriptors = { limit: descriptorLimit() ?? this.#descriptors.limit, readMs: nowMs };
+      this.#descriptors = { limit: openFilesLimit() ?? this.#descriptors.limit, readMs: nowMs };
     const { limit } = this.#descriptors;
     const usable = Math.min(limit - reservedDescriptors, Math.floor(limit * 0.75));
     return Math.max(connectionsMin, Math.min(serverDefaults.connectionsMax, usable));

@@ -22,8 +22,11 @@ import type { Files, SqlPorts } from '../ports.ts';
 
 export type ByteSource = Parameters<StateImages['install']>[1];
 
-/** Runs a step, and retries it while the disk is full or the process has no free file descriptor. */
-export type Retry = <T>(step: () => Promise<T> | T) => Promise<T>;
+/**
+ * Runs a step, and retries it while the disk is full or the process has no free file descriptor.
+ * @param only for a step with a flush, which must not be retried after it has failed.
+ */
+export type Retry = <T>(step: () => Promise<T> | T, only?: 'DISK_TOO_MANY_FILES') => Promise<T>;
 
 /** One large flush at the end would delay the flushes of the Raft log. */
 const chunksPerSync = 16;
@@ -55,12 +58,21 @@ export async function stageSnapshot(
     await Promise.all([received, checksumFileOf(received)].map((file) => files.rm(file, { force: true })));
     throw error;
   }
-  await files.renameDurably(checksumFileOf(received), checksumFileOf(stagedOf(path)));
-  await files.renameDurably(received, stagedOf(path));
+  await rename(checksumFileOf(received), checksumFileOf(stagedOf(path)), files, retry);
+  await rename(received, stagedOf(path), files, retry);
+}
+
+/** Only the flush of the directory needs a descriptor, so a retry finds the file under its new name. */
+function rename(from: string, to: string, files: Files, retry: Retry): Promise<void> {
+  let attempts = 0;
+  return retry(
+    () => files.renameDurably(attempts++ > 0 && !existsSync(from) ? to : from, to),
+    'DISK_TOO_MANY_FILES',
+  );
 }
 
 /** Replaces the closed database by the staged snapshot. After a crash it can run again. @returns whether there was one. */
-export async function finishInstall(path: string, files: Files): Promise<boolean> {
+export async function finishInstall(path: string, files: Files, retry: Retry): Promise<boolean> {
   const staged = stagedOf(path);
   if (!existsSync(staged)) return false;
   try {
@@ -73,8 +85,8 @@ export async function finishInstall(path: string, files: Files): Promise<boolean
   }
   // This also makes the removals durable: the old WAL must never be applied to the new file.
   if (existsSync(checksumFileOf(staged)))
-    await files.renameDurably(checksumFileOf(staged), checksumFileOf(path));
-  await files.renameDurably(staged, path);
+    await rename(checksumFileOf(staged), checksumFileOf(path), files, retry);
+  await rename(staged, path, files, retry);
   return true;
 }
 

@@ -1,10 +1,9 @@
 /** Raft snapshots: the whole database as a SQLite file, for a replica that lags or is corrupt, and for backups. */
 import { type Done, toPromise } from '@cluster/core';
-import type { DiskPause } from '../apply/disk-pause.ts';
 import type { PinnedPages } from '../integrity/worker/page-checksums.ts';
 import type { ReplicaFiles } from '../files/replica-files.ts';
 import { settle } from '../threads/settle.ts';
-import { type ByteSource, stageSnapshot } from './snapshot-install.ts';
+import { type ByteSource, type Retry, stageSnapshot } from './snapshot-install.ts';
 import { SnapshotSource } from './snapshot-source.ts';
 import type { SqlPorts } from '../ports.ts';
 
@@ -13,7 +12,7 @@ export interface SnapshotsOptions {
   /** The database file. */
   readonly path: string;
   readonly files: ReplicaFiles;
-  readonly pause: DiskPause;
+  readonly retry: Retry;
   /** Switches to the staged snapshot. */
   readonly replace: (index: number) => Promise<void>;
 }
@@ -35,11 +34,13 @@ export class Snapshots {
   }
 
   async #take(): Promise<ByteSource> {
-    const { files, ports } = this.#options;
+    const { files, ports, retry } = this.#options;
     const opened = await files.ready();
     const { writer, main, scrubber } = opened;
     const path = `${this.#options.path}.image-${++this.#taken}`;
-    const unpin = (): void => writer.call('unpin', [path], () => undefined);
+    // A writer that has moved opens its files first.
+    const unpin = (): void =>
+      void retry(() => toPromise<void>((done) => writer.call('unpin', [path], done))).catch(() => undefined);
     try {
       const pinned = await toPromise<PinnedPages>((done) => writer.call('pin', [path], done));
       const copies = await ports.files.open(path);
@@ -66,10 +67,10 @@ export class Snapshots {
   }
 
   async #install(index: number, image: ByteSource): Promise<void> {
-    const { path, files, pause, ports, replace } = this.#options;
+    const { path, files, retry, ports, replace } = this.#options;
     try {
       await files.lock();
-      await stageSnapshot(path, index, image, (step) => pause.retry(step, () => files.isLocked), ports);
+      await stageSnapshot(path, index, image, retry, ports);
     } finally {
       image.close();
     }

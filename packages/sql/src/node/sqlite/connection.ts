@@ -125,8 +125,14 @@ export class Connection {
     this.ports = ports;
     this.#isWriter = purpose === 'write';
     this.database = ports.connect(path);
-    // The Raft log provides durability: after a crash, missing writes are applied again.
-    this.database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;');
+    try {
+      // The Raft log provides durability: after a crash, missing writes are applied again.
+      this.database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;');
+    } catch (error) {
+      // This opens the WAL. Without a descriptor for that, each retry would keep another of the database file.
+      this.database.close();
+      throw error;
+    }
     if (purpose === 'query') this.database.exec('PRAGMA query_only = ON;');
     this.#readCounters = this.database.prepare('SELECT 1');
     this.depth = new DepthGuard({

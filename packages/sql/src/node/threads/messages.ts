@@ -46,6 +46,8 @@ export interface WriterCalls extends Starting {
   suspend(): void;
   /** Makes every applied batch durable. */
   flush(): void;
+  /** Empties the WAL, unless a reader or a transaction blocks that. */
+  checkpoint(): void;
   /** Verifies about so many bytes of the file, beginning at a page. @returns the number of pages. */
   scrub(page: number, bytes: number): { readonly pages: number; readonly isLast: boolean };
   /** Checksums the committed rows after a cursor. */
@@ -119,7 +121,13 @@ export type Reply = {
   /** A reader has met an error that a corrupt file may have caused. */
   readonly isSuspect?: boolean;
 } & (
-  | { readonly ok: true; readonly value: unknown; readonly holder: HolderMark | undefined }
+  | {
+      readonly ok: true;
+      readonly value: unknown;
+      readonly holder: HolderMark | undefined;
+      /** The size of the WAL file after a writer's call; see `reportsWal`. */
+      readonly walBytes?: number | undefined;
+    }
   | { readonly ok: false; readonly error: string; readonly isCorrupt?: boolean }
 );
 
@@ -128,6 +136,8 @@ export interface ThreadData {
   readonly applying?: ApplyOptions;
   /** Only for the writer thread: a descriptor of the file, which it must not close. */
   readonly descriptor?: number;
+  /** Only for the writer thread: whether its WAL counts against a budget; see `wal-budget.ts`. */
+  readonly reportsWal?: boolean;
   /** Only for a reader thread: it cannot be terminated inside a statement, so it runs only short queries. */
   readonly isOnlyForShort?: boolean;
   /** Only for a worker thread; see `exit-gate.ts`. */

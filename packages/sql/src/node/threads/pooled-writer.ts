@@ -10,7 +10,7 @@
  * thread keeps a read-only connection, the *anchor*, until all others are closed. Being read-only, that one changes nothing when it closes.
  */
 import { EventEmitter } from 'node:events';
-import { describeError } from '@cluster/core';
+import { describeFailure } from '../files/descriptor-shortage.ts';
 import type { DatabaseFile } from '../sqlite/driver.ts';
 import type { WorkerPorts } from '../worker-ports.ts';
 import {
@@ -47,7 +47,6 @@ export class PooledWriter extends EventEmitter implements ThreadPort {
   readonly #data: ThreadData;
   readonly #ports: WorkerPorts;
   readonly #listener: PooledWriterListener;
-  /** Those without a reply, in order. */
   readonly #calls: Request[] = [];
   #assigned: Assigned | null = null;
   /** Null until the database is open. */
@@ -67,6 +66,11 @@ export class PooledWriter extends EventEmitter implements ThreadPort {
 
   get hasCalls(): boolean {
     return this.#calls.length > 0;
+  }
+
+  /** Those without a reply, in order. */
+  get calls(): readonly Request[] {
+    return this.#calls;
   }
 
   /** Whether a transaction is open on its thread, which therefore serves no other database. */
@@ -156,7 +160,7 @@ export class PooledWriter extends EventEmitter implements ThreadPort {
       this.#anchor.exec('PRAGMA user_version');
       return reply;
     } catch (error) {
-      return { id: reply.id, ok: false, error: describeError(error) };
+      return { id: reply.id, ok: false, error: describeFailure(error) };
     }
   }
 

@@ -1,8 +1,7 @@
 /**
  * A thread or process that reads the files of several databases. Each use has its own connection, which looks like a thread of its own.
  *
- * The driver really closes a connection only when its statements have been garbage collected. So a pool ends every thread that has served
- * a file when that file closes: nothing else frees its descriptors and locks for certain.
+ * A pool ends every thread that has served a file when that file closes: nothing else frees its descriptors and locks for certain.
  */
 import type { Calls, Reply, Request } from './messages.ts';
 import { Thread, type ThreadPort } from './thread.ts';
@@ -14,6 +13,7 @@ export interface SharedFile {
   readonly guard?: (port: ThreadPort) => ThreadPort;
 }
 
+type Address = NonNullable<Request['connection']>;
 type Listeners = Map<string, (given?: unknown) => void>;
 
 export class SharedThread<C extends Calls> {
@@ -21,12 +21,14 @@ export class SharedThread<C extends Calls> {
   /** For the calls that concern no file. */
   readonly #own: Thread<C>;
   readonly #connections = new Map<SharedFile, Thread<C>[]>();
+  readonly #addresses = new Map<Thread<C>, Address>();
   readonly #listeners: Listeners[] = [];
   /** The connections with a call in flight. */
   readonly #referenced = new Set<Listeners>();
   readonly #replyTo = new Map<number, (reply: Reply) => void>();
   #nextId = 1;
   #isKilled = false;
+  #isEnding = false;
 
   constructor(port: ThreadPort) {
     this.#port = port;
@@ -58,10 +60,19 @@ export class SharedThread<C extends Calls> {
     const connections = this.#connections.get(file) ?? [];
     const cached = connections.find(isFree);
     if (cached !== undefined) return cached;
-    const port = this.#portFor(file.path);
+    const address = { id: this.#addresses.size + 1, path: file.path };
+    const port = this.#portFor(address);
     const connection = new Thread<C>(file.guard?.(port) ?? port);
+    this.#addresses.set(connection, address);
     this.#connections.set(file, [...connections, connection]);
     return connection;
+  }
+
+  /** Closes the files of an idle connection. Its next call opens them again. */
+  suspend(idle: Thread<C>): void {
+    const connection = this.#addresses.get(idle);
+    if (connection === undefined || this.#isEnding || this.hasFailed) return;
+    this.#port.postMessage({ id: this.#nextId++, call: 'disconnect', args: [], connection });
   }
 
   /** Finishes the calls in flight for this file, and refuses further ones. */
@@ -71,6 +82,7 @@ export class SharedThread<C extends Calls> {
 
   /** Kills a process. A thread first finishes what is in flight. */
   async end(): Promise<void> {
+    this.#isEnding = true;
     if (this.#port.kill !== undefined) return this.#kill();
     const closing = [...this.#connections.keys()].map((file) => this.disconnect(file));
     await Promise.all([...closing, this.#own.close()]);
@@ -85,9 +97,8 @@ export class SharedThread<C extends Calls> {
     for (const listeners of this.#listeners) listeners.get(event)?.(error);
   }
 
-  #portFor(path: string | null): ThreadPort {
+  #portFor(connection: Address | null): ThreadPort {
     const listeners: Listeners = new Map();
-    const connection = path === null ? null : { id: this.#listeners.length, path };
     this.#listeners.push(listeners);
     const postMessage = ({ id: callerId, call, args }: Request): void => {
       const id = this.#nextId++;

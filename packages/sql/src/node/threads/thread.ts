@@ -1,5 +1,7 @@
 /** Calls a thread of a database. */
 import { ClusterError, type Done } from '@cluster/core';
+import { describeShortage } from '../files/descriptor-needs.ts';
+import { describeFailure } from '../files/descriptor-shortage.ts';
 import type { Calls, HolderMark, Reply, Request } from './messages.ts';
 
 export interface ThreadPort<Sent = Request, Received = Reply> {
@@ -16,14 +18,21 @@ export interface ThreadPort<Sent = Request, Received = Reply> {
   screen?(reply: Reply, deliver: (error: ClusterError | null) => void): void;
 }
 
-export const failed = (why: string): ClusterError =>
-  new ClusterError({
+/** @param shardCount of the cluster, so that a lack of file descriptors can say how many the node needs. */
+export function failed(why: string, shardCount?: number): ClusterError {
+  const shortage = describeShortage(why, shardCount);
+  return new ClusterError({
     code: 'SQL_DATABASE_FAILED',
     fault: 'environment',
-    message: `The database of this node failed: ${why}.`,
-    advice: 'Check the data directory and its free space, then restart the node.',
+    message: `The database of this node failed: ${shortage ?? why}.`,
+    advice:
+      shortage === null
+        ? 'Check the data directory and its free space, then restart the node.'
+        : 'Raise the limit of open files (ulimit -n) of this process.',
     retry: 'unsafe',
+    ...(shortage !== null && { cause: new Error(why) }),
   });
+}
 
 type Args<C, Name extends keyof C> = C[Name] extends (...args: infer Given) => unknown ? Given : never;
 type Value<C, Name extends keyof C> = C[Name] extends (...args: never) => infer Given ? Given : never;
@@ -42,7 +51,7 @@ export class Thread<C extends Calls> {
       if (port.screen === undefined) this.#take(reply, null);
       else port.screen(reply, (error) => this.#take(reply, error));
     });
-    port.on('error', (error) => this.#fail(error.message));
+    port.on('error', (error) => this.#fail(describeFailure(error)));
     port.on('exit', () => this.#fail('its worker thread has exited'));
   }
 

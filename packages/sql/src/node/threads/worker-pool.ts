@@ -1,6 +1,7 @@
 /** The threads or processes of a node for long-running work. They start on demand, serve any of its databases, and end when idle. */
 import type { Clock, TimerHandle } from '@cluster/core';
 import type { FairSlots, SlotRequest } from './fair-slots.ts';
+import type { IdleConnections } from './idle-connections.ts';
 import type { Calls } from './messages.ts';
 import { type SharedFile, SharedThread } from './shared-thread.ts';
 import type { Thread, ThreadPort } from './thread.ts';
@@ -32,6 +33,7 @@ export class WorkerPool<C extends Calls> {
   readonly #start: (path: string) => ThreadPort;
   readonly #clock: Clock;
   readonly #max: number;
+  readonly #connections: IdleConnections | undefined;
   /** In the order in which they were started. The first ones are preferred, so that the others can end. */
   readonly #workers = new Set<Worker<C>>();
   readonly #ending = new Set<Promise<unknown>>();
@@ -39,8 +41,15 @@ export class WorkerPool<C extends Calls> {
   /**
    * @param clock ends idle workers.
    * @param max beyond so many leases, they share workers. Processes, which may be killed, are limited by their slots instead.
+   * @param connections without it, they stay open for as long as their worker runs.
    */
-  constructor(start: (path: string) => ThreadPort, clock: Clock, max: number = Infinity) {
+  constructor(
+    start: (path: string) => ThreadPort,
+    clock: Clock,
+    max: number = Infinity,
+    connections?: IdleConnections,
+  ) {
+    this.#connections = connections;
     this.#start = start;
     this.#clock = clock;
     this.#max = max;
@@ -67,10 +76,13 @@ export class WorkerPool<C extends Calls> {
     worker.idleTimer?.cancel();
     const thread = worker.thread.connect(file, (connection) => !worker.leases.has(connection));
     worker.leases.set(thread, file);
+    this.#connections?.use(file, thread);
     let hasLeft = false;
     const leave = (): void => {
-      if (!hasLeft) this.#leave(worker, thread);
+      if (hasLeft) return;
       hasLeft = true;
+      this.#connections?.release(file, thread, () => worker.thread.suspend(thread));
+      this.#leave(worker, thread);
     };
     return { thread, leave };
   }
@@ -78,6 +90,7 @@ export class WorkerPool<C extends Calls> {
   /** Kills the processes that work for this file, and waits for its calls on threads. The work of other files continues. */
   async close(file: SharedFile): Promise<void> {
     const closing: Promise<void>[] = [];
+    this.#connections?.forget(file);
     for (const worker of this.#workers) {
       if (!worker.thread.hasServed(file)) continue;
       const { leases } = worker;

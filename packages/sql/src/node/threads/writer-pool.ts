@@ -2,9 +2,13 @@
  * The writer threads that the shards of a node share. A thread costs 12 MB and a third of a second of CPU time, and a connection in one
  * less than 1 MB.
  *
- * A database stays on its thread with its connection open, so a write needs no reopen. Nobody can predict or interrupt a long statement.
- * So when a thread is blocked, its other databases move as soon as they have a call: see `pooled-writer.ts`. The pool keeps an empty thread
- * for them, and grows for as long as all threads are blocked.
+ * A database stays on its thread with its connection open, so a write needs no reopen. A long statement cannot be interrupted, or predicted
+ * for certain. So when a thread is blocked, its other databases move as soon as they have a call: see `pooled-writer.ts`. The pool keeps an
+ * empty thread for them, and grows for as long as all threads are blocked.
+ *
+ * A job may have long writes for many of these databases, and each would block the next thread. A thread for each database that waits would
+ * cost too much. So calls that look short move first, never behind one that may be long, and one thread is left to them: see
+ * `call-forecast.ts`.
  *
  * A long transaction holds its thread in the same way, until it ends: see `serve-writers.ts`.
  *
@@ -13,6 +17,7 @@
 import { type Clock, describeError, type TimerHandle } from '@cluster/core';
 import type { NodeResources } from '../node-resources.ts';
 import type { SharedWriterPorts, SqlPorts } from '../ports.ts';
+import { type Forecast, forecastOf, riskOf, risks } from './call-forecast.ts';
 import { blockedAfterMs, type ThreadData } from './messages.ts';
 import { PooledWriter } from './pooled-writer.ts';
 import { WriterThread } from './writer-thread.ts';
@@ -69,6 +74,25 @@ const isAvailable = (slot: Slot): boolean => slot.thread.isReady && !slot.thread
 const isEmpty = (slot: Slot): boolean => slot.members.size === 0 && isAvailable(slot);
 const isShared = (slot: Slot): boolean => slot.members.size > 0 && isAvailable(slot);
 
+/** The calls that block threads. */
+const blockingCalls = (slots: readonly Slot[]): Forecast[] =>
+  slots
+    .filter(({ thread }) => thread.isBlocked)
+    .flatMap(({ members }) => [...members].filter(({ writer }) => writer.isBound))
+    .flatMap(({ writer }) => writer.calls.slice(0, 1).map(forecastOf));
+
+/** How likely its calls are to block a thread; see `risks`. */
+const riskIn = ({ writer }: Member, blocking: readonly Forecast[]): number =>
+  writer.calls.reduce<number>(
+    (risk, call) => Math.max(risk, riskOf(forecastOf(call), blocking)),
+    risks.short,
+  );
+
+/** Whether a call of this database would wait there only for calls that look short. */
+const isClear = (slot: Slot, member: Member, blocking: readonly Forecast[]): boolean =>
+  isAvailable(slot) &&
+  [...slot.members].every((other) => other === member || riskIn(other, blocking) === risks.short);
+
 export class WriterPool {
   readonly #ports: SqlPorts;
   readonly #shared: SharedWriterPorts;
@@ -117,20 +141,39 @@ export class WriterPool {
   /** Sends the calls of a database, after moving it if its thread is blocked. */
   #dispatch(member: Member): void {
     const { writer } = member;
-    const mustMove = (): boolean => member.slot === null || (member.slot.thread.isBlocked && !writer.isBound);
-    const target = mustMove() ? this.#choose() : undefined;
+    const mustMove = this.#mustMove(member);
+    const target = mustMove ? this.#choose(member) : undefined;
     if (target !== undefined) this.#move(member, target);
     // Without a target, the calls wait on the blocked thread, which may finish before another is ready.
     writer.send(member.slot?.isPrivate === true);
     this.#pollSoon();
-    if (!mustMove()) return void this.#waiting.delete(member);
+    if (!mustMove || target !== undefined) return void this.#waiting.delete(member);
     this.#waiting.add(member);
     this.#grow();
   }
 
-  #choose(): Slot | undefined {
+  #mustMove(member: Member): boolean {
+    const { slot, writer } = member;
+    if (slot === null) return true;
+    if (slot.thread.isBlocked) return !writer.isBound;
+    // Its thread has finished the long call, and may be in the next one.
+    return this.#waiting.has(member) && !writer.isBound && !isClear(slot, member, blockingCalls(this.#slots));
+  }
+
+  #choose(member: Member): Slot | undefined {
+    const blocking = blockingCalls(this.#slots);
+    const clear = this.#slots.filter((slot) => isClear(slot, member, blocking));
     const cost = ({ thread, isPrivate }: Slot): number => thread.pending + Number(isPrivate);
-    return leastBy(this.#slots.filter(isShared), cost) ?? this.#slots.find(isEmpty);
+    const [shared, empty] = [leastBy(clear.filter(isShared), cost), clear.find(isEmpty)];
+    const risk = riskIn(member, blocking);
+    const hasLongCalls = this.#slots.some((slot) => slot.thread.isReady && !isAvailable(slot));
+    if (risk === risks.short || !hasLongCalls) return shared ?? empty;
+    if (clear.length > 1) return empty ?? shared;
+    // The last thread is left to short calls, unless no other can start. A single unknown call is no job, and may be short too.
+    const isSingle =
+      risk === risks.unknown &&
+      [...this.#waiting].every((other) => other === member || riskIn(other, blocking) !== risk);
+    return isSingle || this.#clock.nowMs() < this.#nextStartMs ? clear[0] : undefined;
   }
 
   /** Does nothing if the thread of the database has just begun one of its calls. */
@@ -167,7 +210,7 @@ export class WriterPool {
     const { slot, writer } = member;
     // One long call is no reason to split a thread.
     member.busyMs += Math.min(tookMs, blockedAfterMs);
-    if (!writer.hasCalls) this.#waiting.delete(member);
+    this.#waiting.delete(member);
     if (slot !== null && writer.holdsThread && slot.members.size > 1) this.#vacate(slot);
   }
 
@@ -183,7 +226,10 @@ export class WriterPool {
   }
 
   #dispatchWaiting(): void {
-    for (const member of Array.from(this.#waiting)) if (this.#waiting.has(member)) this.#dispatch(member);
+    if (this.#waiting.size === 0) return;
+    const blocking = blockingCalls(this.#slots);
+    const inOrder = [...this.#waiting].sort((a, b) => riskIn(a, blocking) - riskIn(b, blocking));
+    for (const member of inOrder) if (this.#waiting.has(member)) this.#dispatch(member);
   }
 
   #pollSoon(): void {
@@ -203,7 +249,7 @@ export class WriterPool {
 
   /**
    * Keeps a spare thread while a database could need one. For databases that wait, it starts as many threads as are unavailable. So the
-   * pool doubles while every thread gets a long write, and a short write behind n long ones waits for log n starts.
+   * pool doubles while every thread gets a long write, and the last of n long ones waits for log n starts.
    */
   #grow(): void {
     const count = (test: (slot: Slot) => boolean): number => this.#slots.filter(test).length;

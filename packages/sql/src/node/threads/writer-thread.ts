@@ -1,5 +1,6 @@
 /** The main thread's view of a writer thread that several databases share. */
 import type { Clock } from '@cluster/core';
+import { describeFailure } from '../files/descriptor-shortage.ts';
 import type { SharedWriterPorts } from '../ports.ts';
 import { blockedAfterMs, type WritersReply, type WritersRequest } from './messages.ts';
 import type { ThreadPort } from './thread.ts';
@@ -34,7 +35,7 @@ export class WriterThread {
     this.#port = ports.startThread({ purpose: 'writers', finished });
     this.#port.on('message', (reply) => this.#receive(reply));
     // Replies may still arrive after an error, but not after the exit.
-    this.#port.on('error', (error) => (why = error.message));
+    this.#port.on('error', (error) => (why = describeFailure(error)));
     this.#port.on('exit', () => {
       this.#state = 'exited';
       listener.onExit(why);

@@ -2,6 +2,7 @@
 import type { MainFile } from '../../integrity/worker/checksum-recovery.ts';
 import { resultCodeOf } from '../../sqlite/driver.ts';
 import { type ApplyOptions, SqlEngine } from './engine.ts';
+import { checkFreeDescriptors } from '../../files/descriptor-shortage.ts';
 import { checkStructure, hasComputedIndexes, isFileError } from '../../files/file-inspection.ts';
 import {
   type HolderMark,
@@ -13,6 +14,9 @@ import { type PinnedPages, PageChecksums } from '../../integrity/worker/page-che
 import { sampleRows } from '../../integrity/worker/row-scan.ts';
 import { VerificationBudget } from '../../integrity/verification-budget.ts';
 import type { WorkerPorts } from '../../worker-ports.ts';
+
+/** For the database file, its WAL and its shared memory, and one that is open briefly. */
+const descriptorsToOpen = 4;
 
 interface Open {
   readonly engine: SqlEngine;
@@ -55,6 +59,11 @@ export class Writer implements WriterCalls {
 
   get hasTransaction(): boolean {
     return this.#open?.engine.hasTransaction === true;
+  }
+
+  /** Undefined while the database is not open here. */
+  get walBytes(): number | undefined {
+    return this.#open?.engine.wal.bytes;
   }
 
   start(): void {
@@ -139,6 +148,10 @@ export class Writer implements WriterCalls {
     this.#checksums.update();
   }
 
+  checkpoint(): void {
+    this.#engine.wal.truncateSoon();
+  }
+
   scrub(page: number, bytes: number): ReturnType<WriterCalls['scrub']> {
     const checksums = this.#checksums;
     this.#engine.wal.truncateIfOld();
@@ -210,6 +223,8 @@ export class Writer implements WriterCalls {
   }
 
   #openFiles(state?: WriterState): Open {
+    // When SQLite cannot open a file for writing, it tries to open it read-only, and the connection then stays so.
+    checkFreeDescriptors(descriptorsToOpen);
     const checksums = new PageChecksums(this.#file, state?.pins);
     const engine = new SqlEngine(this.#file.path, this.#applying, checksums, this.#ports, state);
     this.#inherited = null;

@@ -154,8 +154,11 @@ export class PageChecksums {
     const page = Buffer.allocUnsafe(pageBytes);
     if (this.#inWal.size > 0)
       withFile(this.#walPath, 'r', (wal) => {
-        for (const [number, frame] of this.#inWal)
-          preserve(pin, number, readAt(wal, page, pageOffsetOf(frame, pageBytes)));
+        for (const [number, frame] of this.#inWal) {
+          readAt(wal, page, pageOffsetOf(frame, pageBytes));
+          // After a checkpoint of another program, the frame is gone, and the main file has the page.
+          if (checksumOf(page) === ofPages[number - 1]) preserve(pin, number, page);
+        }
       });
     return { pageBytes, checksums: Uint32Array.from(ofPages) };
   }
@@ -182,7 +185,7 @@ export class PageChecksums {
       check();
     } catch (error) {
       if (!(error instanceof CorruptFile)) throw error;
-      this.#reset(recoverFrom(error, this.#file, this.#known));
+      this.#reset(recoverFrom(error, this.#file, this.#known, this.#commit?.appliedIndex));
     }
   }
 
@@ -206,11 +209,10 @@ export class PageChecksums {
     if (valid !== commit.frames)
       throw new CorruptFile(`its WAL is corrupt or truncated after frame ${valid}`);
     this.#verifyReplaced(frames);
+    // This opens a file. If that fails, the next attempt must find the same frames.
+    const version = { appliedIndex: commit.appliedIndex, schemaVersion: this.#schemaVersionAfter(frames) };
     this.#include(frames);
-    if (frames.pages.length > 0) {
-      const version = { appliedIndex: commit.appliedIndex, schemaVersion: this.#schemaVersion() };
-      this.#known = { ...this.#known, version };
-    }
+    if (frames.pages.length > 0) this.#known = { ...this.#known, version };
     this.#commit = null;
   }
 
@@ -252,10 +254,10 @@ export class PageChecksums {
   }
 
   /** It is in the header of page 1. */
-  #schemaVersion(): number {
-    const frame = this.#inWal.get(1);
-    if (frame === undefined) return this.#known.version.schemaVersion;
-    const offset = pageOffsetOf(frame, this.pageBytes) + schemaVersionOffset;
+  #schemaVersionAfter({ first, pages }: WalFrames): number {
+    const at = pages.lastIndexOf(1);
+    if (at === -1) return this.#known.version.schemaVersion;
+    const offset = pageOffsetOf(first + at, this.pageBytes) + schemaVersionOffset;
     return withFile(this.#walPath, 'r', (wal) => readAt(wal, Buffer.alloc(4), offset).readUInt32BE());
   }
 }

@@ -18,6 +18,8 @@ const framesPerCheckpoint = 4000;
 const everyMs = 50;
 /** Writes are blocked for this long. A longer query keeps the WAL from being reset until the next attempt. */
 const checkpointWaitMs = 100;
+/** For the node's budget, which may try many files. It stays well below the time after which a shared thread counts as blocked. */
+const budgetWaitMs = 25;
 /** With few writes, frames are verified and copied after this time. */
 const ageMaxMs = 10_000;
 
@@ -45,6 +47,10 @@ export class WalFile {
     this.#progress = database.prepare('PRAGMA wal_checkpoint(NOOP)');
   }
 
+  get bytes(): number {
+    return statSync(this.#path, { throwIfNoEntry: false })?.size ?? 0;
+  }
+
   /** To be called after every commit. */
   committed(appliedIndex: number): void {
     this.#frames = this.#readProgress().frames;
@@ -68,7 +74,7 @@ export class WalFile {
     const nowMs = this.#clock.nowMs();
     if (nowMs - this.#checkedMs >= everyMs) {
       this.#checkedMs = nowMs;
-      if (this.#bytes >= this.#nextBytes) return this.truncate();
+      if (this.bytes >= this.#nextBytes) return this.truncate();
     }
     if (this.#frames >= this.#framesAtCheckpoint + framesPerCheckpoint) this.#checkpoint('PASSIVE', 0);
   }
@@ -76,20 +82,26 @@ export class WalFile {
   /** Empties the WAL, which also shrinks the main file after a `VACUUM`. To be called outside a transaction. */
   truncate(waitMs = checkpointWaitMs): void {
     this.#checkpoint('TRUNCATE', waitMs);
-    this.#nextBytes = this.#bytes + bytesMax;
+    this.#nextBytes = this.bytes + bytesMax;
+  }
+
+  /** Empties the WAL now, or with a later batch if a transaction is open. See `wal-budget.ts`. */
+  truncateSoon(): void {
+    if (this.#database.isTransaction) this.#nextBytes = 0;
+    else this.truncate(budgetWaitMs);
   }
 
   /** Empties the WAL if there has been no checkpoint for a while, and nothing blocks it. */
   truncateIfOld(): void {
     const isOld = this.#clock.nowMs() - this.#checkpointMs >= ageMaxMs;
-    if (isOld && !this.#database.isTransaction && this.#bytes > 0) this.truncate(0);
+    if (isOld && !this.#database.isTransaction && this.bytes > 0) this.truncate(0);
   }
 
   /** Truncates what a rolled-back transaction has left, also on a full disk. To be called by the writer, outside a transaction. */
   cutOffUndone(): void {
     const [pageBytes] = this.#database.prepare('PRAGMA page_size').first() as readonly bigint[];
     const usedBytes = walBytes(this.#readProgress().frames, Number(pageBytes));
-    if (usedBytes < this.#bytes) truncateSync(this.#path, usedBytes);
+    if (usedBytes < this.bytes) truncateSync(this.#path, usedBytes);
   }
 
   /** Where the disk is full, the files stay as they are. @throws CorruptFile */
@@ -114,9 +126,5 @@ export class WalFile {
   #readProgress(): { readonly frames: number; readonly copied: number } {
     const [, frames, copied] = this.#progress.first() as readonly bigint[];
     return { frames: Number(frames), copied: Number(copied) };
-  }
-
-  get #bytes(): number {
-    return statSync(this.#path, { throwIfNoEntry: false })?.size ?? 0;
   }
 }

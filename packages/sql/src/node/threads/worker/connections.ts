@@ -2,8 +2,8 @@
 import { type Handler, PageCaches } from './page-caches.ts';
 
 /**
- * Passes each request to the handler of its connection. Connections stay open, because those that were closed would keep their file
- * descriptors until a garbage collection.
+ * Passes each request to the handler of its connection. A connection stays open until the main thread closes it: see
+ * `idle-connections.ts`.
  * @param own handles requests that name no connection.
  */
 export function byConnection(own: Handler, open: (path: string) => Handler): Handler {

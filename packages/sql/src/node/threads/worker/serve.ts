@@ -1,5 +1,5 @@
 /** Runs in a thread of a database: handles one request at a time. */
-import { describeError } from '@cluster/core/thread';
+import { describeFailure } from '../../files/descriptor-shortage.ts';
 import { insideGate } from '../exit-gate.ts';
 import type { Reply, Request, ThreadData } from '../messages.ts';
 import { CorruptFile, watchingForCorruption } from '../../sqlite/node-failures.ts';
@@ -46,13 +46,15 @@ export function serveFile(
     };
     try {
       const value = watchingForCorruption(suspect, () => run(request));
-      return { id, isSuspect, ok: true, value, holder: thread instanceof Writer ? thread.holder : null };
+      if (!(thread instanceof Writer)) return { id, isSuspect, ok: true, value, holder: null };
+      const walBytes = data.reportsWal === true ? thread.walBytes : undefined;
+      return { id, isSuspect, ok: true, value, holder: thread.holder, walBytes };
     } catch (error) {
       return {
         id,
         isSuspect,
         ok: false,
-        error: describeError(error),
+        error: describeFailure(error),
         isCorrupt: error instanceof CorruptFile,
       };
     }
