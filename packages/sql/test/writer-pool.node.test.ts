@@ -586,24 +586,15 @@ describe('the lock of a prepared transaction stays visible', () => {
   });
 });
 
-describe('after a checkpoint of another program', () => {
-  it('a snapshot has the pages that were in the WAL', async () => {
-    const a = await open('a');
-    await settled(insert(a, 'original'));
-    await settled(a.flush());
-    runElsewhere(a.path, 'SELECT 1');
-    expect((await settled(a.take().then(bytesOf))).includes('original')).toBe(true);
-  });
-
-  it('a replica whose last entry had no effect is unverified, and not corrupt', async () => {
-    const a = await open('a');
-    await settled(insert(a));
-    await settled(a.flush());
-    await settled(a.write('DELETE FROM t WHERE n = 5'));
-    runElsewhere(a.path, 'SELECT 1');
-    await settled(a.flush());
-    expect([a.reasons, existsSync(unverifiedMarkerOf(a.path)), await count(a)]).toEqual([[], true, 1]);
-  });
+it('a snapshot keeps the pages that another program has checkpointed', async () => {
+  const a = await open('a');
+  await settled(insert(a, 'original'));
+  await settled(a.flush());
+  runElsewhere(a.path, 'SELECT 1');
+  const image = await settled(a.take());
+  await settled(a.write("UPDATE t SET n = 'changed'"));
+  await settled(a.write('VACUUM'));
+  expect((await settled(bytesOf(image))).includes('original')).toBe(true);
 });
 
 it('a crash fails only the shard whose call was running', async () => {

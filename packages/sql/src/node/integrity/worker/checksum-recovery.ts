@@ -79,18 +79,10 @@ export function recoverFrom(
   committedIndex?: number,
 ): Recovered {
   const { mismatches, frames } = compare(file, known);
-  const { appliedIndex } = known.version;
   // Another thread had stored the checksums of that commit. The main file alone matches them all, so it has lost nothing with the WAL.
-  if (committedIndex === appliedIndex && mismatches.length === 0 && frames.pages.length === 0)
+  if (committedIndex === known.version.appliedIndex && mismatches.length === 0 && frames.pages.length === 0)
     return { checksums: known, frames };
-  // Entries without any effect change only the page with the applied index.
-  const hasCommitted = (): boolean => {
-    const found = readable(() => checkpointedVersionOf(file.path))?.appliedIndex ?? 0;
-    return found > appliedIndex && found <= (committedIndex ?? 0);
-  };
-  const isExplained =
-    mismatches.length === 1 ? hasCommitted() : mismatches.length > 1 && isAhead(file.path, known, mismatches);
-  if (!isExplained) throw failure;
+  if (mismatches.length < 2 || !isAhead(file.path, known, mismatches)) throw failure;
   return adoptUnverified(file);
 }
 

@@ -157,7 +157,9 @@ export class PageChecksums {
         for (const [number, frame] of this.#inWal) {
           readAt(wal, page, pageOffsetOf(frame, pageBytes));
           // After a checkpoint of another program, the frame is gone, and the main file has the page.
-          if (checksumOf(page) === ofPages[number - 1]) preserve(pin, number, page);
+          if (checksumOf(page) !== ofPages[number - 1])
+            readAt(this.#file.descriptor, page, (number - 1) * pageBytes);
+          preserve(pin, number, page);
         }
       });
     return { pageBytes, checksums: Uint32Array.from(ofPages) };
