@@ -26,13 +26,18 @@ interface Comparison {
   readonly uncommitted: string | null;
 }
 
+interface Presence {
+  /** This node hosts every shard, and has no replica of this one. No leader will ask it to open one. */
+  readonly isMissing: boolean;
+}
+
 export type GenerationEvent =
   /** The replica or the staged logs may disagree with the catalogue. */
   | { readonly type: 'SUSPECTED' }
   | { readonly type: 'LOCKED'; readonly purpose: 'reconcile' | 'fence' | 'pause' }
   | { readonly type: 'STOP_REQUESTED' | 'RESUME_REQUESTED' }
   | { readonly type: 'LOCK_FAILED' }
-  | ({ readonly type: 'COMPARED' } & Comparison)
+  | ({ readonly type: 'COMPARED' } & Comparison & Presence)
   /** `isConfirmed`: by the catalogue. A node outside the main group can only compare the log ID. */
   | { readonly type: 'FENCE_CHECKED'; readonly isCurrent: boolean; readonly isConfirmed: boolean }
   | { readonly type: 'DISCARDED'; readonly hasReplica: boolean }
@@ -43,7 +48,8 @@ export type GenerationEvent =
       /** Its database has files, and is not known to be empty. */
       readonly mayHaveData: boolean;
     }
-  | { readonly type: 'SET_ASIDE' | 'INSTALLED' | 'OPENED' | 'UNLOCKED' }
+  | { readonly type: 'SET_ASIDE' | 'INSTALLED' | 'OPENED' }
+  | ({ readonly type: 'UNLOCKED' } & Presence)
   | { readonly type: 'DELETED'; readonly hostsEveryShard: boolean }
   /** The main group has no leader, or this node is not a member. */
   | { readonly type: 'UNCONFIRMED' }
@@ -89,6 +95,7 @@ export const generationMachine = setup({
     mayBeOutdated: ({ event }) =>
       event.type === 'COMPARED' &&
       (event.isStaged || isUnknown(event) || (event.own ?? event.recorded) !== event.recorded),
+    replicaIsMissing: ({ event }) => 'isMissing' in event && event.isMissing,
     fenceIsCurrent: ({ event }) => event.type === 'FENCE_CHECKED' && event.isCurrent,
     fenceIsSuperseded: ({ event }) => event.type === 'FENCE_CHECKED' && event.isConfirmed,
     hasReplica: ({ event }) => event.type === 'DISCARDED' && event.hasReplica,
@@ -200,6 +207,7 @@ export const generationMachine = setup({
             COMPARED: [
               { guard: 'isUnfounded', target: '#unlocking' },
               { guard: 'mayBeOutdated', target: 'closing', actions: 'noteComparison' },
+              { guard: 'replicaIsMissing', target: 'opening' },
               { target: 'cleaning' },
             ],
           },
@@ -294,7 +302,12 @@ export const generationMachine = setup({
       entry: 'unlockReplica',
       on: {
         SUSPECTED: { actions: 'scheduleNow' },
-        UNLOCKED: [{ guard: 'isDue', target: 'unlocked.waiting' }, { target: 'unlocked.idle' }],
+        UNLOCKED: [
+          { guard: 'isDue', target: 'unlocked.waiting' },
+          // A coordinator does not retry once it has a majority.
+          { guard: 'replicaIsMissing', target: 'unlocked.waiting', actions: 'scheduleRetry' },
+          { target: 'unlocked.idle' },
+        ],
       },
     },
   },

@@ -292,7 +292,7 @@ export class Generation {
     else if (type === 'unlockReplica') {
       this.#attempt = null;
       attempt.unlock();
-      this.#dispatch({ type: 'UNLOCKED' });
+      this.#dispatch({ type: 'UNLOCKED', isMissing: this.#isMissing });
     } else
       void this.#steps[type]?.(attempt)
         .catch((error: unknown): GenerationEvent => {
@@ -313,7 +313,8 @@ export class Generation {
       const uncommitted = own === null && isOpen ? this.#uncommitted : null;
       if (recorded !== null) this.#uncommitted = null;
       const [isStaged, hasFailedToOpen] = [attempt.staged !== undefined, this.#hasFailedToOpen];
-      return { type: 'COMPARED', recorded, own, isStaged, hasFailedToOpen, uncommitted };
+      const isMissing = this.#isMissing;
+      return { type: 'COMPARED', isMissing, recorded, own, isStaged, hasFailedToOpen, uncommitted };
     },
     checkFence: async (attempt) => {
       const { generation, log } = attempt.fence as Fence;
@@ -384,6 +385,11 @@ export class Generation {
     // The majority of a fork has a leader, and will never serve.
     const isOfFork = leaderId !== null && this.#log.isSuperseded?.() === true;
     return admission === 'member' && !isLogIncomplete && !isOfFork;
+  }
+
+  get #isMissing(): boolean {
+    const { catalogue, shardHost } = this.#options;
+    return catalogue.hostsEveryShard && shardHost.stateOf(this.#group) === 'absent';
   }
 
   get #hasFailedToOpen(): boolean {

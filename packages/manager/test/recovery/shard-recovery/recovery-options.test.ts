@@ -160,3 +160,14 @@ it('starts a shard empty only when no replica is left, and sets aside one that r
   await cluster.until('it is set aside', () => setAsideOn(cluster, 'n3').length > 0);
   expect(await cluster.queryShard('n3', group, 'GET a')).toBe(10);
 });
+
+it("with `replicas: 'all'`, a host that fails to open its new replica during a restore retries", async () => {
+  const [cluster, options] = await started('all');
+  cluster.opens = (name) => name !== 'n3';
+  await recover(cluster, options);
+  await cluster.world.pass(5000);
+  cluster.opens = () => true;
+  await cluster.until('n3 is refilled', () => cluster.databaseOf('n3', group).values.get('a') === 1);
+  await cluster.untilReady('n3');
+  expect(await cluster.queryShard('n3', group, 'ADD a 1')).toBe(2);
+});
