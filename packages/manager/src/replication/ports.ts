@@ -233,6 +233,8 @@ export interface CompleteLog extends LogPort {
   readApplied?(fromIndex: number): Promise<ReturnType<LogPort['applied']>>;
   /** The term of the entry at `lastIndex`. */
   lastTerm?(): number;
+  /** The log ID in the entries, even if this node does not know that it is committed. */
+  storedLogId?(): string | null;
   /** Unlike `barrier`, it commits an entry. Resolves to its index once that is applied here. */
   commitBarrier?(options: { readonly timeoutMs: number }): Promise<number | undefined>;
   /** Whether this replica of a shard may be of a former generation. It must not even serve stale reads then. */

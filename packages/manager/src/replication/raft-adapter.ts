@@ -71,6 +71,7 @@ export function logComponent(
     failCalls: (error) => raft.replica.failCalls(error),
     commitBarrier: (options) => raft.barrier(options),
     lastTerm: () => raft.replica.core.log.lastTerm,
+    storedLogId: () => raft.replica.core.storages?.log.toString(16).padStart(13, '0') ?? null,
     hasFailed: () => hasFailed,
     hasUnappliedCommands: (options) => {
       const { appliedIndex, log } = raft.replica.core;

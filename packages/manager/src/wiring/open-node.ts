@@ -480,7 +480,11 @@ async function openNode(
     datacenterOf,
     raftChannel: applicationChannels({ transport, messenger: plain, isFar, clock: batchClock, logger }),
     catalogue,
-    foundingProblem: () => catalogue.problem ?? catalogue.placementProblem ?? foundings.problem,
+    // The main log of a former member is outdated.
+    foundingProblem: () =>
+      catalogue.problem ??
+      catalogue.placementProblem ??
+      (log?.position().standing === 'none' ? null : foundings.problem),
     serveBackups: (take) => void (takeBackup = take),
     markDraining: (hasReplica) =>
       yieldToSuccessor({

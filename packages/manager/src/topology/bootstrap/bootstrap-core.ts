@@ -31,6 +31,7 @@ import {
   isLost,
   missingHolders,
   peerOf,
+  storedIdOf,
   type Situation,
   type Survey,
   surveyOf,
@@ -328,7 +329,7 @@ export class BootstrapCore implements ProtocolCore<BootstrapInput, BootstrapEffe
     const lost = this.#lostOf(theirs);
     if (theirs.claim.type === 'none' || theirs.claim.type === 'waiting') data.awaitedElsewhere = lost;
     const isHolderDown = lost.length > 0 || (peer !== undefined && isLost(claim, peer));
-    const local = { mayDiscard: log !== null && isDiscardable(log), logId: log?.id ?? null };
+    const local = { mayDiscard: log !== null && isDiscardable(log), logId: storedIdOf(log) };
     this.#sendAndObserve({ type: 'PEER_REPORTED', ours, theirs, isHolderDown, ...local }, nowMs, out);
   }
 

@@ -139,8 +139,10 @@ export class LocalLogs {
     this.#isReplica ||=
       lastIndex > 0 &&
       (data.admission === 'waiting' || (leaderId ?? this.#options.nodeId) !== this.#options.nodeId);
+    const uncommittedId = data.log == null ? this.slotOf(mainGroup).component.storedLogId?.() : null;
     return {
       id: data.log ?? null,
+      ...(uncommittedId != null && { uncommittedId }),
       standing: this.#isRemoved ? 'none' : standing,
       voters,
       learners,

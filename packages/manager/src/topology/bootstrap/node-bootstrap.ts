@@ -1,5 +1,5 @@
 /** Bootstrap at a running node: binds the engine to gossip, the transport and the Raft groups. */
-import { describeError, type Done, formatAddress, toPromise } from '@cluster/core';
+import { describeError, type Done, formatAddress, toPromise, type TimerHandle } from '@cluster/core';
 import { complete } from '@cluster/core/support';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
@@ -35,8 +35,11 @@ import {
   secondCluster,
   signsOfSplitBrain,
   type Situation,
+  storedIdOf,
   votersOf,
 } from './survey.ts';
+
+const learnerCheckMs = 5000;
 
 export interface NodeBootstrapOptions
   extends CallGateOptions, ClusterUsageOptions, GossipPeersOptions, RejoinOptions {
@@ -136,6 +139,7 @@ export class NodeBootstrap {
   /** The joins in progress. */
   #joins = 0;
   #hasWarned = false;
+  #learnerTimer: TimerHandle | null = null;
   #signsOfSplitBrain: ReadonlySet<string> = new Set();
   #loggedState: StateName = 'opening';
   /** The part of `health` that visits every member, computed once per survey. */
@@ -195,6 +199,7 @@ export class NodeBootstrap {
     this.#engine.stop();
     this.#rejoin.stop();
     this.#census.stop();
+    this.#learnerTimer?.cancel();
     this.#peers.stop();
     this.gate.stop();
   }
@@ -282,9 +287,27 @@ export class NodeBootstrap {
       const { situation } = engine;
       const ours = { ...reportOf({ situation, stored: situation.stored }), hasLeader: false };
       if (!engine.isRunning || theirs === null || situation.log?.standing !== 'learner') return;
-      if (!wasRemoved(ours, theirs, situation.log.id)) return;
+      if (!wasRemoved(ours, theirs, storedIdOf(situation.log))) return;
       this.#options.localLogs.standAside();
       engine.refresh();
+    });
+  }
+
+  /** A learner that has a leader and does not catch up may have been replaced while it was down. */
+  #watchLearner(): void {
+    const { context, replicas } = this.#options;
+    const lagsBehind = (): string | null => {
+      const { log } = this.#engine.situation;
+      if (!this.#engine.isRunning || log?.standing !== 'learner') return null;
+      if (log.id !== null && replicas.data?.freshness.isCaughtUp !== false) return null;
+      return replicas.openLog?.status().leaderId ?? null;
+    };
+    if (this.#learnerTimer !== null || lagsBehind() === null) return;
+    this.#learnerTimer = context.clock.setTimer(learnerCheckMs, () => {
+      this.#learnerTimer = null;
+      const leaderId = lagsBehind();
+      if (leaderId !== null) this.confirmRemoval(leaderId);
+      this.#watchLearner();
     });
   }
 
@@ -468,6 +491,7 @@ export class NodeBootstrap {
     this.#watchSplitBrain();
     this.#rejoin.refresh();
     this.#census.refresh();
+    this.#watchLearner();
     if (state !== this.#loggedState) logTransition(logger, this.#loggedState, state, situation);
     this.#loggedState = state;
     const setting = isIn(state, 'member')

@@ -96,6 +96,7 @@ export class ReplaceableLog {
       isSuperseded: () => this.#current?.isSuperseded?.() === true,
       commitBarrier: async (options) => current().commitBarrier?.(options),
       lastTerm: () => this.#current?.lastTerm?.() ?? 0,
+      storedLogId: () => this.#current?.storedLogId?.() ?? null,
       hasFailed: () => this.#current?.hasFailed() ?? false,
       hasUnappliedCommands: (options) => this.#current?.hasUnappliedCommands(options) ?? false,
       stayAwake: () => this.#current?.stayAwake(),

@@ -22,6 +22,8 @@ export interface Peer {
 export interface LocalLog {
   /** Null until the first leader has assigned the log ID. */
   readonly id: string | null;
+  /** The ID in the entries, while `id` is null. A node that failed right after it was added has not learned that it is committed. */
+  readonly uncommittedId?: string;
   readonly standing: 'voter' | 'learner' | 'none';
   readonly voters: readonly string[];
   readonly learners: readonly string[];
@@ -323,6 +325,8 @@ export function surveyOf(situation: Situation): Survey {
   };
 }
 
+export const storedIdOf = (log: LocalLog | null): string | null => log?.id ?? log?.uncommittedId ?? null;
+
 export const isSoleVoter = ({ standing, voters }: Pick<LocalLog, 'standing' | 'voters'>): boolean =>
   standing === 'voter' && voters.length === 1;
 
@@ -367,12 +371,13 @@ function rivalsOf(kind: Survey['log'], situation: Situation): readonly string[] 
       const fencing = peers.filter(({ id, state }) => state === 'alive' && stored.fencedBy.includes(id));
       // Raft reports a removal only in response to a vote request. A learner or a failed log sends none, and the voters that this node
       // knows may all have been replaced.
+      const logId = storedIdOf(log);
       const isSuccessor = ({ id, state, claim: theirs }: Peer): boolean =>
         state === 'alive' &&
         theirs?.type === 'kept' &&
-        theirs.log === log?.id &&
-        (log.hasFailed === true || log.standing === 'learner' || !log.voters.includes(id));
-      const successors = log?.hasLeader === false && log.id !== null ? peers.filter(isSuccessor) : [];
+        theirs.log === logId &&
+        (log?.hasFailed === true || log?.standing === 'learner' || !log?.voters.includes(id));
+      const successors = log?.hasLeader === false && logId !== null ? peers.filter(isSuccessor) : [];
       return idsOf([...working, ...fencing, ...successors]);
     }
   }
