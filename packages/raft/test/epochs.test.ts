@@ -1,17 +1,48 @@
 import { expect, it } from 'vitest';
-import { type Epoch, epochsIn, epochsMax, withEpoch } from '../src/core/epochs.ts';
+import { type Epoch, epochsIn, hasPrunedEpochs, withEpoch, withoutOldEpochs } from '../src/core/epochs.ts';
 import type { Annotations } from '../src/core/storages.ts';
 import { areStorable, decodeStorages, encodeStorages } from '../src/storages-codec.ts';
 
-it('after an election in every hour of a year, a restored log stores only its last epochs', () => {
-  const epochs = Array.from({ length: 365 * 24 }, (_, hour): Epoch => {
-    const index = 2e15 + 1e7 * hour;
-    return { index, term: hour + 1, id: 2 ** 52 - hour, commitIndex: index - 1, wallMs: 2e12 + 3.6e6 * hour };
-  });
-  const annotations = epochs.reduce<Annotations>(withEpoch, new Map([['other', 7]]));
-  const bytes = encodeStorages({ log: 1, voters: ['a'], starts: new Map(), annotations });
-  const stored = decodeStorages(bytes)?.annotations;
-  expect(epochsIn(stored)).toEqual(epochs.slice(-epochsMax));
-  expect([stored?.get('other'), areStorable(annotations)]).toEqual([7, true]);
-  expect(bytes.length).toBeLessThan(3500);
+const epochs = Array.from({ length: 365 * 24 }, (_, hour): Epoch => {
+  const index = 2e15 + 1e7 * hour;
+  return { index, term: hour + 1, id: 2 ** 52 - hour, commitIndex: index - 1, wallMs: 2e12 + 3.6e6 * hour };
+});
+const other: Annotations = new Map([['other', 7]]);
+const after = (elections: number, bytesMax = 2 ** 20): Annotations =>
+  epochs.slice(0, elections).reduce((all, epoch) => withEpoch(all, epoch, bytesMax), other);
+const encode = (annotations: Annotations): Uint8Array =>
+  encodeStorages({ log: 1, voters: ['a'], starts: new Map(), annotations });
+
+it('a restored log whose members all follow stores only its last epochs', () => {
+  const annotations = epochs
+    .slice(-300)
+    .reduce((all, epoch) => withoutOldEpochs(withEpoch(all, epoch, 2 ** 20), epoch.index), other);
+  const stored = decodeStorages(encode(annotations))?.annotations;
+  expect(epochsIn(stored)).toEqual(epochs.slice(-64));
+  expect([stored?.get('other'), areStorable(annotations), hasPrunedEpochs(stored)]).toEqual([7, true, true]);
+  expect(encode(annotations).length).toBeLessThan(3500);
+});
+
+it('keeps the epochs until every member has the oldest of the last 64', () => {
+  const annotations = after(200);
+  const { index } = epochs[200 - 64] as Epoch;
+  expect(withoutOldEpochs(annotations, index - 1)).toBe(annotations);
+  expect(epochsIn(withoutOldEpochs(annotations, index))).toEqual(epochs.slice(200 - 64, 200));
+});
+
+it.each([
+  ['900 annotations', 2 ** 20, 899],
+  ['a small `commandBytesMax`', 12_800, 99],
+  ['a tiny `commandBytesMax`', 1024, 64],
+])('drops only the oldest epochs at the limit of %s', (_name, bytesMax, kept) => {
+  const annotations = after(kept + 20, bytesMax);
+  expect(epochsIn(decodeStorages(encode(annotations))?.annotations)).toEqual(epochs.slice(20, kept + 20));
+  expect([areStorable(annotations), hasPrunedEpochs(annotations)]).toEqual([true, true]);
+});
+
+it('knows that a long list is complete, until a leader of 0.9 prunes it', () => {
+  expect([63, 64, 200].map((elections) => hasPrunedEpochs(after(elections)))).toEqual([false, false, false]);
+  const pruned = new Map(after(65));
+  pruned.delete([...pruned.keys()].find((name) => name.startsWith('epoch ')) as string);
+  expect(hasPrunedEpochs(pruned)).toBe(true);
 });

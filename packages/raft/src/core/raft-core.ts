@@ -15,7 +15,7 @@ import {
   unpackPlain,
   unreachable,
 } from '@cluster/core';
-import { epochsIn, epochsMax, type Lineage } from './epochs.ts';
+import { epochsIn, hasPrunedEpochs, type Lineage } from './epochs.ts';
 import type { Configuration } from './configuration.ts';
 import type { EvictingLogView } from './log.ts';
 import { type RoleEvent, roleMachine } from './role.machine.ts';
@@ -136,7 +136,8 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     // The epochs were lost with the snapshot. A commit index without them would claim a history that no leader has written.
     if (this.storages === null && identity.log !== 0)
       return { epochs, isPruned: true, commitIndex: 0, lastIndex: log.lastIndex };
-    return { epochs, isPruned: epochs.length >= epochsMax, commitIndex, lastIndex: log.lastIndex };
+    const isPruned = hasPrunedEpochs(this.storages?.annotations);
+    return { epochs, isPruned, commitIndex, lastIndex: log.lastIndex };
   }
   /** Index of the entry that holds `storages`. */
   get storagesIndex(): number {

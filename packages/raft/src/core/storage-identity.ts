@@ -16,6 +16,7 @@
  */
 import { MachineInstance, Prng, type Sink, type Stepper } from '@cluster/core';
 import { decodeStorages } from '../storages-codec.ts';
+import { sharingNames } from './epochs.ts';
 import type { identityMachine, StorageEvidence } from './identity.machine.ts';
 import type { RaftEffect, RaftOut } from './inputs-and-effects.ts';
 import { type Label, noMember, unknownStorage } from './label.ts';
@@ -308,7 +309,10 @@ export class StorageIdentity {
     for (const { kind, index, command } of entries) {
       const storages = kind === 'noop' && command.length > 0 ? decodeStorages(command) : null;
       if (storages === null) continue;
-      this.#placed = [...this.#placed, { index, storages }];
+      this.#placed = [
+        ...this.#placed,
+        { index, storages: sharingNames(storages, this.storages?.annotations) },
+      ];
       this.#membership.begin(storages.voters);
       this.#checkOwnStartId();
     }

@@ -9,7 +9,7 @@
 import { MachineTable, Prng, type Sink } from '@cluster/core';
 import { encodeStorages } from '../storages-codec.ts';
 import { isJoint, membersOf } from './configuration.ts';
-import { epochsIn, withEpoch } from './epochs.ts';
+import { epochsIn, epochsMin, withEpoch, withoutOldEpochs } from './epochs.ts';
 import { hasVote } from './membership.ts';
 import type { RaftEffect } from './inputs-and-effects.ts';
 import { drawLogFrom } from './origin.ts';
@@ -102,6 +102,7 @@ export class StorageRegistration {
       this.#mayHaveUpdates = identity.isOn;
       this.#updateReadmissions(nowMs, out);
     }
+    if (this.#wallOffsetMs !== undefined && !holdsProposals) this.#pruneEpochs(nowMs, out);
     if (!this.#mayHaveUpdates || holdsProposals) return;
     this.#mayHaveUpdates = false;
     if (identity.storages === null && !this.#allSupportLabels()) return;
@@ -114,6 +115,16 @@ export class StorageRegistration {
     const { holdsProposals, identity, isLeader } = this.#shared;
     if (isLeader && !holdsProposals && identity.log !== 0)
       this.#append(this.#storagesEntry(nowMs, true, annotations), out);
+  }
+
+  /** A member that has not responded to this leader may be down. It can follow again only while the log has its last epoch. */
+  #pruneEpochs(nowMs: number, out: Out): void {
+    const { commitIndex, identity, peers } = this.#shared;
+    const annotations = identity.storages?.annotations;
+    if (annotations === undefined || epochsIn(annotations).length <= epochsMin) return;
+    const sharedIndex = Math.min(commitIndex, ...peers.map((id) => this.#replication.matchOf(id)));
+    const pruned = withoutOldEpochs(annotations, sharedIndex);
+    if (pruned !== annotations) this.annotate(pruned, nowMs, out);
   }
 
   #append(command: Uint8Array, out: Out): void {
@@ -174,7 +185,8 @@ export class StorageRegistration {
     if (this.#wallOffsetMs === undefined || epochsIn(annotations).at(-1)?.term === term) return annotations;
     const wallMs = Math.max(0, Math.floor(this.#wallOffsetMs + nowMs));
     const id = drawLog(Prng.fromSeed(this.#seed, `epoch ${config.nodeId} ${term} ${wallMs}`));
-    return withEpoch(annotations, { index: log.lastIndex + 1, term, id, commitIndex, wallMs });
+    const epoch = { index: log.lastIndex + 1, term, id, commitIndex, wallMs };
+    return withEpoch(annotations, epoch, config.commandBytesMax);
   }
 
   #drawLogId(nowMs: number): number {

@@ -49,6 +49,8 @@ const timedInGroup = ofGroup.extend({ timeoutMs: z.number().min(0) });
 const binary = { request: raw, response: raw };
 /** For a report with an item per Raft group. It has room for 256 shards with 31 voters each, whatever their names. */
 const perGroupBytesMax = 4 * kibi * kibi;
+/** Enough for the 900 epochs that a Raft log can hold. */
+const historyBytesMax = 128 * kibi;
 const outcome = json('response to a membership change', schemas.outcomeSchema, 32 * kibi);
 /** `rest` names the next part of a response, and is null in the last. */
 const responsePart = withPayload(json('response part', z.object({ rest: index.nullable() })));
@@ -596,8 +598,15 @@ export const controlMessages = {
   replicaHistory: since('0.9', {
     id: extended(95),
     from: nodes,
-    request: json('replica history', historyRequestSchema, 64 * kibi),
-    response: json('replica history', replicaHistorySchema.nullable(), 64 * kibi),
+    request: json('replica history', historyRequestSchema, historyBytesMax),
+    response: json('replica history', replicaHistorySchema.nullable(), historyBytesMax),
+  }),
+  /** The same with all epochs, for a history that 0.9 would reject as too large. */
+  longReplicaHistory: since('0.10', {
+    id: extended(215),
+    from: nodes,
+    request: json('replica history', historyRequestSchema, historyBytesMax),
+    response: json('replica history', replicaHistorySchema.nullable(), historyBytesMax),
   }),
   /** Asks the main leader to record a shard's last finished move. */
   recordFloor: since('0.9', {

@@ -14,7 +14,7 @@ export interface Body<T> {
 }
 
 /** The releases whose nodes can share a cluster. */
-export type Release = '0.1' | '0.2' | '0.3' | '0.4' | '0.5' | '0.6' | '0.7' | '0.8' | '0.9';
+export type Release = '0.1' | '0.2' | '0.3' | '0.4' | '0.5' | '0.6' | '0.7' | '0.8' | '0.9' | '0.10';
 
 /** A request between managers, and its response. */
 export interface ControlMessage<Request, Response, Since extends Release = Release> {

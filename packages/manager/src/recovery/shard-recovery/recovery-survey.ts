@@ -13,6 +13,7 @@ import { numberedShard } from '../../replication/catalogue/catalogue.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import { groupLabel, groupName } from '../../replication/fault-tolerance.ts';
 import { relationOf } from '../../replication/lineage/descent.ts';
+import { exchangeHistories } from '../../replication/lineage/history-exchange.ts';
 import type { CompleteLog } from '../../replication/ports.ts';
 import type { VoterReports } from '../../replication/voter-reports.ts';
 import { checkNothingHeld, planSkip, sourcesFor } from './entry-skip.ts';
@@ -237,13 +238,7 @@ async function forksAmong(
   const call = { timeoutMs: historyMs, signal };
   const replies = await Promise.all(
     nodes.map(async (id) => {
-      const reply = await tryControl(
-        messenger,
-        id,
-        controlMessages.replicaHistory,
-        { group, history: null },
-        call,
-      );
+      const reply = await exchangeHistories(messenger, id, { group, history: null }, call);
       throwIfAborted(signal);
       if (reply.type === 'failed')
         throw refusal(

@@ -18,8 +18,8 @@ interface Divergence {
 
 /** Null if the last common epoch may have been pruned. */
 function divergenceOf(own: Lineage, other: Lineage): Divergence | null {
-  const ids = other.epochs.map(({ id }) => id);
-  const common = own.epochs.findLast(({ id }) => ids.includes(id));
+  const ids = new Set(other.epochs.map(({ id }) => id));
+  const common = own.epochs.findLast(({ id }) => ids.has(id));
   if (common === undefined && (own.isPruned || other.isPruned)) return null;
   const later = ({ epochs }: Lineage): readonly Epoch[] =>
     epochs.slice(epochs.findIndex(({ id }) => id === common?.id) + 1);

@@ -1,6 +1,6 @@
 /**
  * When a host checks the history of its replica of one placed shard, and what follows from a check: it reports a superseded replica,
- * retries failed history requests, and records the floor.
+ * retries failed history requests, compares histories while there is no leader, and records the floor.
  *
  * Safety does not wait for a check: `ReplicaLineage.isSuperseded` compares the histories on each call. The region `history` only tracks
  * what was last reported.
@@ -11,6 +11,8 @@ import type { Floor } from '../../network/messaging/lineage-schemas.ts';
 
 export interface Findings {
   readonly isSuperseded: boolean;
+  /** The replica has entries, and no leader. */
+  readonly isLeaderless: boolean;
   /** The main log lacks a finished move, or has the floor of a fork. */
   readonly isFloorDue: boolean;
   /** The floor that is due, once its configuration is committed. */
@@ -34,6 +36,8 @@ interface LineageContext {
 }
 
 const recheckMs = { first: 100, last: 5000 };
+/** Longer than an ordinary election, after which the leader and its followers compare their histories anyway. */
+const electionMs = 5000;
 
 /** Checks a host's replica of a placed shard against the floor and the histories of other replicas. */
 export const lineageMachine = setup({
@@ -41,15 +45,18 @@ export const lineageMachine = setup({
   guards: {
     isSuperseded: ({ event }) => event.type === 'CHECKED' && event.isSuperseded,
     isUnsettled: ({ event }) => event.type === 'CHECKED' && (event.isSuperseded || event.isFloorDue),
+    isLeaderless: ({ event }) => event.type === 'CHECKED' && event.isLeaderless,
+    hasLeader: ({ event }) => event.type === 'CHECKED' && !event.isLeaderless,
     floorIsCommitted: ({ event }) => event.type === 'CHECKED' && event.floor !== null,
   },
-  delays: { recheck: ({ context }) => context.delayMs },
+  delays: { recheck: ({ context }) => context.delayMs, election: electionMs },
   actions: {
     resetDelay: assign({ delayMs: recheckMs.first }),
     doubleDelay: assign({ delayMs: ({ context }) => Math.min(2 * context.delayMs, recheckMs.last) }),
     checkReplica: effect(),
     reportChange: effect(),
     retryRequests: effect(),
+    compareWithVoters: effect(),
     recordFloor: effect<{ readonly floor: Floor | null }>(),
   },
 }).createMachine({
@@ -134,6 +141,28 @@ export const lineageMachine = setup({
           description:
             'The replica cannot follow its leader, and has to be set aside. Closing it does not change that.',
           on: { STRANDED: { actions: 'reportChange' }, OPENED: 'eligible', ENDED: 'eligible' },
+        },
+      },
+    },
+    leader: {
+      description:
+        'A fork can have the same configuration as its shard. If storage identities prevent every election, no leader reveals it either.',
+      initial: 'known',
+      on: { CLOSED: '.known' },
+      states: {
+        known: {
+          description: 'The replica had a leader at the last check, or has nothing to compare.',
+          on: { CHECKED: { guard: 'isLeaderless', target: 'awaited' } },
+        },
+        awaited: {
+          description: 'An election may be in progress.',
+          after: { election: 'overdue' },
+          on: { CHECKED: { guard: 'hasLeader', target: 'known' } },
+        },
+        overdue: {
+          description: 'The replica is compared with each voter, and with each host that starts later.',
+          entry: 'compareWithVoters',
+          on: { CHECKED: { guard: 'hasLeader', target: 'known' } },
         },
       },
     },

@@ -8,13 +8,13 @@
  * `lineage.machine.ts` decides when to check that, and what to do about it.
  */
 import { assert, type Clock, Driver, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
-import { controlMessages } from '../../network/messaging/control-messages.ts';
 import type { Floor, FloorRequest, ReplicaHistory } from '../../network/messaging/lineage-schemas.ts';
-import { type Reply, tryControl } from '../../network/messaging/peer-support.ts';
+import type { Reply } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { CompleteLog } from '../ports.ts';
 import type { Lineage } from '../raft-adapter.ts';
 import { descendsFrom, isOutdated, isUnknown, reachesFloor, relationOf, shareEpoch } from './descent.ts';
+import { exchangeHistories } from './history-exchange.ts';
 import { type Findings, type LineageEvent, lineageMachine } from './lineage.machine.ts';
 
 export interface ReplicaLineageOptions {
@@ -136,13 +136,14 @@ export class ReplicaLineage {
     this.check();
   }
 
-  /** Asks a node for its history once for each configuration that it reports, unless this replica has the same. */
+  /** Asks a node for its history once for each configuration that it reports, unless this replica has the same and a leader. */
   noteReport(nodeId: string, { boot, index, voters }: ReportedMembers): void {
     const report = `${boot} ${index} ${voters.join()}`;
     if (this.#running === null || this.#asked.get(nodeId) === report) return;
     this.#asked.set(nodeId, report);
     const own = this.#running.log.status();
-    if (own.lastIndex > 0 && (own.membersIndex !== index || own.voters.join() !== voters.join()))
+    const isSame = own.membersIndex === index && own.voters.join() === voters.join();
+    if (own.lastIndex > 0 && (!isSame || this.#isIn('leader.overdue')))
       this.#poll(nodeId).catch(this.#options.onBug);
   }
 
@@ -240,6 +241,10 @@ export class ReplicaLineage {
       case 'retryRequests':
         for (const nodeId of this.#due) this.#poll(nodeId).catch(onBug);
         return;
+      case 'compareWithVoters':
+        for (const voter of this.#running?.log.status().voters ?? [])
+          if (voter !== this.#options.nodeId) this.#poll(voter).catch(onBug);
+        return;
       case 'recordFloor':
         assert(effect.floor !== null, 'only a committed floor is recorded');
         recordFloor({ group, floor: effect.floor, previous: recorded() })
@@ -250,7 +255,9 @@ export class ReplicaLineage {
 
   #findings(): Findings {
     const { isSuperseded } = this;
-    return { isSuperseded, ...(isSuperseded ? noFloorDue : this.#dueFloor()) };
+    const { lastIndex = 0, leaderId } = this.#running?.log.status() ?? {};
+    const isLeaderless = lastIndex > 0 && leaderId === null;
+    return { isSuperseded, isLeaderless, ...(isSuperseded ? noFloorDue : this.#dueFloor()) };
   }
 
   async #poll(nodeId: string): Promise<void> {
@@ -265,7 +272,7 @@ export class ReplicaLineage {
   async #exchange(nodeId: string): Promise<Reply<ReplicaHistory | null>> {
     const { group, messenger } = this.#options;
     const request = { group, history: this.history };
-    const reply = await tryControl(messenger, nodeId, controlMessages.replicaHistory, request, call);
+    const reply = await exchangeHistories(messenger, nodeId, request, call);
     if (reply.type === 'response') this.witness(nodeId, reply.value);
     return reply;
   }
@@ -297,7 +304,7 @@ export class ReplicaLineage {
   }
 
   /** The leader records each finished move, and any replica replaces the floor of a fork. */
-  #dueFloor(): Omit<Findings, 'isSuperseded'> {
+  #dueFloor(): Pick<Findings, 'floor' | 'isFloorDue'> {
     const [own, status] = [this.history, this.#running?.log.status()];
     if (own === null || own.log === null || status === undefined) return noFloorDue;
     const { commitIndex, epochs } = own.lineage;

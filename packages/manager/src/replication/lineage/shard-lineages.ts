@@ -12,6 +12,7 @@ import { numberedShard } from '../catalogue/catalogue.ts';
 import type { CatalogueComponent } from '../catalogue/ports.ts';
 import { shardGroupOf } from '../fault-tolerance.ts';
 import type { CompleteLog } from '../ports.ts';
+import { serveHistories } from './history-exchange.ts';
 import { LeaderGate } from './leader-gate.ts';
 import { ReplicaLineage } from './replica-lineage.ts';
 
@@ -50,7 +51,7 @@ export class ShardLineages {
     this.#options = options;
     const { catalogue, clock, messenger } = options;
     this.wallClock = options.wallClock;
-    handleControl(messenger, controlMessages.replicaHistory, ({ group, history }, { from }) => {
+    serveHistories(messenger, ({ group, history }, from) => {
       const lineage = this.#lineages.get(group);
       lineage?.witness(from, history);
       return lineage?.history ?? null;

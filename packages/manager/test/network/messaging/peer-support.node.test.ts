@@ -49,7 +49,8 @@ const lastIds = {
   '0.6': extended(19),
   '0.7': extended(35),
   '0.8': extended(86),
-  '0.9': Infinity,
+  '0.9': extended(187),
+  '0.10': Infinity,
 };
 
 it('each message declares the first release that has its ID', () => {

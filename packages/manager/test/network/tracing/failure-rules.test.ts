@@ -52,7 +52,8 @@ const routine: Readonly<Record<string, string>> = {
   // REFUSED: the sender's next message is verified again, as after any lost response.
   'manager.leaderGate': 'CONTACTED, PROVED, REFUSED, after retry',
   // STRANDED: `manager.deletion` sets the replica aside.
-  'manager.lineage': 'OPENED, CLOSED, ENDED, CHANGED, after recheck, CHECKED, STRANDED, FLOOR_SENT',
+  'manager.lineage':
+    'OPENED, CLOSED, ENDED, CHANGED, after recheck, CHECKED, STRANDED, after election, FLOOR_SENT',
   // REFUSED: the step is retried.
   'manager.move': 'SETTLED, STEP_DUE, OPENED, COMMITTED, VOTERS_RESPONDED, TRANSFERRED, REFUSED',
   'manager.planner':

@@ -9,9 +9,13 @@ import { PlacedCluster } from '../../placed-cluster.ts';
 afterEach(() => void vi.restoreAllMocks());
 
 /** One shard on the first three nodes, of which n1 and n2 have copies of their disks. */
-async function setUp(nodes: number, mainVoters: number) {
-  const config = { voters: { expect: mainVoters }, raft: { snapshotEntries: 20, logTailEntries: 2 } };
+async function setUp(nodes: number, mainVoters: number, raft: { readonly commandBytesMax?: number } = {}) {
+  const config = {
+    voters: { expect: mainVoters },
+    raft: { snapshotEntries: 20, logTailEntries: 2, ...raft },
+  };
   const opened = vi.spyOn(ShardTargets.prototype, 'add');
+  const attached = vi.spyOn(ShardLineages.prototype, 'attach');
   const cluster = await PlacedCluster.started(nodes, { count: 1, replicas: 3 }, config);
   const { world } = cluster;
   expect(await cluster.queryShard('n1', 3, 'ADD a 5')).toBe(5);
@@ -69,7 +73,11 @@ async function setUp(nodes: number, mainVoters: number) {
     const plan = await world.settle(cluster.at(node).planShardRecovery(3, options));
     await world.settle(cluster.at(node).recoverShard(plan, options));
   };
-  return { cluster, world, crash, elect, forksAt, moveTo, recover, revert, start };
+  /** Of the replicas that were opened last. */
+  const epochCounts = (): number[] => [
+    ...new Set(attached.mock.calls.slice(-2).map(([, , history]) => history().lineage.epochs.length)),
+  ];
+  return { cluster, world, crash, elect, epochCounts, forksAt, moveTo, recover, revert, start };
 }
 
 it('former hosts learn from the main log that their shard has moved, and do not serve it', async () => {
@@ -180,11 +188,28 @@ it.each([
   expect(await cluster.queryShard('n1', 3, 'GET a')).toBe(forks ? 505 : 15);
 });
 
-it('a replica that has missed too many elections is set aside and refilled, until the operator deletes it', async () => {
-  const { cluster, world, elect, forksAt, start } = await setUp(3, 3);
+it.each([70, 520])('a host that has missed %i elections restores the quorum', async (elections) => {
+  const { cluster, world, crash, elect, epochCounts, forksAt, start } = await setUp(3, 3);
   await cluster.leave('n3');
   await cluster.queryShard('n1', 3, 'ADD a 10');
-  await elect(70, 'n1', 'n2');
+  await elect(elections, 'n1', 'n2');
+  crash('n2');
+  await start('n3');
+  expect(await cluster.queryShard('n3', 3, 'ADD a 1')).toBe(16);
+  await start('n2');
+  await world.pass(3000);
+  expect([await forksAt('n3'), await forksAt('n2')]).toEqual([undefined, undefined]);
+  expect(epochCounts()).toEqual([64]);
+});
+
+/** A log then keeps at most 80 epochs. */
+const fewEpochs = { commandBytesMax: 80 * 128 };
+
+it('a replica that has missed too many elections is set aside and refilled, until the operator deletes it', async () => {
+  const { cluster, world, elect, forksAt, start } = await setUp(3, 3, fewEpochs);
+  await cluster.leave('n3');
+  await cluster.queryShard('n1', 3, 'ADD a 10');
+  await elect(90, 'n1', 'n2');
   await start('n3');
   await cluster.until('n3 is refilled', () => cluster.databaseOf('n3', 3).values.get('a') === 15);
   expect(await forksAt('n3')).toContain('set aside in set-aside/shard-3.1');
@@ -192,6 +217,51 @@ it('a replica that has missed too many elections is set aside and refilled, unti
   cluster.removeDirectory('n3', 'set-aside/shard-3.1');
   await world.pass(31_000);
   expect(await forksAt('n3')).toBeUndefined();
+});
+
+it('if the quorum needed that replica, its host names the recovery, which loses nothing', async () => {
+  const { cluster, world, crash, elect, forksAt, recover, start } = await setUp(3, 3, fewEpochs);
+  await cluster.leave('n3');
+  await elect(90, 'n1', 'n2');
+  await cluster.queryShard('n1', 3, 'ADD a 10');
+  crash('n2');
+  await start('n3');
+  await world.pass(20_000);
+  expect(await forksAt('n3')).toContain('run `cluster recover --shard 3`');
+  await recover('n3');
+  expect(await cluster.queryShard('n3', 3, 'GET a')).toBe(15);
+});
+
+it('a fork that has the configuration of its shard is set aside, although neither can elect a leader', async () => {
+  const { cluster, world, forksAt, recover, start } = await setUp(3, 3);
+  const nodes = ['n1', 'n2', 'n3'];
+  // n3 learns of starts that the copies lack, and so rejects the votes of n1 and n2.
+  for (const node of nodes) {
+    await start(node);
+    await world.pass(3000);
+  }
+  expect(await cluster.queryShard('n3', 3, 'ADD a 10')).toBe(15);
+  await world.pass(1000);
+  for (const node of nodes) world.crash(node);
+  for (const node of ['n1', 'n2']) {
+    const { backup, names } = world.diskOf(node);
+    for (const path of ['shards', 'shard-3']) cluster.removeDirectory(node, path);
+    const putBack = (path: string): void => {
+      names.force(path, backup?.names.get(path) ?? null);
+      for (const child of backup?.names.list(path) ?? []) putBack(`${path}/${child}`);
+    };
+    for (const path of ['shards', 'shard-3']) putBack(path);
+  }
+  await start('n1', 'n2');
+  expect(await cluster.queryShard('n1', 3, 'ADD a 100')).toBe(105);
+  await world.pass(1000);
+  for (const node of nodes) world.crash(node);
+  await start(...nodes);
+  await world.pass(15_000);
+  for (const node of ['n1', 'n2']) expect(await forksAt(node)).toContain('is set aside');
+  expect(await forksAt('n3')).toBeUndefined();
+  await recover('n1', { from: 'n3' });
+  expect(await cluster.queryShard('n1', 3, 'GET a')).toBe(15);
 });
 
 it.each([

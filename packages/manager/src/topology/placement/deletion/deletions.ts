@@ -75,7 +75,7 @@ export class Deletions {
       ),
       ...kept.map(
         ({ directory, group }) =>
-          `a replica of ${numberedShard(group).name} is set aside in ${directory}, because it may have committed writes that the shard lacks: save what you need, and delete that directory`,
+          `a replica of ${numberedShard(group).name} is set aside in ${directory}, because it may have committed writes that the shard lacks: save what you need, and delete that directory once the shard has a quorum (if its hosts cannot form one, run \`cluster recover --shard ${group}\`)`,
       ),
     ];
   }

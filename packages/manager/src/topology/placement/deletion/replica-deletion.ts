@@ -200,6 +200,7 @@ export class ReplicaDeletion {
         group,
         directory,
         reason: setAsideReasons[reason],
+        advice: `a leader refills the replica; if the shard has no quorum, start its other hosts, or run \`cluster recover --shard ${group}\``,
       });
       return { type: 'DELETED' };
     });
