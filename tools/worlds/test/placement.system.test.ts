@@ -49,3 +49,11 @@ test('a host whose shards outgrow its disk is relieved, and the moves settle', a
   expect(world.broke).toBeNull();
   expect(world.counters.get('replica.filesRemoved')).toBeGreaterThan(0);
 });
+
+test('a host that has missed 200 elections restores the quorum, unless its epochs were pruned', async () => {
+  const mutant = placementMutants['neededEpochsPruned'] as PlacementMutant;
+  const plan = { ...drawPlan(2), ...mutant.plan };
+  expect((await runPlacement(2, false, plan)).world.broke).toBeNull();
+  const { world } = await (await buildPlacement(mutant)).runPlacement(2, false, plan);
+  expect(mutant.breaks).toContain(world.broke?.invariant);
+});

@@ -11,6 +11,8 @@ export const invariants = {
   descentProven: 'a replica is deleted only if another one has all its writes',
   forksReal: 'unless a former quorum was reverted, no replica is reported or set aside as a fork',
   intactMajorityKept: 'a shard whose majority was not reverted serves its writes, or fails and keeps them',
+  epochsContiguous:
+    'a replica keeps a contiguous suffix of its epochs: 64, and more only while a member needs them',
   lastCopyKept: 'a rollout that waits for readiness stops before it wipes the last replica',
   leavePermitted: 'a leave is permitted in time if a host is free to take over',
   allKept: "with 'all', no replica is deleted",
@@ -39,6 +41,8 @@ export const invariants = {
   relieved: 'a nearly full host gives replicas away',
   quiesces: 'after the faults, every idle shard quiesces',
   serves: 'after the faults, every node is ready and serves every shard',
+  wayOut:
+    'once a majority of intact hosts runs, and the operator has done what the messages say, every shard serves again',
   noFailure: 'no node fails by itself',
   noStorm: common.noStorm,
 } as const;

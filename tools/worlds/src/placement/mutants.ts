@@ -215,6 +215,18 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     breaks: [invariants.quiesces],
     plan: during('grow', { nodes: 3, heartbeatMs: 400 }),
   },
+  neededEpochsPruned: {
+    name: 'descent: a log keeps only 64 epochs although a voter is down, as in 0.9',
+    patches: patch('core/epochs.ts', 'Math.min(annotationsMax, ', 'Math.min(epochsMin, '),
+    breaks: [invariants.wayOut],
+    plan: during('missElections', { nodes: 3, replaceAfterMs: 300_000 }),
+  },
+  epochsWithGap: {
+    name: 'descent: a log keeps an old epoch, and prunes those after it',
+    patches: patch('core/epochs.ts', '.slice(0, -count)', '.slice(1, 1 - count)'),
+    breaks: [invariants.epochsContiguous],
+    plan: during('missElections', { nodes: 3, replaceAfterMs: 300_000 }),
+  },
   descentAssumed: {
     name: 'descent: a replica trusts any history with its log ID and a higher index',
     patches: [

@@ -60,6 +60,8 @@ export class Observer {
   forbidsDeletion: string | null = null;
   /** `reverted`: former hosts may have forked a shard. `forked`: so may the main group, and no index or configuration proves anything. */
   history: 'single' | 'reverted' | 'forked' = 'single';
+  /** While it is set, a replica may be set aside, and the scenario judges the consequences. */
+  allowsSetAside = false;
   readonly #fleet: Fleet;
   readonly #current = new Map<number, Generation>();
   /** As `group/log ID`. */
@@ -123,9 +125,14 @@ export class Observer {
 
   /** The status of each running replica. */
   running(group: number): RaftStatus[] {
+    return this.rafts(group).map((raft) => raft.status());
+  }
+
+  /** The running replicas. */
+  rafts(group: number): Raft[] {
     return [...this.#replicasOf(group).values()]
       .filter(({ isOpen, process }) => isOpen && process?.isAlive === true)
-      .map(({ raft }) => raft.status());
+      .map(({ raft }) => raft);
   }
 
   /** The voters of a group whose replicas send or expect heartbeats. */
@@ -172,7 +179,11 @@ export class Observer {
     // A move may have removed it just before the operator began. The rules of a move then apply, until the new log exists.
     const isMoved = !isSetAside && status.log !== null && !membersOf(configuration).includes(node);
     if (lastCopy !== undefined) fail(invariants.descentProven, `no other replica has ${lastCopy}`);
-    else if (this.history === 'forked' || (this.history === 'reverted' && isSetAside)) return;
+    else if (
+      this.history === 'forked' ||
+      ((this.history === 'reverted' || this.allowsSetAside) && isSetAside)
+    )
+      return;
     else if ((this.#replaceable.has(group) && !isMoved) || this.isSuperseded(node, group)) {
       if (status.log !== null && !isSetAside)
         fail(invariants.generationKept, `it has no copy of the log ${status.log}`);

@@ -3,6 +3,7 @@ import { Prng } from '@cluster/core';
 import { drawPriorities, pick } from '../cluster/mix.ts';
 import type { badEntries } from './bad-entries.ts';
 import type { disasters } from './disasters.ts';
+import type { elections } from './elections.ts';
 import { drawMix, type Mix } from './mix.ts';
 import type { operations } from './operations.ts';
 import type { orchestrations } from './orchestrator.ts';
@@ -11,6 +12,7 @@ import type { reverts } from './reverts.ts';
 export type ActionName = keyof (typeof operations &
   typeof badEntries &
   typeof disasters &
+  typeof elections &
   typeof orchestrations &
   typeof reverts);
 
@@ -126,6 +128,9 @@ function drawPlanWithoutSizes(seed: number): Plan {
   const bad = Prng.fromSeed(seed, 'bad entry');
   if (mix.replicas !== 'all' && bad.chance(0.08))
     return { ...plan, rounds: [{ actions: ['skipEntry'], faults: pick(bad, ['none', 'steps'] as const) }] };
+  const away = Prng.fromSeed(seed, 'elections');
+  if (away.chance(0.03))
+    return { ...plan, ...planOf('missElections', { nodes: pick(away, [3, 4]), ...slowRepair }) };
   if (prng.chance(0.2)) return { ...plan, ...planOf(pick(prng, Object.keys(stagings) as ActionName[])) };
   if (!prng.chance(0.15)) return plan;
   const last: Round = prng.chance(0.35)

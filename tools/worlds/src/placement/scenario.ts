@@ -3,6 +3,7 @@ import { runNemesis } from '../cluster/nemesis.ts';
 import { badEntries } from './bad-entries.ts';
 import { finish, settle } from './convergence.ts';
 import { disasters } from './disasters.ts';
+import { elections } from './elections.ts';
 import { StepFaults } from './faults.ts';
 import type { Fleet } from './fleet.ts';
 import { invariants } from './invariants.ts';
@@ -13,7 +14,7 @@ import type { Faults, Plan } from './plan.ts';
 import { reverts } from './reverts.ts';
 import { Workload } from './workload.ts';
 
-const actions = { ...operations, ...badEntries, ...disasters, ...orchestrations, ...reverts };
+const actions = { ...operations, ...badEntries, ...disasters, ...elections, ...orchestrations, ...reverts };
 
 /** Many times what the longest seed needs. */
 const eventsMax = 600_000;
