@@ -152,6 +152,14 @@ export const raftConfigSchema = z
         advice:
           'The maximum size of a batch for the state machine. A single larger command is still applied.',
       }),
+      applyBacklogBytesMax: z
+        .int()
+        .min(0)
+        .optional()
+        .describe(
+          'The memory for committed entries that wait for the state machine. A larger backlog is evicted, and read from the disk when it is applied. Default: 8 MiB.',
+        )
+        .meta({ unit: 'bytes', advice: 'With `wal.cacheBytes`, that limit applies instead.' }),
       snapshotEntries: z.int().min(1).max(100_000_000).default(50_000).meta({
         unit: 'entries',
         advice:

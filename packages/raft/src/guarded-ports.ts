@@ -52,20 +52,23 @@ function call<T>(
   }
 }
 
-/** @param readsBack whether the storage's `read` is used. */
-export const guardedLog = (storage: LogStorage, readsBack = false): LogStorage => ({
+/** @param acceptsOutline whether applied commands may be missing from memory. If not, the storage is asked for the whole log. */
+export const guardedLog = (storage: LogStorage, acceptsOutline = false): LogStorage => ({
   recover: (groupId, done, ...options) =>
-    call((next) => storage.recover(groupId, next, ...options), done, logFailed),
+    call((next) => storage.recover(groupId, next, ...(acceptsOutline ? options : [])), done, logFailed),
   write: (groupId, write, done) => call((next) => storage.write(groupId, write, next), done, logFailed),
   ...(storage.repair && {
     repair: (groupId, mayDiscard, done, ...options) =>
-      call((next) => storage.repair?.(groupId, mayDiscard, next, ...options), done, logFailed),
+      call(
+        (next) => storage.repair?.(groupId, mayDiscard, next, ...(acceptsOutline ? options : [])),
+        done,
+        logFailed,
+      ),
   }),
-  ...(readsBack &&
-    storage.read && {
-      read: (groupId, from, to, done) =>
-        call((next) => storage.read?.(groupId, from, to, next), done, logFailed),
-    }),
+  ...(typeof storage.read === 'function' && {
+    read: (groupId, from, to, done) =>
+      call((next) => storage.read?.(groupId, from, to, next), done, logFailed),
+  }),
 });
 
 const failed = (cause: unknown): ClusterError => storageFailed('The snapshot storage failed', cause);

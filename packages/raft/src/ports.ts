@@ -172,7 +172,8 @@ export interface LogStorage {
   /**
    * Returns the durable entries from `from` to `to`, both included. It must fail rather than return other bytes than were written.
    * Reads may overlap with each other and with writes. If a write removes any of the entries meanwhile, the result is ignored.
-   * Any other error stops the replica. Without this method, or without the port `logCache`, the whole log stays in memory.
+   * Any other error stops the replica. Without this method, the whole log stays in memory. Without the port `logCache`, only
+   * a backlog of committed entries that are not applied yet is evicted.
    */
   read?(groupId: number, from: number, to: number, done: Done<readonly Entry[]>): void;
 }

@@ -902,7 +902,9 @@ export class RaftReplica {
     // If this input arrived while another was being handled, the driver has only queued it.
     if (--this.#dispatching > 0) return;
     this.#meter.update(this.core, this.#calls.size);
-    this.#cacheShare?.update(this.core.evictableBytes);
+    if (this.#cacheShare !== undefined) this.#cacheShare.update(this.core.evictableBytes);
+    else if (this.#storage.read && input.type !== 'EVICT' && this.core.hasLargeBacklog)
+      this.#dispatch({ type: 'EVICT', keepsApplied: true });
     if (this.core.appliedIndex > appliedIndex) this.#progressListeners.runAll();
   }
 

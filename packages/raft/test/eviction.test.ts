@@ -11,7 +11,7 @@ import {
   type TestNode,
 } from './support/group.ts';
 import { Ledger } from './support/ledger.ts';
-import { openIndexedWal } from './support/wal.ts';
+import { openIndexedWal, openWal } from './support/wal.ts';
 
 type Read = NonNullable<LogStorage['read']>;
 const three = ['a', 'b', 'c'];
@@ -220,6 +220,74 @@ describe('a replica with a log cache', () => {
     const makeCore = (): RaftCore => new RaftCore(leader.replica.core.config, three.indexOf(leader.name) + 1);
     for (const at of mine.flatMap(({ kind }, place) => (kind === 'checkpoint' ? place : [])))
       expect(replay(mine.slice(at), leader.name, 'raft:0', makeCore).divergence).toBeNull();
+  });
+});
+
+describe('a replica without a log cache', () => {
+  /** The state machine of one follower stalls during 60 writes. */
+  function stalled(options: GroupOptions = {}) {
+    const config = { appendBytesMax: 1024, applyBytesMax: 1024, applyBacklogBytesMax: 1000 };
+    const group = new TestGroup(three, { storage: () => openWal(memoryDisk()), config, ...options });
+    const leader = group.electLeader();
+    const [slow, other] = group.followers as [TestNode, TestNode];
+    const write = (count: number): void => {
+      for (let left = count; left > 0; left--)
+        proposeAndWait(group, leader.name, `${leader.ledger.lines.length}`.padEnd(100));
+    };
+    write(5);
+    group.clock.advance(100);
+    slow.ledger.isSlow = true;
+    group.network.cut(other.name);
+    write(60);
+    group.clock.advance(100);
+    const { log } = slow.replica.core;
+    const inMemory = (): number[] =>
+      Array.from({ length: log.lastIndex }, (_, at) => log.entryAt(at + 1)?.index ?? []).flat();
+    const resume = (): void => {
+      slow.ledger.isSlow = false;
+      slow.ledger.release();
+      group.clock.advance(100);
+    };
+    return { group, leader, slow, other, log, inMemory, resume };
+  }
+
+  it('evicts only its backlog, and has every entry in memory once it is applied', () => {
+    const { leader, slow, log, inMemory, resume } = stalled();
+    const { appliedIndex } = slow.replica.core;
+    expect(inMemory()[appliedIndex - 1]).toBe(appliedIndex);
+    expect(inMemory().length - appliedIndex).toBeLessThan(12);
+    resume();
+    expect(slow.ledger.lines).toEqual(leader.ledger.lines);
+    expect(inMemory()).toHaveLength(log.lastIndex);
+  });
+
+  it('is elected without loading its backlog, and sends it to a lagging follower', () => {
+    const { group, leader, slow, other, inMemory } = stalled();
+    group.crash(leader.name);
+    group.network.mend(other.name);
+    group.clock.advance(10_000);
+    expect(slow.replica.core.role).toBe('leader');
+    expect(other.ledger.lines).toEqual(leader.ledger.lines);
+    expect(inMemory().length).toBeLessThan(25);
+  });
+
+  it('keeps its backlog in memory if its storage cannot read', () => {
+    const { leader, slow, log, inMemory, resume } = stalled({ storage: () => new MemoryLogStorage() });
+    expect(inMemory()).toHaveLength(log.lastIndex);
+    resume();
+    expect(slow.ledger.lines).toEqual(leader.ledger.lines);
+  });
+
+  it('replays from every checkpoint of its trace', () => {
+    const records: TraceRecord[] = [];
+    const sink = { record: (record: TraceRecord) => void records.push(record) };
+    const { slow, resume } = stalled({ tracer: new Tracer({ sink, checkpointEvery: 16 }) });
+    resume();
+    const mine = records.filter((record) => record.kind !== 'header' && record.node === slow.name);
+    expect(mine.some((record) => record.kind === 'step' && record.input.type === 'ENTRIES_READ')).toBe(true);
+    const makeCore = (): RaftCore => new RaftCore(slow.replica.core.config, three.indexOf(slow.name) + 1);
+    for (const at of mine.flatMap(({ kind }, place) => (kind === 'checkpoint' ? place : [])))
+      expect(replay(mine.slice(at), slow.name, 'raft:0', makeCore).divergence).toBeNull();
   });
 });
 

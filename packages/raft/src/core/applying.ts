@@ -36,6 +36,8 @@ export interface ApplyingCheckpoint {
 const nothing = new Uint8Array(0);
 // A log normally holds fewer duplicates and refused commands than this. Beyond the limit the oldest one is forgotten.
 const skippedMax = 100_000;
+/** Enough that a burst needs no disk reads. */
+const defaultBacklogBytesMax = 8 * 1024 * 1024;
 const empty = { type: 'empty' } as const;
 
 export class Applying {
@@ -90,12 +92,13 @@ export class Applying {
    * @returns true if the batch has nothing for the state machine. It is complete then, and the caller has to call `complete`.
    */
   begin(out: RaftOut): boolean {
-    const { commitIndex, durability, readBack, config, holdsApplying, corruption } = this.#shared;
-    const limit = Math.min(commitIndex, durability.index);
+    const { readBack, config, holdsApplying, corruption } = this.#shared;
+    const limit = this.#applicableIndex;
     if (this.#batch !== null || holdsApplying || corruption !== null || limit <= this.appliedIndex)
       return false;
     const entries = readBack.slice(applyLoop, this.appliedIndex + 1, limit, config.applyBytesMax, out);
     if (entries === null) return false;
+    this.#shared.log.reload(entries);
     const effect = this.#plan(entries);
     if (effect.entries.length === 0 && effect.sessions.length === 0 && effect.released === undefined)
       return true;
@@ -108,8 +111,8 @@ export class Applying {
    * batch: a follower may receive entries much faster than it applies them.
    */
   get evictableIndex(): number {
-    const { commitIndex, durability, log, config } = this.#shared;
-    const limit = Math.min(commitIndex, durability.index);
+    const { log, config } = this.#shared;
+    const limit = this.#applicableIndex;
     if (limit <= this.appliedIndex) return limit;
     const backlogBytes = log.bytesAfter(this.appliedIndex) - log.bytesAfter(limit);
     return backlogBytes > config.applyBytesMax ? limit : this.appliedIndex;
@@ -121,6 +124,31 @@ export class Applying {
     if (batch !== null && batch.firstIndex > log.evictedIndex && batch.firstIndex <= index)
       this.#batch = { ...batch, entries: log.slice(batch.firstIndex, batch.lastIndex, Infinity) };
     log.evict(index);
+  }
+
+  /** Whether so many committed commands wait in memory that {@link evictBacklog} is due. */
+  get hasLargeBacklog(): boolean {
+    const { log, config } = this.#shared;
+    const [after, limit] = [this.#backlogBase, this.#applicableIndex];
+    return (
+      limit > after &&
+      log.bytesAfter(after) - log.bytesAfter(limit) > (config.applyBacklogBytesMax ?? defaultBacklogBytesMax)
+    );
+  }
+
+  /** Evicts the committed commands after the batch in flight. Applied ones stay in memory. */
+  evictBacklog(): void {
+    if (this.hasLargeBacklog) this.#shared.log.evictBacklog(this.#backlogBase + 1, this.#applicableIndex);
+  }
+
+  /** The last entry that is applied, being applied, evicted, or covered by a snapshot that is being installed. */
+  get #backlogBase(): number {
+    const { log } = this.#shared;
+    return Math.max(this.#batch?.lastIndex ?? this.#appliedIndex, log.backlogIndex, log.evictedIndex);
+  }
+
+  get #applicableIndex(): number {
+    return Math.min(this.#shared.commitIndex, this.#shared.durability.index);
   }
 
   /** The open sessions after the last batch. Only valid while no batch is in flight. */

@@ -115,8 +115,8 @@ export type RaftInput =
   | { readonly type: 'ABANDON'; readonly ref: number }
   /** All `persist` effects up to this sequence are on the disk. */
   | { readonly type: 'PERSISTED'; readonly sequence: number }
-  /** Drop the commands up to `Applying.evictableIndex` from memory. */
-  | { readonly type: 'EVICT' }
+  /** Drop the commands up to `Applying.evictableIndex` from memory, or with `keepsApplied` only those that wait to be applied. */
+  | { readonly type: 'EVICT'; readonly keepsApplied?: true }
   /** The result of `readEntries`. With an `error`, there are no entries. */
   | {
       readonly type: 'ENTRIES_READ';

@@ -2,6 +2,9 @@
  * The log in memory: all entries after its base. The base moves up as snapshots cover more entries. Memory and disk
  * hold the same entries, but the commands of the oldest ones may be evicted: they are then only on the disk.
  * The other applied entries are kept as bytes.
+ *
+ * A log whose applied entries must stay in memory can evict its backlog instead: one range of committed commands that are not applied
+ * yet. The apply loop puts them back as it reads them.
  */
 import { assert } from '@cluster/core';
 import { plainCopyOf } from '../bytes.ts';
@@ -27,6 +30,8 @@ export interface LogView {
 export interface EvictingLogView extends LogView {
   /** The commands up to this index are only in the storage. The base if none is evicted. */
   readonly evictedIndex: number;
+  /** If this entry is evicted, the last one that is evicted with it; otherwise null. */
+  evictedUpTo(index: number): number | null;
   /** The last index of a slice from `from` to at most `to`, of at most `bytesMax`, but of at least one entry. */
   endOfSlice(from: number, to: number, bytesMax: number): number;
   /** Whether the log has an entry with this index, term and size. */
@@ -38,7 +43,19 @@ export interface LogCheckpoint {
   readonly evicted?: EvictedCheckpoint | undefined;
   /** The entries after the evicted ones. */
   readonly entries: readonly Entry[];
+  /** The evicted backlog, with the size of each entry. Its commands are blank in `entries`. */
+  readonly backlog?: { readonly from: number; readonly bytes: readonly number[] } | undefined;
 }
+
+const noBacklog = { from: 0, to: -1 };
+/** Stands for the commands of a term that are not at hand. */
+const blankOf = (term: number): Entry => ({
+  index: 0,
+  term,
+  kind: 'command',
+  session: null,
+  command: new Uint8Array(0),
+});
 
 const fromTheStart: LogBase = { index: 0, term: 0 };
 /** This many applied entries stay objects, because the last ones are read often. */
@@ -58,6 +75,8 @@ export class RaftLog implements EvictingLogView {
   #packed = new PackedEntries();
   // Entries after this index are objects, and have not been offered to `#packed` yet.
   #packedIndex = 0;
+  // The commands in this range are blanks in `#entries`.
+  #backlog: { readonly from: number; readonly to: number } = noBacklog;
   // The last index, and since when it has been that.
   #seen = { index: 0, sinceMs: 0 };
 
@@ -96,7 +115,13 @@ export class RaftLog implements EvictingLogView {
   entryAt(index: number): Entry | undefined {
     if (this.#isEvicted(index)) return this.#evicted.entryAt(index);
     const entry = this.#keptAt(index);
-    return typeof entry === 'number' ? this.#packed.entryAt(entry, index) : entry;
+    if (typeof entry === 'number') return this.#packed.entryAt(entry, index);
+    return this.#isInBacklog(index) && entry?.kind === 'command' ? undefined : entry;
+  }
+
+  evictedUpTo(index: number): number | null {
+    if (index <= this.evictedIndex) return this.evictedIndex;
+    return this.#isInBacklog(index) ? this.#backlog.to : null;
   }
 
   /**
@@ -164,6 +189,37 @@ export class RaftLog implements EvictingLogView {
     this.#packedIndex = Math.max(this.#packedIndex, index);
   }
 
+  /** The last entry of the evicted backlog; -1 if there is none. */
+  get backlogIndex(): number {
+    return this.#backlog.to;
+  }
+
+  /** Drops these commands from memory. They must be durable, committed and not applied, and continue the evicted backlog, if any. */
+  evictBacklog(from: number, to: number): void {
+    const before = this.#backlog;
+    assert(before === noBacklog || from === before.to + 1, 'the evicted backlog has no gap', {
+      from,
+      lastEvicted: before.to,
+    });
+    let blank = blankOf(0);
+    for (let at = this.#at(from); at <= this.#at(to); at++) {
+      const entry = this.#entries[at] as Entry;
+      if (entry.term !== blank.term) blank = blankOf(entry.term);
+      // The command may be a view, which would keep a whole message in memory.
+      this.#entries[at] =
+        entry.kind === 'command' ? blank : { ...entry, command: plainCopyOf(entry.command) };
+    }
+    this.#backlog = { from: before === noBacklog ? from : before.from, to };
+  }
+
+  /** Puts these entries back, if they are the first of the evicted backlog. */
+  reload(entries: readonly Entry[]): void {
+    const { from, to } = this.#backlog;
+    if (entries[0]?.index !== from) return;
+    for (const entry of entries) if (entry.kind === 'command') this.#entries[this.#at(entry.index)] = entry;
+    this.#limitBacklog(from + entries.length, to);
+  }
+
   /** Call it periodically. */
   releaseUnused(nowMs: number): void {
     if (this.#seen.index !== this.lastIndex) this.#seen = { index: this.lastIndex, sinceMs: nowMs };
@@ -180,6 +236,7 @@ export class RaftLog implements EvictingLogView {
     this.#packedIndex = Math.min(this.#packedIndex, index);
     if (index < this.evictedIndex) this.#evicted.truncateAfter(index);
     this.#shortenTo(index - this.evictedIndex);
+    this.#limitBacklog(0, index);
   }
 
   /**
@@ -199,6 +256,7 @@ export class RaftLog implements EvictingLogView {
     this.#evicted.dropUpTo(base.index);
     this.#packed.dropUpTo(base.index);
     this.#packedIndex = Math.max(this.#packedIndex, base.index);
+    this.#limitBacklog(base.index + 1, Infinity);
   }
 
   /** Bytes of the entries after this index. */
@@ -206,10 +264,12 @@ export class RaftLog implements EvictingLogView {
     return this.bytes - this.#bytesUpTo(after);
   }
 
-  /** Entries from `from` to at most `to`, at most `bytesMax` together, but at least one entry. None may be evicted. */
+  /** Entries from `from` to at most `to`, at most `bytesMax` together, but at least one entry. It ends before an evicted one. */
   slice(from: number, to: number, bytesMax: number): readonly Entry[] {
-    assert(!this.#isEvicted(from), 'evicted entries are read from the storage', { from });
-    return this.#between(this.#at(from), this.#at(this.endOfSlice(from, to, bytesMax)) + 1);
+    const isInMemory = !this.#isEvicted(from) && !this.#isInBacklog(from);
+    assert(isInMemory, 'evicted entries are read from the storage', { from });
+    const last = from < this.#backlog.from ? Math.min(to, this.#backlog.from - 1) : to;
+    return this.#between(this.#at(from), this.#at(this.endOfSlice(from, last, bytesMax)) + 1);
   }
 
   endOfSlice(from: number, to: number, bytesMax: number): number {
@@ -238,9 +298,12 @@ export class RaftLog implements EvictingLogView {
     const base = this.#base;
     if (hasCommands) {
       const evicted = this.evictedIndex > base.index && { evicted: this.#evicted.checkpoint() };
-      return { base, ...evicted, entries: this.#between(0, this.#count) };
+      const { from, to } = this.#backlog;
+      const bytes = Array.from({ length: to - from + 1 }, (_, at) => this.#bytesAt(from + at));
+      const backlog = bytes.length > 0 && { backlog: { from, bytes } };
+      return { base, ...evicted, entries: this.#between(0, this.#count), ...backlog };
     }
-    let blank: Entry = { index: 0, term: 0, kind: 'command', session: null, command: new Uint8Array(0) };
+    let blank = blankOf(0);
     const entries = Array.from({ length: this.lastIndex - base.index }, (_, at) => {
       const index = this.firstIndex + at;
       const entry = this.#keptAt(index) ?? this.#evicted.entryAt(index);
@@ -251,16 +314,37 @@ export class RaftLog implements EvictingLogView {
     return { base, entries };
   }
 
-  restore({ base, evicted, entries }: LogCheckpoint): void {
+  restore({ backlog, base, evicted, entries }: LogCheckpoint): void {
     this.#base = base;
     this.#evicted = evicted ? EvictedEntries.restore(base.index, evicted) : new EvictedEntries(base.index);
     this.#count = 0;
     this.#entries = [];
     this.#bytes = [];
     this.#packed = new PackedEntries();
-    this.append(entries);
+    this.#backlog = noBacklog;
+    if (backlog === undefined) this.append(entries);
+    else {
+      const start = this.#at(backlog.from);
+      this.append(entries.slice(0, start));
+      for (const [at, bytes] of backlog.bytes.entries()) {
+        this.#entries[this.#count] = entries[start + at] as Entry;
+        this.#bytes[this.#count] = this.bytes + bytes;
+        this.#count++;
+      }
+      this.#backlog = { from: backlog.from, to: this.lastIndex };
+      this.append(entries.slice(this.#count));
+    }
     // These objects are already in the old generation, and packing them all would delay startup.
     this.#packedIndex = this.lastIndex;
+  }
+
+  #isInBacklog(index: number): boolean {
+    return index <= this.#backlog.to && index >= this.#backlog.from;
+  }
+
+  #limitBacklog(first: number, last: number): void {
+    const [from, to] = [Math.max(first, this.#backlog.from), Math.min(last, this.#backlog.to)];
+    this.#backlog = from <= to ? { from, to } : noBacklog;
   }
 
   #shortenTo(count: number): void {
@@ -284,7 +368,7 @@ export class RaftLog implements EvictingLogView {
     const entries = this.#entries.slice(start, end);
     const first = this.evictedIndex + 1 + start;
     if (first > this.#packedIndex) return entries as Entry[];
-    return entries.map((_, at) => this.entryAt(first + at) as Entry);
+    return entries.map((entry, at) => this.entryAt(first + at) ?? (entry as Entry));
   }
 
   #at(index: number): number {

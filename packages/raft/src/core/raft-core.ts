@@ -106,6 +106,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   get log(): EvictingLogView {
     return this.#parts.shared.log;
   }
+  /** Whether `EVICT` with `keepsApplied` would drop entries from memory. */
+  get hasLargeBacklog(): boolean {
+    return this.#parts.applying.hasLargeBacklog;
+  }
   /** The size of the entries that `EVICT` would drop from memory. */
   get evictableBytes(): number {
     return this.#parts.shared.log.evictableBytes(this.#parts.applying.evictableIndex);
@@ -323,7 +327,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       case 'APPLIED':
         return this.#applied(input.results, nowMs, out);
       case 'EVICT':
-        return this.#parts.applying.evict();
+        return input.keepsApplied ? this.#parts.applying.evictBacklog() : this.#parts.applying.evict();
       case 'ENTRIES_READ':
         return this.#entriesRead(input, nowMs, out);
       case 'TIMER':

@@ -32,11 +32,12 @@ export class ReadBack {
   /** As `RaftLog.slice`. @returns null if the entries have to be read first. The reader asks again after `ENTRIES_READ`. */
   slice(reader: string, from: number, last: number, bytesMax: number, out: RaftOut): readonly Entry[] | null {
     const log = this.#log;
-    if (from > log.evictedIndex) return log.slice(from, last, bytesMax);
+    const evictedUpTo = log.evictedUpTo(from);
+    if (evictedUpTo === null) return log.slice(from, last, bytesMax);
     const result = this.#result;
     if (result?.reader === reader && result.from === from && result.to <= last) return result.entries;
     if (this.#inFlight.some((read) => read.reader === reader)) return null;
-    const to = log.endOfSlice(from, Math.min(last, log.evictedIndex), bytesMax);
+    const to = log.endOfSlice(from, Math.min(last, evictedUpTo), bytesMax);
     this.#inFlight = [...this.#inFlight, { reader, from, to, isStale: false }];
     out.emit({ type: 'readEntries', reader, from, to });
     return null;

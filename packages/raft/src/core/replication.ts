@@ -474,7 +474,7 @@ export class Replication {
       if (peer.probing) return;
       peer.probing = true;
       // A probe needs no entries, so none are read back for it.
-      const isEvicted = peer.next <= log.evictedIndex;
+      const isEvicted = log.evictedUpTo(peer.next) !== null;
       this.#sendAppend(
         peer,
         isEvicted ? [] : log.slice(peer.next, log.lastIndex, config.appendBytesMax),

@@ -41,6 +41,7 @@ export interface CoreConfig {
   readonly uncommittedBytesMax: number;
   readonly pendingProposalsMax: number;
   readonly applyBytesMax: number;
+  readonly applyBacklogBytesMax?: number | undefined;
   readonly sessionsMax: number;
   readonly sessionResultsMax: number;
   /** The state machine can make images, and there is a storage for snapshots. */

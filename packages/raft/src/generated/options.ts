@@ -53,6 +53,8 @@ export type RaftConfigInput = {
   proposalTimeoutMs?: RaftConfigInputValues['proposalTimeoutMs'];
   /** The maximum size of a batch for the state machine. A single larger command is still applied. Default `1048576` bytes, 1024 to 268435456. */
   applyBytesMax?: RaftConfigInputValues['applyBytesMax'];
+  /** The memory for committed entries that wait for the state machine. A larger backlog is evicted, and read from the disk when it is applied. Default: 8 MiB. With `wal.cacheBytes`, that limit applies instead. */
+  applyBacklogBytesMax?: RaftConfigInputValues['applyBacklogBytesMax'];
   /** The log is compacted after this many entries, which also bounds the replay at startup. If unset, a large state without `flush` waits until the new entries have four times its size, or number 200,000. Default `50000` entries, 1 to 100000000. */
   snapshotEntries?: RaftConfigInputValues['snapshotEntries'];
   /** Like snapshotEntries, by size. Without `flush`, keep it at or above the size of the state, or snapshots dominate disk writes. Default `67108864` bytes, 1024 to 268435456. */

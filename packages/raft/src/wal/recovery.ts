@@ -31,7 +31,8 @@ export interface RecoveredWal {
 const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));
 
 /**
- * @param index an empty index to fill. With it, the groups are outlines.
+ * @param index an empty index to fill.
+ * @param isOutline whether the groups are outlines.
  * @throws ClusterError `RAFT_LOG_DAMAGED`, or an error of the disk. All files are closed then.
  */
 export function* recoverWal(
@@ -40,10 +41,11 @@ export function* recoverWal(
   mark: HighWaterMark,
   flush: Flush,
   index: EntryIndex | null,
+  isOutline: boolean,
 ): Task<RecoveredWal> {
   const open = new Set<DiskFile>();
   try {
-    return yield* readAll(disk, directory, mark, flush, index, open);
+    return yield* readAll(disk, directory, mark, flush, index, new Groups(isOutline), open);
   } catch (error) {
     for (const file of open) file.close(() => undefined);
     throw error;
@@ -56,10 +58,10 @@ function* readAll(
   mark: HighWaterMark,
   flush: Flush,
   index: EntryIndex | null,
+  groups: Groups,
   open: Set<DiskFile>,
 ): Task<RecoveredWal> {
   const segments = yield* listSegments(disk, directory);
-  const groups = new Groups(index !== null);
   let chain: Chain | null = null;
   let current: OpenSegment | null = null;
   let last: ScannedSegment | null = null;

@@ -9,7 +9,7 @@
  * When a write has moved a group's base, segments whose entries are all covered by snapshots are removed, oldest first.
  * Some of them are kept to become the next segments. A group that pins old segments is copied forward (`copy-forward.ts`).
  *
- * With `cacheBytes`, the log keeps an index of all entries (`entry-index.ts`) and offers `read`. Opening it then loads no commands.
+ * The log keeps an index of all entries (`entry-index.ts`) for `read`. With `cacheBytes`, opening it loads no commands.
  */
 import {
   ClusterError,
@@ -91,7 +91,7 @@ const keptBufferBytes = 8 * 1024 * 1024;
 
 /** The durable Raft log: a segmented write-ahead log with group commit and a checksum per frame. */
 export class WriteAheadLog implements LogStorage {
-  /** Reads durable entries, and verifies their checksums. Present only with `cacheBytes`. */
+  /** Reads durable entries, and verifies their checksums. A subclass, which may store other bytes than it is given, has it only with `cacheBytes`. */
   declare readonly read?: NonNullable<LogStorage['read']>;
   readonly #disk: Disk;
   readonly #config: WalConfig;
@@ -104,7 +104,7 @@ export class WriteAheadLog implements LogStorage {
   readonly #flushes: Counter | undefined;
   #writer = new ByteWriter(64 * 1024);
   #groups: Groups | null = null;
-  // Null without `cacheBytes`.
+  // Null without `read`.
   #index: EntryIndex | null = null;
   readonly #entryReader: EntryReader;
   #mark: HighWaterMark | null = null;
@@ -164,7 +164,11 @@ export class WriteAheadLog implements LogStorage {
       retry: this.#retry,
       current: () => ({ index: this.#index as EntryIndex, oldestSegment: this.#segments[0]?.number ?? 0 }),
     });
-    if (this.#config.cacheBytes !== undefined) this.read = this.#readEntries.bind(this);
+    if (this.#offersOutlines || new.target === WriteAheadLog) this.read = this.#readEntries.bind(this);
+  }
+
+  get #offersOutlines(): boolean {
+    return this.#config.cacheBytes !== undefined;
   }
 
   /** Paths of the segments, oldest first. */
@@ -267,7 +271,7 @@ export class WriteAheadLog implements LogStorage {
       const loss = this.#awareOfLoss.has(groupId) ? null : this.#loss;
       done({ ok: true, value: loss === null ? log : { ...log, loss } });
     };
-    const isOutline = this.read !== undefined && options?.acceptsOutline === true;
+    const isOutline = this.#offersOutlines && options?.acceptsOutline === true;
     if (taken === undefined) {
       const stored = (this.#groups as Groups).take(groupId);
       if (stored.outline === undefined || isOutline) return finish(stored);
@@ -367,7 +371,7 @@ export class WriteAheadLog implements LogStorage {
       yield* this.#load(mark);
     } catch (error) {
       if (!ClusterError.is(error) || error.code !== 'RAFT_LOG_DAMAGED') throw error;
-      const intact = yield* intactPart(this.#disk, directory, mark.value, this.read !== undefined);
+      const intact = yield* intactPart(this.#disk, directory, mark.value, this.#offersOutlines);
       if (intact === null) throw error;
       this.#corruption = { error, intact: intact.groups, loss: intact.loss };
     }
@@ -381,7 +385,14 @@ export class WriteAheadLog implements LogStorage {
 
   *#load(mark: HighWaterMark): Task<void> {
     this.#index = this.read === undefined ? null : new EntryIndex();
-    const recovered = yield* recoverWal(this.#disk, this.#config.directory, mark, this.#flush, this.#index);
+    const recovered = yield* recoverWal(
+      this.#disk,
+      this.#config.directory,
+      mark,
+      this.#flush,
+      this.#index,
+      this.#offersOutlines,
+    );
     this.#chain = recovered.chain;
     this.#segments = [...recovered.segments];
     this.#current = recovered.current;
@@ -523,11 +534,17 @@ export class WriteAheadLog implements LogStorage {
       for (const { groupId, write } of group) writeRecords(to, groupId, write);
     });
     if (writer.capacity > keptBufferBytes) this.#writer = new ByteWriter(64 * 1024);
-    return yield* this.#append(writer, chain, group);
+    // The frame was encoded in one turn, so it is indexed in one too, unless many groups share the log.
+    return yield* this.#append(writer, chain, group, this.#offersOutlines ? this.#sliceBytes : Infinity);
   }
 
   /** Makes an encoded frame durable. @param writer has room for a segment header, and then the frame. */
-  *#append(writer: ByteWriter, chain: Chain, group: readonly GroupWrite[]): Task<number> {
+  *#append(
+    writer: ByteWriter,
+    chain: Chain,
+    group: readonly GroupWrite[],
+    sliceBytes = this.#sliceBytes,
+  ): Task<number> {
     const segment = yield* this.#segmentFor(writer.length - segmentHeaderBytes);
     const isFirst = segment.end === 0;
     const bytes = writer.view().subarray(isFirst ? 0 : segmentHeaderBytes);
@@ -537,7 +554,7 @@ export class WriteAheadLog implements LogStorage {
       writeSegmentHeader(header, { number: segment.number, chain: this.#chain });
       bytes.set(header.view());
     }
-    const indexChanges = this.#index && (yield* this.#indexChanges(segment, writer));
+    const indexChanges = this.#index && (yield* this.#indexChanges(segment, writer, sliceBytes));
     yield* this.#grow(segment, segment.end + bytes.length + trailingZeroBytes);
     const markFile = this.#mark as HighWaterMark;
     const { mark, mustFlush } = this.#markAfter(group, chain.sequence, isFirst);
@@ -558,10 +575,14 @@ export class WriteAheadLog implements LogStorage {
   }
 
   /** What the frame in `writer` does to the index once it is at the end of this segment. */
-  #indexChanges({ file, number, end }: OpenSegment, writer: ByteWriter): Task<readonly IndexChange[]> {
+  #indexChanges(
+    { file, number, end }: OpenSegment,
+    writer: ByteWriter,
+    sliceBytes: number,
+  ): Task<readonly IndexChange[]> {
     const records = writer.view().subarray(segmentHeaderBytes + frameHeaderBytes, -frameTrailerBytes);
     const offset = Math.max(end, segmentHeaderBytes) + frameHeaderBytes;
-    return new Slices(file, this.#sliceBytes).run(indexChangesOf(records, number, offset));
+    return new Slices(file, sliceBytes).run(indexChangesOf(records, number, offset));
   }
 
   *#writeFrame({ file, end, path }: OpenSegment, bytes: Uint8Array, next: NextWrite | undefined): Task<void> {

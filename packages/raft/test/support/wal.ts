@@ -14,7 +14,7 @@ export const small = { segmentBytes: 4096, growthBytes: 4096 } as const;
 export const openWal = (disk: Disk, onFlush?: (purpose: FlushPurpose, path: string) => void): WriteAheadLog =>
   new WriteAheadLog({ disk, ...small, onFlush });
 
-/** A log that offers `read`. */
+/** A log that opens without loading its commands. */
 export const openIndexedWal = (disk: Disk): WriteAheadLog =>
   new WriteAheadLog({ disk, ...small, cacheBytes: 0 });
 

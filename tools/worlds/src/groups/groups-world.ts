@@ -21,7 +21,7 @@ import {
 import { nemesis, type NodePorts, type Process, World } from '@cluster/sim';
 import { pass, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';
-import { countedEviction, drawCacheBytes } from '../raft/eviction.ts';
+import { countedEviction, drawCacheBytes, LogWithoutReadBack } from '../raft/eviction.ts';
 import { withHints } from '../raft/hints.ts';
 import { suspendingClock } from '../raft/leases.ts';
 import { Group } from './group.ts';
@@ -222,7 +222,7 @@ class GroupsRun {
     const afterTurn = this.#waitsForTurn ? (run: () => void): void => void clock.setTimer(0, run) : undefined;
     const cacheBytes = mutant === undefined ? drawCacheBytes(this.#world.seed) : undefined;
     const logCache = cacheBytes === undefined ? undefined : new LogCache(cacheBytes);
-    const log = new WriteAheadLog({
+    const log = new (mutant === undefined ? WriteAheadLog : LogWithoutReadBack)({
       cacheBytes,
       disk,
       onFlush: (purpose) => {

@@ -7,10 +7,11 @@ import {
   type RaftConfigInput,
   type RecoveredLog,
   SnapshotFiles,
-  WriteAheadLog,
+  type WriteAheadLog,
 } from '@cluster/raft';
 import { GroupStorage, type OpenGroup, RaftReplica } from '@cluster/raft/internal';
 import type { NodePorts, World } from '@cluster/sim';
+import { LogWithoutReadBack } from '../raft/eviction.ts';
 import type { GroupChecker } from './checker.ts';
 import { moveInvariants } from './invariants.ts';
 
@@ -44,7 +45,7 @@ export class Host {
     const { disk, clock } = ports;
     this.#options = options;
     this.#ports = ports;
-    this.log = new WriteAheadLog({ disk, segmentBytes: 8192, growthBytes: 4096 });
+    this.log = new LogWithoutReadBack({ disk, segmentBytes: 8192, growthBytes: 4096 });
     this.#snapshots = new SnapshotFiles({ disk });
     this.#storage = new GroupStorage({
       nodeId: options.name,

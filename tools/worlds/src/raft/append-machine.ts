@@ -48,6 +48,8 @@ export class AppendMachine implements StateMachine {
   readonly #prng: Prng;
   readonly #state: AppendState;
   readonly #history: History;
+  /** Whether a batch may now take about a second. */
+  mayStall = (): boolean => false;
 
   /** @param state the caller keeps it over restarts, or passes an empty one. */
   constructor(node: string, clock: Clock, prng: Prng, state: AppendState, history: History) {
@@ -71,7 +73,10 @@ export class AppendMachine implements StateMachine {
   }
 
   apply(batch: Batch, done: Done<readonly Uint8Array[]>): void {
-    this.#clock.setTimer(this.#prng.exponential(0.2), () => done({ ok: true, value: this.#commit(batch) }));
+    const meanMs = this.mayStall() && this.#prng.chance(0.02) ? 1000 : 0.2;
+    this.#clock.setTimer(this.#prng.exponential(meanMs), () =>
+      done({ ok: true, value: this.#commit(batch) }),
+    );
   }
 
   /** The state as a snapshot, in chunks. Sessions are stored separately with it, because they belong to the log. */

@@ -264,8 +264,8 @@ export class RaftChecker {
     seen.logged.truncatedAfter(agrees);
     for (let index = agrees + 1; index <= view.lastIndex; index++) {
       const entry = view.entryAt(index);
-      // After a restart. Its bytes are checked when it is sent or applied.
-      if (entry === undefined && index <= (view.evictedIndex ?? 0)) {
+      // After a restart, or in a backlog. Its bytes are checked when it is sent or applied.
+      if (entry === undefined && view.isEvicted?.(index) === true) {
         terms.push(view.termAt(index) ?? 0);
         continue;
       }

@@ -27,7 +27,7 @@ import { describeReplica, viewOf } from './views.ts';
 import { Client, type Registers, Requests } from './clients.ts';
 import { unwritten } from './commands.ts';
 import { DurabilityWitness } from './durability-witness.ts';
-import { countedEviction, drawCacheBytes } from './eviction.ts';
+import { countedBacklogs, countedEviction, drawCacheBytes, drawStalls, watchBacklog } from './eviction.ts';
 import { withHints } from './hints.ts';
 import { History } from './history.ts';
 import { Churn } from './churn.ts';
@@ -87,6 +87,8 @@ class RaftRun {
   readonly #segmentBytes: number;
   /** Undefined: no command is evicted. */
   readonly #cacheBytes: number | undefined;
+  /** The state machines stall, so that replicas without a log cache evict their backlog. */
+  readonly #stalls: boolean;
   readonly #policy: Partial<RaftConfigInput>;
   readonly #history: History;
   readonly #requests = new Requests();
@@ -141,6 +143,7 @@ class RaftRun {
     this.#isMachineDurable = this.#prng.chance(0.5);
     this.#segmentBytes = this.#prng.pick([4096, 8192, 65_536]) ?? 4096;
     this.#cacheBytes = evicts && !this.#isWatched ? drawCacheBytes(seed) : undefined;
+    this.#stalls = evicts && !this.#isWatched && this.#cacheBytes === undefined && drawStalls(seed);
     const policy = drawPolicy(this.#prng);
     this.#policy = this.#isWatched ? {} : policy;
     this.#leaseReads = this.#prng.chance(0.5) && !this.#isWatched;
@@ -217,7 +220,13 @@ class RaftRun {
     yield* pass(0);
     return {
       steps: world.steps,
-      coverage: pickCounts(world, [...counted, ...countedLosses, ...countedDamage, ...countedEviction]),
+      coverage: pickCounts(world, [
+        ...counted,
+        ...countedLosses,
+        ...countedDamage,
+        ...countedEviction,
+        ...countedBacklogs,
+      ]),
     };
   }
 
@@ -454,6 +463,14 @@ class RaftRun {
     const protections = this.#protections.get(name);
     if (protections?.preVote === false) this.#world.counters.add('startsWithoutPreVote');
     if (protections?.checkQuorum === false) this.#world.counters.add('startsWithoutCheckQuorum');
+    const machine = new AppendMachine(
+      name,
+      clock,
+      Prng.fromSeed(ports.seed, 'machine'),
+      state,
+      this.#history,
+    );
+    machine.mayStall = () => this.#stalls && !this.#isCalm;
     const replica = new RaftReplica(
       {
         nodeId: name,
@@ -465,6 +482,7 @@ class RaftRun {
         ...this.#policy,
         // A backlog of several batches is evicted before it is applied.
         ...(this.#cacheBytes !== undefined && { applyBytesMax: 1024 }),
+        ...(this.#stalls && { applyBytesMax: 1024, applyBacklogBytesMax: 128 }),
       },
       {
         clock,
@@ -474,13 +492,7 @@ class RaftRun {
         storage: witness.watch(storage),
         logCache: this.#cacheBytes === undefined ? undefined : new LogCache(this.#cacheBytes),
         snapshots: mutant?.snapshots?.(files) ?? files,
-        stateMachine: new AppendMachine(
-          name,
-          clock,
-          Prng.fromSeed(ports.seed, 'machine'),
-          state,
-          this.#history,
-        ),
+        stateMachine: machine,
         seed: ports.seed,
         ...turns,
         tracer: ports.tracer,
@@ -501,6 +513,7 @@ class RaftRun {
       if (!outcome.ok) return this.#failed(ports, outcome.error);
       this.#started.add(name);
       witness.started();
+      if (this.#stalls) watchBacklog(this.#world, name, replica);
       this.#checker.started(name, viewOf(replica));
       const registers: Registers = (key) => state.registers.get(key) ?? unwritten;
       this.#requests.serve(ports, replica, mutant?.registers?.(registers) ?? registers);
@@ -529,7 +542,7 @@ class RaftRun {
  * @param weights how often faults are drawn, where that differs from the usual weights.
  * @param options `losesStorage`: data directories are lost, replaced by older copies or by those of other nodes, and bootstrapped
  * again, at any moment only a minority. Null: in half of the seeds, and in the others files are corrupted. `evicts`: in half of
- * the seeds, applied commands are evicted from memory.
+ * the seeds, applied commands are evicted from memory, and in a quarter the backlog of a stalled state machine.
  */
 export function raftWorldWith(
   mutant?: Mutant,
@@ -544,7 +557,7 @@ export function raftWorldWith(
     mustHappen: [
       ...counted,
       ...(losesStorage === false ? [] : [...countedLosses, ...countedDamage]),
-      ...(evicts ? countedEviction : []),
+      ...(evicts ? [...countedEviction, ...countedBacklogs] : []),
     ],
     begin: (seed, options) => new RaftRun(seed, options, mutant, weights, losesStorage, evicts).play(),
   });

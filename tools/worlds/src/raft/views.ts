@@ -27,8 +27,8 @@ export interface ReplicaView {
   termAt(index: number): number | undefined;
   /** Undefined outside of the log, and for an evicted command. */
   entryAt(index: number): EntryView | undefined;
-  /** The commands up to here are only on the disk. */
-  readonly evictedIndex?: number;
+  /** Whether this command is only on the disk. */
+  isEvicted?(index: number): boolean;
 }
 
 /** The part of a configuration that determines quorums. */
@@ -89,9 +89,7 @@ export function viewOf({ core }: RaftReplica): ReplicaView {
     get lastIndex() {
       return log.lastIndex;
     },
-    get evictedIndex() {
-      return log.evictedIndex;
-    },
+    isEvicted: (index) => log.evictedUpTo(index) !== null,
     termAt: (index) => log.termAt(index),
     entryAt: (index) => log.entryAt(index),
   };
