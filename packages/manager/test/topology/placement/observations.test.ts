@@ -143,11 +143,17 @@ describe('the planner', () => {
     expect(viewAfter(1, 0).balanceBy).toBe('size');
   });
 
-  it('gives a host time to delete the replica that has moved away', () => {
+  it('gives a host time to measure its disk, and to delete the replica that has moved away', () => {
     const { viewAfter } = setUp();
     const move = { group: 3, voters: ['a', 'b', 'd'], from: 'c', to: 'd', reason: 'balance' } as const;
-    const views = [viewAfter(1, 0), viewAfter(1, 0, [move]), viewAfter(14, 0), viewAfter(1, 0)];
-    expect(views.map(({ hosts }) => hosts[2]?.isFreeingSpace)).toEqual([false, true, true, false]);
+    const views = [
+      viewAfter(1, 0),
+      viewAfter(3, 0),
+      viewAfter(1, 0, [move]),
+      viewAfter(14, 0),
+      viewAfter(1, 0),
+    ];
+    expect(views.map(({ hosts }) => hosts[2]?.isFreeingSpace)).toEqual([true, false, true, true, false]);
   });
 
   it('does not replace a host that only it cannot reach', () => {

@@ -11,7 +11,7 @@ export interface Host extends Site {
   /** It is draining, or has been outside the main group for `replaceAfterMs`. */
   readonly mustLeave: boolean;
   readonly freeBytes: number;
-  /** A shard of it has just moved, so it may be about to delete a replica or a snapshot. */
+  /** It may be about to report more space, as when a replica has moved away and is not deleted yet. */
   readonly isFreeingSpace: boolean;
   /** Why it takes no replica. */
   readonly refusal: string | null;

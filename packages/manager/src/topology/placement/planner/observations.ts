@@ -154,6 +154,7 @@ export class Observations {
     const [report, member] = [hosts.get(id), membership.member(id)];
     const tags = member?.tags ?? {};
     const isUp = report !== undefined && member !== undefined;
+    const isNew = isUp && this.#heldMs(`up ${id}`) < limitsMs.stable;
     const firstOf = (...problems: (string | false)[]): string | null => {
       const problem = problems.find((one) => one !== false);
       return problem === undefined ? null : `${id} ${problem}`;
@@ -170,7 +171,8 @@ export class Observations {
         catalogue.draining.includes(id) ||
         (!members.includes(id) && this.#heldMs(`outside ${id}`) >= Math.max(replaceAfterMs, limitsMs.stall)),
       freeBytes: report?.freeBytes ?? Infinity,
-      isFreeingSpace: this.#movedMs.has(id),
+      // A host reports no space until it has measured its disk, and a new planner does not know the last moves.
+      isFreeingSpace: isNew || this.#movedMs.has(id),
       refusal: firstOf(
         !isUp && 'does not respond',
         !members.includes(id) && 'is not a member of the main group',
@@ -179,7 +181,7 @@ export class Observations {
       ),
       reservation:
         firstOf(
-          isUp && this.#heldMs(`up ${id}`) < limitsMs.stable && 'has only just become available',
+          isNew && 'has only just become available',
           tags[tagNames.unready] !== undefined && 'is not ready',
         ) ?? this.#reasonOf(this.#failures.get(id)),
     };
