@@ -759,7 +759,8 @@ export class PortableManager implements AsyncDisposable {
 
   /**
    * Opens this node's failed replica of a counted shard again. If it is held before an entry, it applies that entry, which may end the
-   * process once more. It resolves to false if the replica was neither held nor failed.
+   * process once more. If it has done so, and a majority has applied the entry, the next call repairs the replica from a snapshot.
+   * It resolves to false if the replica was neither held nor failed.
    * @throws ClusterError `MANAGER_RECOVERY_REFUSED`, and the error that keeps the replica from opening
    */
   async retryShard(group: number): Promise<boolean> {

@@ -66,6 +66,8 @@ export interface RaftStatus {
   readonly leftOut: boolean;
   /** The log ID, which tells independently bootstrapped groups apart; null until it is committed. */
   readonly log: string | null;
+  /** The log ID that a `LogCopy` has given this log in advance. Absent once it is committed. */
+  readonly assignedLog?: string | undefined;
   /**
    * `waiting`: this node's data directory was wiped or replaced, or it has not received the log of an existing group
    * yet. It cannot vote until it has caught up and has been admitted.

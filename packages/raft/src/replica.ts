@@ -517,7 +517,7 @@ export class RaftReplica {
 
   #storages(): Pick<
     RaftStatus,
-    'log' | 'admission' | 'awaitsJump' | 'isLogIncomplete' | 'strangers' | 'returning'
+    'log' | 'assignedLog' | 'admission' | 'awaitsJump' | 'isLogIncomplete' | 'strangers' | 'returning'
   > {
     const { core } = this;
     return {
@@ -526,6 +526,7 @@ export class RaftReplica {
       isLogIncomplete: this.#isLogIncomplete,
       strangers: core.strangers.map(({ nodeId, log }) => ({ nodeId, log: logName(log) })),
       returning: core.returning,
+      ...(core.assignedLog !== 0 && { assignedLog: logName(core.assignedLog) as string }),
       ...(core.awaitsJump && { awaitsJump: true }),
     };
   }

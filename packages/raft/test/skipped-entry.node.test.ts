@@ -45,6 +45,13 @@ it('empties the command, and applies none of its retries', async () => {
   expect(place?.skip).toEqual({ index: skipEntry.index, appliedIn: [], unchecked: [dir] });
 });
 
+it('skips another entry of a recovered log that has not started', async () => {
+  const [{ dir, skipEntry }, dataDir] = [await withBadEntry(), directory()];
+  await recoverLogs([dir], { ...owner, dataDir, skipEntry });
+  const { ledger } = await recovered([dataDir], { skipEntry: { groupId: 0, index: skipEntry.index + 2 } });
+  expect(ledger.lines).toEqual(['before', '', '']);
+});
+
 it('recovers from the directory that has applied the entry', async () => {
   const [{ dir, ledger: applied, skipEntry }, behind] = [await withBadEntry(), directory()];
   cpSync(dir, behind, { recursive: true });

@@ -10,6 +10,7 @@ export const completeStatus = (given: LogStatus): CompleteStatus => ({
   isReconfiguring: given.isReconfiguring ?? false,
   reconfigurations: given.reconfigurations ?? 0,
   log: given.log,
+  assignedLog: given.assignedLog,
   isCutOff: given.isCutOff ?? false,
   admission: given.admission ?? 'member',
   strangers: given.strangers ?? [],

@@ -32,6 +32,8 @@ export interface LogStatus {
   readonly standing: 'voter' | 'learner' | 'none';
   /** The log ID; null until the first leader has assigned it. */
   readonly log?: string | null | undefined;
+  /** The log ID of a recovered shard's first replica, until it is committed. That needs all its entries to be applied. */
+  readonly assignedLog?: string | undefined;
   /** This node is the leader, but no majority has responded for an election timeout: the other voters may have elected a new leader. */
   readonly isCutOff?: boolean;
   /** `waiting`: the other members know this node by a storage identity that it has lost, and have yet to readmit it. */

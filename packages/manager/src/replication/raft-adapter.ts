@@ -149,6 +149,7 @@ function statusOf(
     membersIndex: status.configurationIndex,
     standing,
     isCutOff,
+    assignedLog: status.assignedLog,
     awaitsJump: status.awaitsJump ?? false,
     snapshotFailures: status.snapshotFailures,
     snapshotStall: status.snapshotStall,

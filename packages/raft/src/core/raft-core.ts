@@ -19,6 +19,7 @@ import { epochsIn, hasPrunedEpochs, type Lineage } from './epochs.ts';
 import type { Configuration } from './configuration.ts';
 import type { EvictingLogView } from './log.ts';
 import { type RoleEvent, roleMachine } from './role.machine.ts';
+import { originOf } from './origin.ts';
 import { Parts, type PartsCheckpoint } from './parts.ts';
 import { type Rules, thesisRules } from './rules.ts';
 import type { ForeignMember } from './storage-identity.ts';
@@ -154,6 +155,11 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   /** The log ID once it is committed; 0 before. */
   get logNumber(): number {
     return this.#parts.shared.identity.log;
+  }
+  /** The whole log ID that a sole voter was given as its origin, until it is committed; otherwise 0. */
+  get assignedLog(): number {
+    const { origin } = this.#parts.shared.identity;
+    return origin === originOf(origin) ? 0 : origin;
   }
   /** Members that have a different log ID, or send none. */
   get strangers(): readonly ForeignMember[] {

@@ -11,7 +11,7 @@ import { controlMessages } from '../../network/messaging/control-messages.ts';
 import type { EntryReport } from '../../network/messaging/hold-schemas.ts';
 import { tryControl } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
-import { heldEntries } from '../../replication/containment/held-entries.ts';
+import { entryReports, heldEntries } from '../../replication/containment/held-entries.ts';
 import {
   isMajority,
   refusal,
@@ -27,6 +27,10 @@ type Shard = Pick<ShardRecoveryPlan, 'group' | 'log'>;
 type States = ReadonlyMap<string, EntryReport>;
 
 const responseMs = 10_000;
+
+/** It has applied the entry, and is held before no other. */
+const hasPassed = (report: EntryReport | undefined): boolean =>
+  report?.state === 'applied' && report.held === null;
 
 /** The nodes that have a replica of this generation, also one that is set aside. */
 export const hostsAmong = (survivors: readonly ShardSurvivor[], log: string): readonly string[] =>
@@ -60,8 +64,8 @@ export async function planSkip(
   signal: AbortSignal | undefined,
 ): Promise<Skip> {
   const survivors = survivorsIn(reports, log);
-  const inspect = async (id: string): Promise<readonly [string, EntryReport]> => {
-    const request = { step: 'inspect', group, log, index } as const;
+  const inspect = async (id: string, entry: number): Promise<readonly [string, EntryReport]> => {
+    const request = { step: 'inspect', group, log, index: entry } as const;
     const call = { timeoutMs: responseMs, signal };
     const reply = await tryControl(messenger, id, controlMessages.entryStep, request, call);
     throwIfAborted(signal);
@@ -70,23 +74,31 @@ export async function planSkip(
       ? refusal(group, `${id} runs a release before 0.9`, 'Upgrade or stop that node.')
       : refusal(
           group,
-          `${id} has not reported whether it has applied entry ${index}`,
+          `${id} has not reported whether it has applied entry ${entry}`,
           'Retry, or stop that node.',
         );
   };
-  const states = new Map(await Promise.all(hostsAmong(survivors, log).map(inspect)));
+  const statesAt = async (entry: number): Promise<States> =>
+    new Map(await Promise.all(hostsAmong(survivors, log).map((id) => inspect(id, entry))));
+  const states = await statesAt(index);
   const skip = skipOf(index, states);
   const running = survivors.filter((one) => one.log === log && one.directory === null);
+  const all = [...states.values()];
+  const other = all.find(({ held }) => held !== null && held !== index)?.held;
   const serves = (id: string): boolean =>
-    skip.appliedOn.includes(id) && running.some((one) => one.nodeId === id);
+    hasPassed(states.get(id)) && running.some((one) => one.nodeId === id);
   if (isMajority(running[0]?.voters ?? [], serves))
     throw refusal(
       group,
       `a majority has applied entry ${index}`,
-      'It needs no recovery. If a replica is held before the entry, retry it with `retryShard()` (`--retry`) on its node.',
+      'It needs no recovery. If a replica is held before the entry, retry it with `retryShard()` (`--retry`) on its node. If it is then held again, a second retry repairs it from a snapshot.',
     );
-  const all = [...states.values()];
-  const other = all.find(({ held }) => held !== null && held !== index)?.held;
+  if (states.size === 0)
+    throw refusal(
+      group,
+      `no reachable replica is stopped at entry ${index}, because none is of the current generation`,
+      'Start a node that has one. If none is left, recover the shard without `skipEntry` (`--skip-entry`) first.',
+    );
   if (all.every(({ state }) => state === 'applied' || state === 'pending' || state === 'unknown'))
     throw refusal(
       group,
@@ -96,6 +108,16 @@ export async function planSkip(
         : `A replica is held before entry ${other}.`,
     );
   if (skip.appliedOn.length === 0) checkNoneMayHaveApplied(group, index, running, states);
+  // The source could be the replica that stops at the later entry, and the next skip would not know that another one has applied it.
+  for (const later of new Set(all.flatMap(({ held }) => (held !== null && held > index ? held : [])))) {
+    const [nodeId] = skipOf(later, await statesAt(later)).appliedOn;
+    if (nodeId !== undefined)
+      throw refusal(
+        group,
+        `a replica is held before the later entry ${later}, which ${nodeId} has applied`,
+        `Pass \`skipEntry\` (\`--skip-entry ${later}\`) to recover from that node.`,
+      );
+  }
   return skip;
 }
 
@@ -119,9 +141,20 @@ function checkNoneMayHaveApplied(
       throw refusal(
         group,
         `${nodeId} is held before the earlier entry ${held}`,
-        'Retry that replica with `retryShard()` (`--retry`) on its node.',
+        `Retry that replica with \`retryShard()\` (\`--retry\`) on its node. If it is then held again, pass \`skipEntry\` (\`--skip-entry ${held}\`).`,
       );
   }
+}
+
+/** Whether a majority is past the entry, so that its leader has a snapshot for a replica that is not. */
+export async function majorityHasPassed(
+  messenger: Messenger,
+  shard: Shard,
+  voters: readonly string[],
+  index: number,
+): Promise<boolean> {
+  const reports = await entryReports(messenger, voters, shard, index);
+  return isMajority(voters, (id) => hasPassed(reports.find(({ nodeId }) => nodeId === id)));
 }
 
 /** A survivor would take a held entry into the new generation. @throws ClusterError `MANAGER_RECOVERY_REFUSED` */

@@ -8,7 +8,7 @@ import { numberedShard } from '../../replication/catalogue/catalogue.ts';
 import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import type { HeldReplica, ShardFiles, ShardHostComponent } from '../../replication/hosting/ports.ts';
-import type { CompleteLog } from '../../replication/ports.ts';
+import type { CompleteLog, CompleteStatus } from '../../replication/ports.ts';
 import { type GenerationEvent, generationMachine } from './generation.machine.ts';
 import { LogCopy, reservedBytes, SetAside, type SetAsideEntry, type StagedLog } from './set-aside-adapter.ts';
 
@@ -59,6 +59,9 @@ type Steps = Partial<Record<Effect['type'], (attempt: Attempt) => Promise<Genera
 const confirmMs = 5000;
 const quorumProbeMs = 3000;
 const noExtent: ReplicaExtent = { log: null, lastIndex: 0, lastTerm: 0, voters: [], isCorrupt: false };
+
+/** A new generation that stops at an entry never commits its log ID, and still has to be recovered or set aside. */
+const logIdOf = ({ assignedLog, log }: CompleteStatus): string | null => log ?? assignedLog ?? null;
 
 export class Generation {
   readonly #options: GenerationOptions;
@@ -207,7 +210,7 @@ export class Generation {
 
   #check(): void {
     const { generation = 0, log = null } = this.#options.catalogue.foundingOf(this.#group) ?? {};
-    const own = this.#log.status().log ?? null;
+    const own = logIdOf(this.#log.status());
     if (log === null || this.#compared === `${log} ${own}`) return;
     this.#compared = `${log} ${own}`;
     const isUnknown = this.#closed !== null || (generation > 1 && this.#hasFailedToOpen);
@@ -397,7 +400,8 @@ export class Generation {
   }
 
   get #runningExtent(): ReplicaExtent {
-    const { lastIndex, log = null, repair, voters } = this.#log.status();
+    const status = this.#log.status();
+    const [{ lastIndex, repair, voters }, log] = [status, logIdOf(status)];
     return { log, lastIndex, lastTerm: this.#log.lastTerm?.() ?? 0, voters, isCorrupt: repair !== null };
   }
 

@@ -33,6 +33,8 @@ export interface RecoveryServerParts {
 /** For a step whose time does not depend on the size of the shard. */
 export const stepMs = 30_000;
 const pollMs = 50;
+/** After a skip, a batch that takes this long may have another endless entry. */
+const endlessMs = 10_000;
 
 /** @param generations null on a node that cannot host counted shards. */
 export function serveRecovery(parts: RecoveryServerParts, generations: Generations | null): void {
@@ -58,15 +60,24 @@ export function serveRecovery(parts: RecoveryServerParts, generations: Generatio
     }
   };
 
-  /** The index jump applies the whole log and compacts it, so only the caller limits its time. */
+  /** The groups whose replica was held for a skip, until a new generation is installed here. */
+  const skipping = new Set<number>();
+
+  /** The index jump applies the whole log and compacts it, so only the caller limits its time, unless the next skip may be due. */
   const awaitService = async ({ group, log: logId }: RecoveryStep, signal: AbortSignal): Promise<void> => {
     const log = logs.get(group) as CompleteLog;
+    const isSkip = skipping.delete(group);
     for (;;) {
       const { lastIndex, log: own, repair } = log.status();
       if (log.hasFailed() || repair !== null || lastIndex === 0 || (own ?? logId) !== logId)
         throw managerError(
           'MANAGER_RECOVERY_UNFINISHED',
           `The new replica has stopped: ${repair?.reason ?? 'see the log output of that node'}.`,
+        );
+      if (isSkip && parts.shardHost.guard?.isStuck(group, endlessMs) === true)
+        throw managerError(
+          'MANAGER_RECOVERY_UNFINISHED',
+          `The new replica has been applying one batch for ${endlessMs / 1000} s, and continues. If an entry never ends, skip that one too. If the log output names none, kill and restart that node until it does.`,
         );
       const deadline = new Deadline(clock, stepMs, signal);
       deadline.check('MANAGER_NO_LEADER');
@@ -119,6 +130,7 @@ export function serveRecovery(parts: RecoveryServerParts, generations: Generatio
     const { group, index, log } = request;
     const [host, { guard }] = [generations?.of(group), parts.shardHost];
     if (host === undefined || guard === undefined) return cannotHost(group);
+    if (request.step !== 'inspect') skipping.add(group);
     if (request.step === 'hold') await guard.hold(group, log, index);
     else if (request.step === 'stage') {
       const { directory: survivor, generation } = request;

@@ -3,6 +3,7 @@ import { type ClusterError, Driver, MachineCore, type MachineEffect } from '@clu
 import { LazySignal } from '@cluster/core/support';
 import { asClusterError, managerError } from '../../base/errors.ts';
 import { numberedShard } from '../../replication/catalogue/catalogue.ts';
+import { majorityHasPassed } from './entry-skip.ts';
 import { Generations } from './generations.ts';
 import { refusal, type ShardRecoveryOptions, type ShardRecoveryPlan } from './recovery-plan.ts';
 import { serveRecovery } from './recovery-server.ts';
@@ -70,7 +71,10 @@ export class ShardRecovery {
     }
   }
 
-  /** Ends the hold of the local replica, and opens it again if it has failed. @returns whether it was held or had failed. */
+  /**
+   * Ends the hold of the local replica, and opens it again if it has failed. If that was tried before, and a majority is past the entry, a
+   * snapshot takes the replica past it instead. @returns whether it was held or had failed.
+   */
   async retry(group: number): Promise<boolean> {
     const { context, shardHost } = this.#parts;
     if (this.#generations?.of(group) === undefined)
@@ -80,7 +84,9 @@ export class ShardRecovery {
         'Restart the node instead.',
       );
     return shardHost.exclusively(group, async (replica) => {
-      const wasHeld = (await shardHost.guard?.release(group)) === true;
+      const isRepaired = await this.#needsRepair(group);
+      if (isRepaired) shardHost.guard?.repairAtHold(group);
+      const wasHeld = isRepaired || (await shardHost.guard?.release(group)) === true;
       if (shardHost.stateOf(group) !== 'failed') return wasHeld;
       context.logger.log('info', 'retrying a failed replica', { group });
       await replica.close();
@@ -99,6 +105,13 @@ export class ShardRecovery {
           stateChanged: true,
         }),
       );
+  }
+
+  async #needsRepair(group: number): Promise<boolean> {
+    const { logs, messenger, shardHost } = this.#parts;
+    const index = shardHost.guard?.heldAgain(group) ?? null;
+    const { log, voters = [] } = logs.get(group)?.status() ?? {};
+    return index !== null && log != null && majorityHasPassed(messenger, { group, log }, voters, index);
   }
 
   #driverOf(group: number): Driver<ShardRecoveryEvent, Effect> {

@@ -2,9 +2,10 @@
  * Keeps an entry that ends the process from ending it at every restart.
  *
  * Only entries on the local disk are applied, so the culprit is among those that a replica has at its start. A group is *suspect* from an
- * unclean restart until it has applied them. From the second such restart, it applies them one by one behind a durable marker, and one
- * replica at a time. A marker that is found at the start names the entry. A placed replica is then *held*: it votes as usual, and fails
- * when it reaches that entry. Any other group only logs it, because its failure would restart the process anyway.
+ * unclean restart until it has applied them, which it does in batches behind a durable marker. A batch whose marker is found at the start
+ * is *narrowed*: its entries are marked one by one, and one replica at a time. The marker of a single entry names the culprit, at the third
+ * exit. A placed replica is then *held*: it votes as usual, and fails when it reaches that entry. Any other group only logs it, because its
+ * failure would restart the process anyway.
  *
  * A kill during a long, healthy write leaves the same marker. So nothing is skipped here, and an operator can release a hold.
  */
@@ -17,12 +18,20 @@ import {
   type Logger,
   type TimerHandle,
 } from '@cluster/core';
-import { complete, isPromise, wrapStateMachine } from '@cluster/core/support';
+import { complete, isPromise, snapshotsOf, wrapStateMachine } from '@cluster/core/support';
 import type { StateMachine } from '@cluster/transactions';
 import { managerError } from '../../base/errors.ts';
 import type { EntryReport } from '../../network/messaging/hold-schemas.ts';
 import { numberedShard } from '../catalogue/catalogue.ts';
-import { type EntryHold, GuardFile, type GuardState, type MarkedEntry } from './guard-file.ts';
+import {
+  type EntryHold,
+  GuardFile,
+  type GuardState,
+  type MarkedBatch,
+  type MarkedEntry,
+  type NarrowedBatch,
+} from './guard-file.ts';
+import { MarkerTurns } from './marker-turns.ts';
 import { type Batch, splitBatch } from './split-batch.ts';
 
 export interface ApplyGuardOptions {
@@ -35,6 +44,7 @@ export interface ApplyGuardOptions {
 
 interface ReplicaStatus {
   readonly log?: string | null | undefined;
+  readonly assignedLog?: string | undefined;
   readonly firstIndex: number;
   readonly appliedIndex: number;
   readonly lastIndex: number;
@@ -54,6 +64,8 @@ interface Replica {
   /** The end of its Raft log at the start. */
   readonly replayIndex: number;
   status: (() => ReplicaStatus) | null;
+  /** Makes Raft replace the state machine by a snapshot. Null if it has no snapshots. */
+  requestRepair: ((reason: string) => void) | null;
   /** Null until the state machine has reported it. */
   appliedIndex: number | null;
   /** The batch in flight, or the one that has failed. */
@@ -65,9 +77,15 @@ interface Replica {
 
 type Results = readonly Uint8Array[];
 
-const guardedFromRestart = 2;
-/** An endless entry must not keep the other replicas from their replay. A death is then blamed on the newest marker. */
-const turnMsMax = 5000;
+type Marker = MarkedEntry | MarkedBatch;
+
+/** After a downgrade, 0.9 marks entries at exactly this count. */
+const restartsMax = 2;
+/**
+ * A marker costs two syncs: one per batch in every suspect replay, and one per entry of a narrowed batch. The two are equal at the square
+ * root of a replay's length, which the default `raft.snapshotEntries` limits to 50,000.
+ */
+const markedEntriesMax = 256;
 /** A replica that has spent this long on one batch is stuck. */
 export const stuckMs = 5000;
 /** A state machine is not told of entries without commands, so the end of a replay is polled. */
@@ -79,16 +97,21 @@ export class ApplyGuard {
   readonly #replicas = new Map<number, Replica>();
   readonly #restarts = new Map<number, number>();
   readonly #holds = new Map<number, EntryHold>();
-  readonly #markers = new Set<MarkedEntry>();
+  readonly #narrowed = new Map<number, NarrowedBatch>();
+  /** Oldest first. */
+  readonly #markers = new Set<Marker>();
+  readonly #turns: MarkerTurns;
+  /** The holds that a snapshot is to end. */
+  readonly #repairs = new WeakSet<EntryHold>();
   /** The marker of the last process, until its group opens. */
   #blamed: MarkedEntry | null = null;
   #loaded: Promise<void> | null = null;
-  #turn: Promise<void> = Promise.resolve();
   #timer: TimerHandle | null = null;
   #hasWarned = false;
 
   constructor(options: ApplyGuardOptions) {
     this.#options = options;
+    this.#turns = new MarkerTurns(options.clock);
     this.#file = new GuardFile(options.disk, () => this.#state);
   }
 
@@ -105,6 +128,7 @@ export class ApplyGuard {
       isPlaced,
       replayIndex,
       status: null,
+      requestRepair: null,
       appliedIndex: null,
       batch: null,
       beganMs: null,
@@ -128,10 +152,10 @@ export class ApplyGuard {
     };
   }
 
-  /** Whether the replica has spent `stuckMs` on the batch in flight. */
-  isStuck(group: number): boolean {
+  /** Whether the replica has spent this long on the batch in flight. */
+  isStuck(group: number, ms: number = stuckMs): boolean {
     const beganMs = this.#replicas.get(group)?.beganMs ?? Infinity;
-    return this.#options.clock.nowMs() - beganMs >= stuckMs;
+    return this.#options.clock.nowMs() - beganMs >= ms;
   }
 
   /** Whether a new replica would get this entry from the local Raft log, instead of a snapshot. */
@@ -151,7 +175,7 @@ export class ApplyGuard {
     const replica = open !== undefined && (logOf(open) ?? log) === log ? open : undefined;
     if (index <= Math.max(replica?.appliedIndex ?? 0, hold?.reason === 'applied' ? hold.index : 0))
       return 'applied';
-    if (replica?.batch?.entries.some((entry) => entry.index === index) === true)
+    if (replica?.batch?.entries.some((entry) => entry.index === index && entry.command.length > 0) === true)
       return replica.beganMs === null ? 'failed' : 'applying';
     if (hold?.index === index) return 'held';
     return hold === undefined && (replica?.appliedIndex ?? null) === null ? 'unknown' : 'pending';
@@ -167,10 +191,32 @@ export class ApplyGuard {
 
   /** Durably ends the hold. The replica has to be opened again if it has failed. @returns whether there was one. */
   async release(group: number): Promise<boolean> {
-    if ((this.#holds.get(group)?.reason ?? 'applied') === 'applied') return false;
+    const hold = this.#holds.get(group);
+    if (hold === undefined || hold.reason === 'applied') return false;
+    const { index } = hold;
     this.#holds.delete(group);
+    const batch = this.#narrowedAt(group, index) ?? { group, first: index, last: index };
+    this.#narrowed.set(group, { ...batch, retried: index });
     await this.#file.write();
     return true;
+  }
+
+  /** The entry that the replica is held before although it was retried, if a snapshot could take it past that entry. */
+  heldAgain(group: number): number | null {
+    const [hold, replica] = [this.#holds.get(group), this.#replicas.get(group)];
+    const isAgain = hold?.reason === 'crashed' && this.#narrowed.get(group)?.retried === hold.index;
+    return isAgain && replica?.requestRepair !== null ? hold.index : null;
+  }
+
+  /** Keeps the hold. When the replica reaches it, it requests a snapshot from its leader instead of failing. */
+  repairAtHold(group: number): void {
+    const hold = this.#holds.get(group);
+    if (hold !== undefined) this.#repairs.add(hold);
+  }
+
+  #narrowedAt(group: number, index: number): NarrowedBatch | undefined {
+    const batch = this.#narrowed.get(group);
+    return batch !== undefined && batch.first <= index && index <= batch.last ? batch : undefined;
   }
 
   #holdIn(group: number, log: string | null): EntryHold | undefined {
@@ -179,10 +225,15 @@ export class ApplyGuard {
   }
 
   get #state(): GuardState {
+    const markers = [...this.#markers];
     return {
       isRunning: this.#replicas.size > 0,
       restarts: [...this.#restarts],
-      markers: [...this.#markers],
+      markers: markers
+        .slice(markers.findLastIndex((one) => 'first' in one) + 1)
+        .filter((one) => 'index' in one),
+      batches: markers.filter((one) => 'first' in one),
+      narrowed: [...this.#narrowed.values()],
       holds: [...this.#holds.values()],
     };
   }
@@ -192,10 +243,11 @@ export class ApplyGuard {
     if (!stored) return;
     const before = new Map(stored.restarts);
     for (const group of this.#options.groups) {
-      const restarts = Math.min((before.get(group) ?? 0) + Number(stored.isRunning), guardedFromRestart);
+      const restarts = Math.min((before.get(group) ?? 0) + Number(stored.isRunning), restartsMax);
       if (restarts > 0) this.#restarts.set(group, restarts);
     }
     for (const hold of stored.holds) this.#holds.set(hold.group, hold);
+    for (const batch of [...stored.narrowed, ...stored.batches]) this.#narrowed.set(batch.group, batch);
     this.#blamed = stored.markers.at(-1) ?? null;
     if (this.#blamed !== null && this.#holds.get(this.#blamed.group)?.index !== this.#blamed.index)
       this.#holds.set(this.#blamed.group, { ...this.#blamed, reason: 'crashed' });
@@ -220,7 +272,7 @@ export class ApplyGuard {
     const markers = [...this.#markers].filter(({ group }) => group === replica.group);
     for (const marker of markers) this.#markers.delete(marker);
     this.#checkReplays();
-    const mayBeMarked = this.#restarts.get(replica.group) === guardedFromRestart;
+    const mayBeMarked = this.#restarts.has(replica.group) || this.#narrowed.has(replica.group);
     if (this.#replicas.size === 0 || markers.length > 0 || mayBeMarked)
       await this.#file.write().catch(() => undefined);
   }
@@ -240,8 +292,12 @@ export class ApplyGuard {
           image,
           noting(done, () => meta.index),
         ),
+      onCorruption: (listener, next) => {
+        if (snapshotsOf(inner) !== undefined) replica.requestRepair = listener;
+        next(listener);
+      },
       apply: (batch, done, next) =>
-        this.#holds.has(replica.group) || this.#restarts.get(replica.group) === guardedFromRestart
+        this.#holds.has(replica.group) || this.#isReplaying(replica, batch)
           ? void complete(() => this.#applyInParts(replica, batch, next), done)
           : this.#apply(replica, batch, done, next),
     });
@@ -265,11 +321,10 @@ export class ApplyGuard {
   }
 
   async #applyInParts(replica: Replica, batch: Batch, next: StateMachine['apply']): Promise<Results> {
-    const { group, replayIndex } = replica;
     const apply = (part: Batch): Promise<Results> =>
       new Promise((resolve, reject) => {
         // The hold may have begun while the marker was written.
-        if (this.#heldPosition(replica, part) === 0) throw held(group, part.entries[0]?.index ?? 0);
+        if (this.#heldPosition(replica, part) === 0) throw this.#stopAtHold(replica);
         if (replica.isStopped) throw managerError('MANAGER_STOPPED', 'The replica has stopped.');
         const done: Done<Results> = (outcome) =>
           outcome.ok ? resolve(outcome.value) : reject(outcome.error);
@@ -278,26 +333,66 @@ export class ApplyGuard {
       });
     const results: Results[] = [];
     // One write replaces a marker with the next, so only the last of a series needs a write to remove it.
-    let wasMarked = false;
+    let stale: Marker | null = null;
+    const unmark = async (marker: Marker | null): Promise<void> => {
+      if (marker === null || replica.isStopped) return;
+      const stored = this.#store();
+      // The stale marker of a batch holds no replica.
+      if ('index' in marker) await stored;
+    };
     try {
       for (let rest: Batch | null = batch; rest !== null;) {
-        const index: number = rest.entries[0]?.index ?? Infinity;
-        const position = this.#heldPosition(replica, rest);
-        const isMarked: boolean =
-          position !== 0 && index <= replayIndex && this.#restarts.get(group) === guardedFromRestart;
-        const [part, after]: readonly [Batch, Batch | null] = splitBatch(
-          rest,
-          isMarked ? 1 : position > 0 ? position : Infinity,
+        const [part, after]: readonly [Batch, Batch | null] = splitBatch(rest, this.#partSize(replica, rest));
+        const marker = this.#markerOf(replica, part);
+        if (marker === null) await unmark(stale);
+        stale = marker;
+        results.push(
+          await (marker === null ? apply(part) : this.#behind(marker, replica, () => apply(part))),
         );
-        if (wasMarked && !isMarked) await this.#store();
-        wasMarked = isMarked;
-        results.push(await (isMarked ? this.#behindMarker(replica, index, () => apply(part)) : apply(part)));
         rest = after;
       }
     } finally {
-      if (wasMarked && !replica.isStopped) await this.#store();
+      await unmark(stale);
     }
     return results.flat();
+  }
+
+  /** Whether the batch begins with an entry that needs a marker. */
+  #isReplaying({ group, replayIndex }: Replica, { entries }: Batch): boolean {
+    const isSuspect = this.#restarts.has(group) || this.#narrowed.has(group);
+    return isSuspect && (entries[0]?.index ?? Infinity) <= replayIndex;
+  }
+
+  /** How many entries are applied next. A part ends before a hold, and before a narrowed batch. */
+  #partSize(replica: Replica, batch: Batch): number {
+    const position = this.#heldPosition(replica, batch);
+    const unheld = position > 0 ? position : Infinity;
+    if (!this.#isReplaying(replica, batch)) return unheld;
+    // A kill narrows the batches of all groups, which then share the time for single entries.
+    const groups = [...this.#replicas.keys()].filter((group) => this.#restarts.has(group)).length;
+    const size = Math.min(unheld, Math.ceil(markedEntriesMax / Math.sqrt(Math.max(1, groups))));
+    const narrowed = batch.entries
+      .slice(0, size)
+      .findIndex(({ index }) => this.#narrowedAt(replica.group, index) !== undefined);
+    return narrowed === -1 ? size : Math.max(1, narrowed);
+  }
+
+  #markerOf(replica: Replica, part: Batch): Marker | null {
+    const [{ group }, first, last] = [replica, part.entries[0], part.entries.at(-1)];
+    if (first === undefined || last === undefined) return null;
+    if (!this.#isReplaying(replica, part) || this.#heldPosition(replica, part) === 0) return null;
+    const { command, index } = first;
+    if (this.#narrowedAt(group, index) === undefined) return { group, first: index, last: last.index };
+    // A skipped entry cannot be skipped again, so it must not get the blame for a kill.
+    return command.length === 0 ? null : { group, index, log: logOf(replica) };
+  }
+
+  /** @returns the failure of the batch, which does not stop a replica that has requested a repair. */
+  #stopAtHold({ group, requestRepair }: Replica): ClusterError {
+    const hold = this.#holds.get(group) as EntryHold;
+    if (this.#repairs.has(hold))
+      requestRepair?.(`this replica cannot apply entry ${hold.index}, which a majority has applied`);
+    return held(group, hold.index);
   }
 
   /** -1 if no entry of the batch is held. A skipped entry has an empty command. */
@@ -307,29 +402,25 @@ export class ApplyGuard {
     return entries.findIndex(({ command, index }) => index === hold.index && command.length > 0);
   }
 
-  async #behindMarker(replica: Replica, index: number, apply: () => Promise<Results>): Promise<Results> {
-    const before = this.#turn;
-    let endTurn = (): void => undefined;
-    this.#turn = new Promise((resolve) => (endTurn = resolve));
-    await before;
-    const timer = this.#options.clock.setTimer(turnMsMax, endTurn);
-    const marker = { group: replica.group, index, log: logOf(replica) };
-    try {
-      if (!replica.isStopped) {
-        this.#markers.add(marker);
-        await this.#store();
+  #behind(marker: Marker, replica: Replica, apply: () => Promise<Results>): Promise<Results> {
+    return this.#turns.run('index' in marker, async () => {
+      try {
+        if (!replica.isStopped) {
+          this.#markers.add(marker);
+          await this.#store();
+        }
+        return await apply();
+      } finally {
+        this.#markers.delete(marker);
       }
-      return await apply();
-    } finally {
-      this.#markers.delete(marker);
-      timer.cancel();
-      endTurn();
-    }
+    });
   }
 
   #noteApplied(replica: Replica, index: number): void {
     replica.appliedIndex = index;
     replica.batch = null;
+    // The next write stores that.
+    if (index >= (this.#narrowed.get(replica.group)?.last ?? Infinity)) this.#narrowed.delete(replica.group);
     const hold = this.#holds.get(replica.group);
     if (hold === undefined || replica.isStopped) return;
     const log = logOf(replica);
@@ -371,7 +462,10 @@ export class ApplyGuard {
   }
 }
 
-const logOf = ({ status }: Replica): string | null => status?.().log ?? null;
+function logOf({ status }: Replica): string | null {
+  const { assignedLog, log } = status?.() ?? {};
+  return log ?? assignedLog ?? null;
+}
 
 const adviceFor = (group: number, index: number): string =>
   `If the entry is harmless, run \`cluster recover --shard ${group} --retry\` on this node. Otherwise run \`cluster recover --shard ${group} --skip-entry ${index}\`.`;

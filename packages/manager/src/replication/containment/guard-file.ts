@@ -14,17 +14,27 @@ const entrySchema = z.object({ group: count, index: count, log: z.string().nulla
  * - `applied`: this replica has applied such an entry. The recovery must know that even after the replica is set aside.
  */
 const holdSchema = entrySchema.extend({ reason: z.enum(['crashed', 'held', 'applied']) });
+const rangeSchema = z.object({ group: count, first: count, last: count });
+/** `retried` is an entry whose hold an operator has released. */
+const narrowedSchema = rangeSchema.extend({ retried: count.optional() });
+/** 0.9 ignores `batches` and `narrowed`, and does not write them. */
 const stateSchema = z.object({
   /** False after a clean stop. */
   isRunning: z.boolean(),
   /** For each group that has not replayed its Raft log since: the number of unclean restarts. */
   restarts: z.array(z.tuple([count, count])),
-  /** The entries that are being applied behind the marker, oldest first. */
+  /** The single entries that are being applied, oldest first. Empty if a batch has begun since the newest. */
   markers: z.array(entrySchema),
+  /** The marked batches that are being applied. */
+  batches: z.array(rangeSchema).default([]),
+  /** The batches in which a process has ended. Their entries are marked one by one. */
+  narrowed: z.array(narrowedSchema).default([]),
   holds: z.array(holdSchema),
 });
 
 export type MarkedEntry = z.output<typeof entrySchema>;
+export type MarkedBatch = z.output<typeof rangeSchema>;
+export type NarrowedBatch = z.output<typeof narrowedSchema>;
 export type EntryHold = z.output<typeof holdSchema>;
 export type GuardState = z.output<typeof stateSchema>;
 

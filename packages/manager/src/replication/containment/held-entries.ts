@@ -1,5 +1,6 @@
-/** Asks other nodes which entry their replica of a shard is held before. */
+/** Asks other nodes where their replicas of a shard stand, and which entry they are held before. */
 import { controlMessages } from '../../network/messaging/control-messages.ts';
+import type { EntryReport } from '../../network/messaging/hold-schemas.ts';
 import { tryControl } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 
@@ -10,17 +11,32 @@ export interface HeldEntry {
 
 const call = { timeoutMs: 3000, failFast: true };
 
-/** A node that does not respond, or runs a release before 0.9, is omitted. */
+type Messenger = Pick<MessengerComponent, 'request'>;
+interface Shard {
+  readonly group: number;
+  readonly log: string;
+}
+
 export async function heldEntries(
-  messenger: Pick<MessengerComponent, 'request'>,
+  messenger: Messenger,
   nodes: readonly string[],
-  shard: { readonly group: number; readonly log: string },
+  shard: Shard,
 ): Promise<readonly HeldEntry[]> {
-  const request = { ...shard, step: 'inspect', index: 0 } as const;
+  const reports = await entryReports(messenger, nodes, shard, 0);
+  return reports.flatMap(({ held, nodeId }) => (held === null ? [] : { nodeId, index: held }));
+}
+
+/** A node that does not respond, or runs a release before 0.9, is omitted. */
+export async function entryReports(
+  messenger: Messenger,
+  nodes: readonly string[],
+  shard: Shard,
+  index: number,
+): Promise<readonly (EntryReport & { readonly nodeId: string })[]> {
+  const request = { ...shard, step: 'inspect', index } as const;
   const found = nodes.map(async (nodeId) => {
     const reply = await tryControl(messenger, nodeId, controlMessages.entryStep, request, call);
-    const index = reply.type === 'response' && 'value' in reply.value ? reply.value.value.held : null;
-    return index === null ? [] : [{ nodeId, index }];
+    return reply.type === 'response' && 'value' in reply.value ? [{ ...reply.value.value, nodeId }] : [];
   });
   return (await Promise.all(found)).flat();
 }

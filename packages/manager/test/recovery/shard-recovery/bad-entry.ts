@@ -9,7 +9,9 @@ export class BadEntryCluster {
   readonly reached = new Set<string>();
   /** The entry of the latest one. */
   index = 0;
-  effect: (name: string) => 'crash' | 'hang' | 'none' = () => 'crash';
+  /** The entries of all bad writes that a node has begun to apply. */
+  readonly indexes = new Set<number>();
+  effect: (name: string, index: number) => 'crash' | 'hang' | 'none' = () => 'crash';
   readonly #dying = new Set<string>();
 
   private constructor(cluster: PlacedCluster) {
@@ -18,8 +20,10 @@ export class BadEntryCluster {
       if (!command.includes('bad')) return true;
       this.reached.add(name);
       this.index = index;
-      if (this.effect(name) === 'crash') this.#dying.add(name);
-      return this.effect(name) === 'none';
+      this.indexes.add(index);
+      const effect = this.effect(name, index);
+      if (effect === 'crash') this.#dying.add(name);
+      return effect === 'none';
     };
   }
 
@@ -44,13 +48,28 @@ export class BadEntryCluster {
       for (const name of this.#dying) {
         this.#dying.delete(name);
         this.exits.push(name);
-        world.crash(name);
-        world.restart(name);
-        this.cluster
-          .at(name)
-          .start()
-          .catch(() => undefined);
+        this.powerCycle(name);
       }
+  }
+
+  powerCycle(name: string): void {
+    this.cluster.world.crash(name);
+    this.cluster.world.restart(name);
+    this.cluster
+      .at(name)
+      .start()
+      .catch(() => undefined);
+  }
+
+  /** Commits bad writes as separate entries, before any replica gets past the first. */
+  async sendInARow(count: number): Promise<void> {
+    const { effect } = this;
+    this.effect = () => 'hang';
+    for (let at = 0; at < count; at++) {
+      this.send(3, `n${1 + (at % 3)}`);
+      await this.cluster.world.pass(100);
+    }
+    this.effect = effect;
   }
 
   /** The entry that the newest log line blames. */

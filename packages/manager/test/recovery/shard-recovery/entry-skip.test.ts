@@ -1,4 +1,5 @@
 // The ways out of an entry that ends the process, or never ends.
+import type { ClusterError } from '@cluster/core';
 import { expect, it } from 'vitest';
 import type { ShardRecoveryOptions, ShardRecoveryPlan } from '../../../src/index.ts';
 import { BadEntryCluster } from './bad-entry.ts';
@@ -7,6 +8,12 @@ const group = 3;
 
 const planOf = ({ cluster }: BadEntryCluster, options: ShardRecoveryOptions): Promise<ShardRecoveryPlan> =>
   cluster.world.settle(cluster.at('n1').planShardRecovery(group, options));
+
+const adviceOn = (bad: BadEntryCluster, skipEntry: number): Promise<string | undefined> =>
+  planOf(bad, { skipEntry }).then(
+    () => 'not refused',
+    ({ advice }: ClusterError) => advice,
+  );
 
 const recover = async (bad: BadEntryCluster, skipEntry: number): Promise<ShardRecoveryPlan> =>
   bad.cluster.world.settle(
@@ -91,12 +98,7 @@ it('skips nothing while the database of a host that has applied the entry has no
   bad.send();
   await bad.supervise(15_000);
   cluster.opens = (name, opened) => name !== 'n3' || opened !== group;
-  cluster.world.crash('n3');
-  cluster.world.restart('n3');
-  cluster
-    .at('n3')
-    .start()
-    .catch(() => undefined);
+  bad.powerCycle('n3');
   await bad.supervise(5000);
   await expect(planOf(bad, { skipEntry: bad.blamed })).rejects.toThrow('the database of n3 has not opened');
 });
@@ -120,4 +122,115 @@ it('replaces no held replica, and applies its entry after a retry', async () => 
     'it has applied the entry',
     () => cluster.databaseOf(victim, group).values.get('bad') === 1,
   );
+});
+
+it('repairs a replica from a snapshot if its retry has ended the process, and a majority has applied the entry', async () => {
+  const bad = await BadEntryCluster.started();
+  const { cluster } = bad;
+  bad.effect = (name) => (name === 'n2' ? 'crash' : 'none');
+  bad.send();
+  await bad.supervise(15_000);
+  expect(await adviceOn(bad, bad.blamed)).toContain('a second retry repairs it');
+  for (let retries = 0; retries < 2; retries++) {
+    expect(await cluster.world.settle(cluster.at('n2').retryShard(group))).toBe(true);
+    await bad.supervise(8000);
+    expect(bad.exits).toHaveLength(4);
+  }
+  await expectReplicas(bad, 1, 1);
+  await cluster.start('n2');
+  await cluster.untilReady('n2');
+});
+
+const nodes = ['n1', 'n2', 'n3'];
+
+/** Writes that have been committed in a row, and stop every replica again after a restart. */
+async function inARow(count: number, effect: BadEntryCluster['effect']): Promise<BadEntryCluster> {
+  const bad = await BadEntryCluster.started();
+  // A node's first write opens a session, which a stuck shard would not apply.
+  for (const name of nodes) await bad.cluster.queryShard(name, group, 'ADD sessions 1');
+  bad.effect = effect;
+  await bad.sendInARow(count);
+  for (const name of nodes) bad.powerCycle(name);
+  await bad.supervise(15_000);
+  return bad;
+}
+
+/** Skips an entry under the supervisor. @returns the error message, or `done`, or null if the coordinator has died. */
+async function skipSupervised(bad: BadEntryCluster, skipEntry: number, via = 'n3'): Promise<string | null> {
+  const manager = bad.cluster.at(via);
+  let outcome: string | null = null;
+  void manager
+    .planShardRecovery(group, { skipEntry })
+    .then((plan) => manager.recoverShard(plan, { skipEntry }))
+    .then(
+      () => (outcome = 'done'),
+      (error: Error) => (outcome = error.message),
+    );
+  for (let left = 20; left > 0; left--) if (outcome === null) await bad.supervise(1000);
+  await bad.supervise(6000);
+  return outcome;
+}
+
+it('skips three crashing entries in a row, at one more exit each', async () => {
+  const bad = await inARow(3, () => 'crash');
+  const [exits, first] = [bad.exits.length, bad.blamed];
+  expect(await skipSupervised(bad, first)).not.toBe('done');
+  expect(await adviceOn(bad, first)).toContain(`is held before entry ${bad.blamed}`);
+  await expect(planOf(bad, {})).rejects.toThrow(`is held before entry ${bad.blamed}`);
+  expect(await skipSupervised(bad, bad.blamed)).not.toBe('done');
+  expect(await skipSupervised(bad, bad.blamed)).toBe('done');
+  expect([bad.indexes.size, bad.exits.length - exits]).toEqual([3, 2]);
+  await expectReplicas(bad, 1, undefined);
+});
+
+it('skips two endless entries in a row', async () => {
+  const bad = await inARow(2, () => 'hang');
+  const killUntilNamed = async (names: readonly string[]): Promise<void> => {
+    for (const before = bad.blamed; Object.is(bad.blamed, before); await bad.supervise(4000))
+      for (const name of names) bad.powerCycle(name);
+  };
+  await killUntilNamed(nodes);
+  const { source } = await planOf(bad, { skipEntry: bad.blamed });
+  expect(await skipSupervised(bad, bad.blamed)).toContain('If an entry never ends, skip that one too');
+  await killUntilNamed([source.nodeId]);
+  expect(await skipSupervised(bad, bad.blamed)).toBe('done');
+  await expectReplicas(bad, 1, undefined);
+});
+
+it.each([5, 30, 45, 80])(
+  'skips the second entry although the power fails %i ms into the skip',
+  async (ms) => {
+    const bad = await inARow(2, () => 'crash');
+    await skipSupervised(bad, bad.blamed);
+    const skipEntry = bad.blamed;
+    bad.cluster.world.after(ms, () => nodes.forEach((name) => bad.powerCycle(name)));
+    await skipSupervised(bad, skipEntry);
+    await skipSupervised(bad, skipEntry);
+    await expectReplicas(bad, 1, undefined);
+  },
+);
+
+it('gets past two entries of which the first stops only one replica', async () => {
+  const bad = await inARow(2, () => 'hang');
+  const { index: first } = bad;
+  bad.effect = (name, index) => (index === first && name !== 'n1' ? 'none' : 'crash');
+  for (const name of nodes) bad.powerCycle(name);
+  await bad.supervise(15_000);
+  const second = Math.max(...bad.indexes);
+  expect(await adviceOn(bad, second)).toContain(`--skip-entry ${first}`);
+  await skipSupervised(bad, first);
+  expect(await skipSupervised(bad, second)).toBe('done');
+  await expectReplicas(bad, 1, 1);
+});
+
+it('recovers from the replica that has applied the later of two entries', async () => {
+  const bad = await inARow(2, () => 'hang');
+  const { index: first } = bad;
+  bad.effect = (name, index) => (name === 'n3' || (name === 'n2' && index === first) ? 'none' : 'crash');
+  for (const name of nodes) bad.powerCycle(name);
+  await bad.supervise(15_000);
+  const second = Math.max(...bad.indexes);
+  expect(await adviceOn(bad, first)).toContain(`--skip-entry ${second}`);
+  expect(await skipSupervised(bad, second)).toBe('done');
+  await expectReplicas(bad, 1, 2);
 });
