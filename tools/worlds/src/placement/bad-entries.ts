@@ -1,102 +1,137 @@
-/** An entry of one shard that ends the process or never ends, and the operator's way out of it. */
+/** Entries of one shard that end the process or never end, and kills that look like them. */
 import { appendSql } from '../cluster/list-database.ts';
 import { pick } from '../cluster/mix.ts';
 import { readinessProblem } from './convergence.ts';
+import { crash, EntryOperator } from './entry-operator.ts';
 import type { Fleet } from './fleet.ts';
 import { invariants } from './invariants.ts';
 import { withoutTransfers } from './operations.ts';
-import { type Action, readList } from './workload.ts';
+import { type Action, readList, type Workload } from './workload.ts';
 
 /** The workload never uses this list. */
 const key = 1;
 const quietMs = 8000;
 
-/** Kills a host, which its supervisor then starts again. */
-function crash(fleet: Fleet, name: string, keepsMemory: boolean): void {
-  const { prng, world } = fleet;
-  fleet.disturb();
-  world.perform({ type: 'crash', node: name, keepsMemory });
-  world.after(prng.between(200, 2000), () => world.perform({ type: 'restart', node: name }));
+/** SQLite would put acknowledged writes into the same entry, which a power cut at a spared host may take back. */
+function drawSpared(fleet: Fleet, group: number): readonly string[] {
+  const voters = fleet.prng.shuffle(fleet.votersOf(group)).map(({ name }) => name);
+  return fleet.mix.database === 'lists' ? voters.slice(0, pick(fleet.prng, [0, 0, 0, 0, 1, -1])) : [];
 }
 
-/** Follows the manual. It waits for a plan that revokes nobody, so no acknowledged write may be lost. @returns whether it is known to have skipped. */
-async function skip(fleet: Fleet, group: number, skipEntry: number): Promise<boolean> {
-  const { observer, prng, world } = fleet;
-  let [isAttempted, isSkipped, faults] = [false, false, pick(prng, [0, 1, 2])];
-  const attempt = async (): Promise<string | null> => {
-    const { call, name } = fleet.anyHost();
-    const planned = await call((manager) => manager.planShardRecovery(group, { skipEntry }), 30_000);
-    // An attempt that seems to fail may have recovered the shard.
-    if (!planned.ok)
-      return isAttempted && planned.error.includes('a majority has applied') ? null : planned.error;
-    const plan = planned.value;
-    if (plan.revokes.length > 0) return `${plan.revokes.join()} would be revoked`;
-    isAttempted = true;
-    observer.expectNewLog(group);
-    if (faults-- > 0)
-      world.after(prng.exponential(pick(prng, [5, 50])), () => crash(fleet, fleet.anyHost().name, false));
-    const result = await call((manager) => manager.recoverShard(plan, { skipEntry }), 90_000);
-    fleet.note(`recoverShard(${group}) at ${name}: ${JSON.stringify(result)}`);
-    for (const id of plan.skip?.runningOn ?? []) {
-      crash(fleet, id, true);
-      await world.wait(3000);
-    }
-    isSkipped = result.ok && result.value.skip?.appliedOn.length === 0;
-    return result.ok ? null : result.error;
-  };
-  await fleet.expect(invariants.serves, attempt, 240_000);
-  return isSkipped;
+async function expectOthersServe(fleet: Fleet, workload: Workload, group: number): Promise<void> {
+  for (const other of fleet.groups.filter((one) => one !== group))
+    await fleet.expect(invariants.entryContained, async () => {
+      const caller = pick(fleet.prng, workload.callers);
+      const result = await caller.call(() => workload.append(caller, other));
+      return result.ok ? null : `group ${other}: ${result.error}`;
+    });
 }
 
-const skipEntry: Action = async (fleet, workload) => {
-  const { groups, mix, observer, prng, world } = fleet;
+async function sendBadWrites(fleet: Fleet, workload: Workload, count: number): Promise<void> {
+  const { groups, machines, observer, prng, world } = fleet;
   const [group, effect] = [pick(prng, groups), pick(prng, ['crash', 'endless'] as const)];
-  // SQLite would put acknowledged writes into the same entry, which a power cut at that host may take back.
-  const spared =
-    mix.database === 'lists' && prng.chance(0.25) ? pick(prng, fleet.votersOf(group)).name : null;
-  const element = `bad-entry-${world.steps}`;
+  const [spared, operator] = [drawSpared(fleet, group), new EntryOperator(fleet, group)];
+  const senders = prng.shuffle(fleet.hosts).slice(0, count);
+  const prefix = `bad-entry-${world.steps}-`;
+  /** The command of each bad entry that a host has reached. */
+  const reached = new Map<number, Buffer>();
   let reachedAtMs = Infinity;
   await withoutTransfers(fleet, workload);
-  fleet.strike(`badEntry.${effect}`, `group ${group}, except on ${spared}`);
+  // A node's first write opens a session, which a stuck shard would not apply.
+  for (const { call, name } of senders)
+    await call((manager) => manager.query(appendSql(key, `${name}-${world.steps}`), { group }));
+  fleet.strike(`badEntry.${effect}`, `${count} in group ${group}, except on [${spared.join()}]`);
   fleet.survives = (name, entries) => {
-    const bad = entries.find(({ command }) => Buffer.from(command).includes(element));
-    if (bad === undefined || name === spared) return true;
-    fleet.badEntry ??= { group, index: bad.index };
+    const bad = entries.find(({ command }) => Buffer.from(command).includes(prefix));
+    if (bad === undefined || spared.includes(name)) return true;
+    const process = machines.get(name)?.process ?? { isAlive: false };
+    reached.set(bad.index, Buffer.from(bad.command));
     reachedAtMs = world.nowMs;
-    if (effect === 'crash') world.after(0, () => crash(fleet, name, true));
+    // A memory limit takes its time, in which the other writes are committed.
+    if (effect === 'crash')
+      world.after(count > 1 ? 300 : 0, () => process.isAlive && crash(fleet, name, true));
+    else {
+      operator.stuck.set(name, process);
+      operator.named = bad.index;
+    }
     return false;
   };
-  const sent = await fleet.anyHost().call((manager) => manager.query(appendSql(key, element), { group }));
+  fleet.takesNamedEntry = (at, index) => {
+    if (at !== group || !reached.has(index)) return false;
+    operator.named = index;
+    return true;
+  };
+  await Promise.all(
+    senders.map(async ({ call }, at) => {
+      await world.wait(50 * at);
+      return call((manager) => manager.query(appendSql(key, prefix + at), { group }));
+    }),
+  );
   await world.wait(quietMs);
-  const { index } = fleet.badEntry ?? {};
-  if (index === undefined) {
-    // A fault has kept the write from the Raft log so far.
-    fleet.note(`the entry has reached no replica: ${JSON.stringify(sent)}`);
-  } else {
+  if (reached.size === 0) fleet.note('a fault has kept the entry from every replica');
+  else {
     await fleet.expect(invariants.entryContained, async () => {
       if (world.nowMs - reachedAtMs < quietMs) return 'the entry still stops replicas';
       // Beside a healthy replica, a stopped one makes its node unready.
-      return spared === null ? readinessProblem(fleet.members) : null;
+      return spared.length === 0 ? readinessProblem(fleet.members) : null;
     });
-    for (const other of groups.filter((one) => one !== group))
-      await fleet.expect(invariants.entryContained, async () => {
-        const caller = pick(prng, workload.callers);
-        const result = await caller.call(() => workload.append(caller, other));
-        return result.ok ? null : `group ${other}: ${result.error}`;
-      });
-    const isSkipped = await skip(fleet, group, index);
-    await fleet.expect(invariants.serves, async () => {
+    await expectOthersServe(fleet, workload, group);
+    await operator.workUntil(async () => {
       const result = await fleet.anyHost().call((manager) => readList(manager, group, key));
       if (!result.ok) return `group ${group} cannot be read: ${result.error}`;
-      if (result.value.includes(element) && (isSkipped || spared === null))
-        await fleet.fail(invariants.entryContained, `the skipped entry ${index} was applied`);
-      return null;
+      const isForbidden = (element: string): boolean =>
+        spared.length === 0 || [...operator.skipped].some((index) => reached.get(index)?.includes(element));
+      const applied = result.value.find((element) => element.startsWith(prefix) && isForbidden(element));
+      if (applied !== undefined) await fleet.fail(invariants.entryContained, `${applied} was applied`);
+      const stopped = fleet
+        .votersOf(group)
+        .find(({ name }) => observer.appliedAt(name, group) < Math.max(...reached.keys()));
+      return stopped === undefined ? null : `the replica of ${stopped.name} has stopped`;
     });
     observer.expectSameLog(group);
-    fleet.did(isSkipped ? 'entrySkipped' : 'entryRecovered', `group ${group}`);
+    fleet.did(operator.skipped.size > 0 ? 'entrySkipped' : 'entryRecovered', `group ${group}`);
+    if (reached.size > 1) fleet.did('entriesInARow', [...reached.keys()].join());
   }
-  fleet.survives = fleet.badEntry = null;
+  fleet.survives = fleet.takesNamedEntry = null;
   workload.hasTransfers = true;
+}
+
+const skipEntry: Action = (fleet, workload) => sendBadWrites(fleet, workload, 1);
+
+/** As from the retries of a client, or from several workers. */
+const skipEntries: Action = (fleet, workload) => sendBadWrites(fleet, workload, fleet.prng.between(2, 3));
+
+/** Hosts are killed again and again while they start, often inside a batch. No entry is harmful, and `Fleet` retries a held replica. */
+const killDuringStart: Action = async (fleet, workload) => {
+  const { groups, hosts, prng, world } = fleet;
+  const victims = prng.shuffle(hosts).slice(0, pick(prng, [1, 2, hosts.length, hosts.length]));
+  const onApply = new Map<string, () => void>();
+  fleet.strike('killDuringStart', victims.map(({ name }) => name).join());
+  fleet.survives = (name) => {
+    onApply.get(name)?.();
+    return !onApply.has(name);
+  };
+  for (const group of groups) workload.begin(group);
+  await Promise.all(
+    victims.map(async (host) => {
+      for (let left = prng.between(2, 6); left > 0; left--) {
+        const isAtBatch = prng.chance(0.8);
+        const applying = new Promise<void>((resolve) => isAtBatch && onApply.set(host.name, resolve));
+        await Promise.race([applying, world.wait(isAtBatch ? 5000 : prng.exponential(100))]);
+        fleet.disturb();
+        host.kill(prng.chance(0.5));
+        onApply.delete(host.name);
+        await world.wait(prng.exponential(200));
+        host.start();
+      }
+    }),
+  );
+  fleet.survives = null;
+  for (const group of groups)
+    await fleet.expect(invariants.wayOut, async () => {
+      const result = await fleet.anyHost().call((manager) => readList(manager, group, key));
+      return result.ok ? null : `group ${group} cannot be read: ${result.error}`;
+    });
 };
 
-export const badEntries = { skipEntry };
+export const badEntries = { skipEntry, skipEntries, killDuringStart };

@@ -37,8 +37,8 @@ export class Fleet extends Deployment {
   recoveredHosts: readonly Machine[] = [];
   /** Whether a host completes a batch of a shard; null: every host does. */
   survives: ((name: string, entries: readonly AppliedEntry[]) => boolean) | null = null;
-  /** The entry that hosts do not survive. */
-  badEntry: { readonly group: number; readonly index: number } | null = null;
+  /** Gets each entry that the log output blames. Unless it returns true, the entry is harmless, and the replica is retried. */
+  takesNamedEntry: ((group: number, index: number) => boolean) | null = null;
 
   constructor(world: World, mix: Mix) {
     super(world, mix);
@@ -145,8 +145,11 @@ export class Fleet extends Deployment {
   #onError(machine: Machine, message: string): void {
     const [, index, group] =
       /ended while it applied entry (\d+) of shard-(\d+)/.exec(message)?.map(Number) ?? [];
-    if (group !== undefined && (group !== this.badEntry?.group || index !== this.badEntry.index))
-      void this.#retry(machine, group);
+    // A kill may have come before that line, and this one is repeated at every start.
+    const [, held = group, before = index] =
+      /of shard-(\d+) is held before entry (\d+)/.exec(message)?.map(Number) ?? [];
+    if (held !== undefined && this.takesNamedEntry?.(held, before as number) !== true)
+      void this.#retry(machine, held);
     const isDiskFull = message.includes('DISK_FULL') || machine.disk.full;
     if (message.startsWith('the process exits') && !this.mayExit.has(machine) && !isDiskFull)
       this.world.fail(invariants.noFailure, `${machine.name}: ${message}`);

@@ -87,8 +87,20 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
   crashingEntryNotHeld: {
     name: 'a bad entry: a replica applies the entry that it is held before',
     patches: patch('containment/apply-guard.ts', 'index === hold.index && command.length > 0', 'false'),
-    breaks: [invariants.entryContained, invariants.serves],
+    breaks: [invariants.entryContained, invariants.wayOut],
     plan: during('skipEntry'),
+  },
+  stoppedGenerationUnreported: {
+    name: 'bad entries: a new generation that stops before its log ID is committed reports none, as in 0.9',
+    patches: patch('shard-recovery/generation.ts', 'log ?? assignedLog ?? null', 'log ?? null'),
+    breaks: [invariants.wayOut],
+    plan: during('skipEntries'),
+  },
+  heldMinorityNotRepaired: {
+    name: 'a bad entry: every retry applies it again, although a majority is past it, as in 0.9',
+    patches: [prepend('containment/apply-guard.ts', 'heldAgain', 'return null')],
+    breaks: [invariants.wayOut],
+    plan: during('skipEntry', { nodes: 3 }),
   },
   resetForgetsNumber: {
     name: 'control store reset: the number of replicas is lost with the control store',

@@ -126,8 +126,10 @@ function drawPlanWithoutSizes(seed: number): Plan {
   const plan = { ...mix, foundingFaults: prng.chance(0.25) ? drawFaults() : 'none', rounds };
   // Its own generator keeps the plans of the other seeds as they are.
   const bad = Prng.fromSeed(seed, 'bad entry');
-  if (mix.replicas !== 'all' && bad.chance(0.08))
-    return { ...plan, rounds: [{ actions: ['skipEntry'], faults: pick(bad, ['none', 'steps'] as const) }] };
+  if (mix.replicas !== 'all' && bad.chance(0.14)) {
+    const action = pick(bad, ['skipEntry', 'skipEntries', 'killDuringStart'] as const);
+    return { ...plan, rounds: [{ actions: [action], faults: pick(bad, ['none', 'steps'] as const) }] };
+  }
   const away = Prng.fromSeed(seed, 'elections');
   if (away.chance(0.03))
     return { ...plan, ...planOf('missElections', { nodes: pick(away, [3, 4]), ...slowRepair }) };
