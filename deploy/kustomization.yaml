@@ -1,11 +1,12 @@
 # kubernetes.yaml with placed shards: 24 shards of three replicas each, on six pods. The number of shards never changes.
 # Create the Secret as kubernetes.yaml describes, with `--nodes db-0,db-1,db-2,db-3,db-4,db-5`. Then, from the parent directory:
 #   kubectl apply --kustomize deploy
+# On a cluster that runs kubernetes.yaml, its rollout adds the shards.
 # Once the pods are ready, rule out a second bootstrap:
 #   kubectl set env statefulset/db --namespace shop CLUSTER_BOOTSTRAP=never
 # Before you scale or replace machines, read "Placed shards on Kubernetes" in docs/guides/deploy.md.
 #
-# The probes stay as they are. A pod that has lost a replica fails only /readyz, which stops a rollout. It is not restarted, and the
+# The probes keep their paths. A pod that has lost a replica fails only /readyz, which stops a rollout. It is not restarted, and the
 # headless Service still lists it, so it can be refilled.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
@@ -28,6 +29,9 @@ patches:
             terminationGracePeriodSeconds: 720
             containers:
               - name: node
+                # A hung node cannot handle SIGTERM. Without a grace period of their own, these probes would wait for the pod's.
+                startupProbe: { terminationGracePeriodSeconds: 120 }
+                livenessProbe: { terminationGracePeriodSeconds: 120 }
                 env:
                   - { name: CLUSTER_SHARDS, value: '24' }
                   - { name: CLUSTER_SHARD_REPLICAS, value: '3' }

@@ -80,7 +80,7 @@ it('the overlay for placed shards allows for the longest leave, and for all shar
   expect(setting('SHARD_REPLICAS')).toBe(3);
   const { leaveTimeoutMs } = managerConfigSchema.parse({});
   const transactionsMs = 10_000;
-  expect(1000 * numberAt('terminationGracePeriodSeconds: (\\d+)')).toBeGreaterThan(
+  expect(1000 * numberAt('\\n {6}terminationGracePeriodSeconds: (\\d+)')).toBeGreaterThan(
     setting('SQL_DRAIN_DELAY_MS') + transactionsMs + setting('LEAVE_QUORUM_WAIT_MS') + leaveTimeoutMs,
   );
   expect(1024 * numberAt('limits:\\s+memory: (\\d+)Gi')).toBeGreaterThanOrEqual(
@@ -88,6 +88,13 @@ it('the overlay for placed shards allows for the longest leave, and for all shar
   );
   expect(stdout).toMatch(/CLUSTER_DATACENTER\s+valueFrom:\s+fieldRef:\s+.*topology\.kubernetes\.io\/zone/);
   expect(stdout).toContain('whenScaled: Retain');
+
+  // A hung node ignores SIGTERM. It must be killed before the repair of its shards begins, after five minutes.
+  const ofProbe = (probe: string, field: string): number =>
+    numberAt(`${probe}Probe:\\n(?: {10}.*\\n)*? {10}${field}: (\\d+)`);
+  const detectionSeconds = ofProbe('liveness', 'periodSeconds') * ofProbe('liveness', 'failureThreshold');
+  for (const probe of ['liveness', 'startup'])
+    expect(detectionSeconds + ofProbe(probe, 'terminationGracePeriodSeconds')).toBeLessThan(300);
 
   // A pod that lacks a replica is not ready. It must keep running, and stay reachable.
   const probes = [...stdout.matchAll(/(\w+)Probe:[^]*?path: (\S+)/g)].map((match) => match.slice(1));
