@@ -7,7 +7,7 @@ import { complete } from '@cluster/core/support';
 import type { Database } from '@cluster/transactions';
 import { handleControl } from '../network/messaging/control.ts';
 import { controlMessages } from '../network/messaging/control-messages.ts';
-import { orThrow, tryControl } from '../network/messaging/peer-support.ts';
+import { orThrow, type Reply, tryControl } from '../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
 import { CommandVersionUpgrade } from './command-version-upgrade.ts';
 import { agreedMembers } from './committed-members.ts';
@@ -15,6 +15,7 @@ import type { CompleteLog } from './ports.ts';
 import type { Shard } from './shard.ts';
 
 const pollMs = 1000;
+/** A member that has not responded for this long counts as down. */
 const timeoutMs = 5000;
 
 export interface CommandVersionsOptions {
@@ -25,6 +26,8 @@ export interface CommandVersionsOptions {
   readonly databases: readonly Pick<Shard, 'database' | 'follow' | 'group'>[];
   /** Null while this node is not a member of the Raft group. */
   readonly logOf: (group: number) => CompleteLog | null;
+  /** Whether gossip has declared that node dead, or it has left. */
+  readonly isGone: (nodeId: string) => boolean;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -60,21 +63,36 @@ export class CommandVersions {
   }
 
   #watch(group: number, database: Database): (() => void) | undefined {
-    const { nodeId, clock, tracer, onBug } = this.#options;
+    const { nodeId, clock, isGone, logOf, tracer, onBug } = this.#options;
     database.watchCopies?.((index) => this.#hasAppliedElsewhere(group, index));
     if (database.rules === undefined) return undefined;
+    const { rules } = database;
+    /** By member: since when it has not reported the newest version. -Infinity: it has reported an older one. */
+    const lacking = new Map<string, number>();
+    const versionOf = async (member: string): Promise<number> => {
+      if (!lacking.has(member)) lacking.set(member, clock.nowMs());
+      const reply = await this.#request(member, group);
+      if (reply.type === 'response' && reply.value.rules >= rules.newest) lacking.delete(member);
+      else if (reply.type !== 'failed') lacking.set(member, -Infinity);
+      return orThrow(reply).rules;
+    };
+    const isOlderOrDown = (member: string): boolean =>
+      isGone(member) || clock.nowMs() - (lacking.get(member) ?? Infinity) >= timeoutMs;
     const upgrade = new CommandVersionUpgrade({
       nodeId,
       group,
       clock,
       tracer,
       onBug,
-      rules: database.rules,
+      rules,
       members: () => this.#members(group),
-      versionOf: (member, done) =>
-        void complete(async () => (await this.#request(member, group)).rules, done),
+      versionOf: (member, done) => void complete(() => versionOf(member), done),
     });
     this.#upgrades.add(upgrade);
+    rules.watchAgreement?.(
+      () =>
+        this.#upgrades.has(upgrade) && logOf(group) !== null && !this.#members(group)?.some(isOlderOrDown),
+    );
     return () => {
       this.#upgrades.delete(upgrade);
       upgrade.stop();
@@ -102,13 +120,13 @@ export class CommandVersions {
 
   async #hasAppliedElsewhere(group: number, index: number): Promise<boolean> {
     const others = (this.#members(group) ?? []).filter((id) => id !== this.#options.nodeId);
-    const responses = await Promise.allSettled(others.map((id) => this.#request(id, group)));
+    const responses = await Promise.allSettled(others.map((id) => this.#request(id, group).then(orThrow)));
     return responses.some((one) => one.status === 'fulfilled' && one.value.appliedIndex >= index);
   }
 
-  #request(nodeId: string, group: number): Promise<{ rules: number; appliedIndex: number }> {
+  #request(nodeId: string, group: number): Promise<Reply<{ rules: number; appliedIndex: number }>> {
     const { messenger } = this.#options;
     const options = { timeoutMs, failFast: true };
-    return tryControl(messenger, nodeId, controlMessages.commandRules, { group }, options).then(orThrow);
+    return tryControl(messenger, nodeId, controlMessages.commandRules, { group }, options);
   }
 }

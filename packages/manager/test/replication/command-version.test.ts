@@ -14,6 +14,10 @@ class Rules implements DatabaseRules {
   raise(rules: number): void {
     this.now = rules;
   }
+  isPending = (): boolean => false;
+  watchAgreement(isPending: () => boolean): void {
+    this.isPending = isPending;
+  }
 }
 
 /** A node with a log of n1, n2 and n3, where the others answer as the table says. */
@@ -28,6 +32,7 @@ function node(answers: Readonly<Record<string, () => Promise<Uint8Array>>>) {
   const watchCopies = (given: typeof hasApplied): void => void (hasApplied = given);
   const database: Database = Object.assign(new FakeDatabase(), { rules, watchCopies });
   const logOf = (): FakeLog | null => log;
+  const gone = new Set<string>();
   const made = new CommandVersions({
     onBug: (error) => expect.unreachable(String(error)),
     nodeId: 'n1',
@@ -35,8 +40,9 @@ function node(answers: Readonly<Record<string, () => Promise<Uint8Array>>>) {
     messenger,
     databases: [new Shard({ name: 'orders', group: 7, database, clock })],
     logOf,
+    isGone: (id) => gone.has(id),
   });
-  return { clock, messenger, log, rules, asked, hasApplied, stop: () => made.stop() };
+  return { clock, messenger, log, rules, asked, gone, hasApplied, stop: () => made.stop() };
 }
 const knows =
   (rules: number, appliedIndex = 0) =>
@@ -55,6 +61,7 @@ it('a sole member raises the command version before its first write', () => {
     messenger,
     databases: [new Shard({ name: 'main', group: 0, database, clock })],
     logOf: () => log,
+    isGone: () => false,
   }).stop();
   expect(rules.now).toBe(2);
 });
@@ -131,4 +138,35 @@ it('a node that is not among the members does not follow them beyond its own new
   await clock.advance(1000);
   expect(rules.now).toBe(2);
   stop();
+});
+
+it('the agreement is pending for as long as the members are not committed', async () => {
+  const { clock, log, rules, stop } = node({ n2: knows(2), n3: knows(2) });
+  log.state = { ...log.state, membersIndex: log.state.commitIndex + 1 };
+  await clock.advance(60_000);
+  expect([rules.now, rules.isPending()]).toEqual([0, true]);
+  stop();
+  expect(rules.isPending()).toBe(false);
+});
+
+const starting = () => Promise.reject(failure('TRANSPORT_PEER_STARTING', 'safe'));
+
+it.each([
+  ['is older', { n2: starting, n3: knows(1) }, [false, false]],
+  ['lacks the request', { n2: starting }, [false, false]],
+  ['does not respond for 5 s', { n2: knows(2), n3: starting }, [true, false]],
+])('the agreement is no longer pending once a member %s', async (_, answers, expected) => {
+  const { clock, rules } = node(answers);
+  await clock.advance(4000);
+  const early = rules.isPending();
+  await clock.advance(1500);
+  expect([early, rules.isPending()]).toEqual(expected);
+});
+
+it('the agreement is not pending while gossip has declared a member dead', async () => {
+  const { clock, gone, rules } = node({ n2: knows(2), n3: starting });
+  await clock.advance(100);
+  expect(rules.isPending()).toBe(true);
+  gone.add('n3');
+  expect(rules.isPending()).toBe(false);
 });

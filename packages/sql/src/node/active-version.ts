@@ -5,15 +5,16 @@ import { type Feature, newestRules, supports } from '../command-version.ts';
 import { outdated } from '../errors.ts';
 import { sleep } from './ports.ts';
 
-/** A new cluster agrees on its command version within this time. */
-const agreementMs = 1500;
+/** The first statements wait this long even for a member that is older or down, because it may be restarting. */
+const graceMs = 1500;
 const pollMs = 20;
 
 export class ActiveVersion {
   #current = 0;
   #applied = 0;
-  /** Until when writes wait for the newest version; null: none has yet. */
-  #agreementDueMs: number | null = null;
+  /** Null until a statement has waited. */
+  #graceEndsMs: number | null = null;
+  #isPending = (): boolean => false;
 
   /** The manager raises the version once every member of the Raft group supports it. */
   readonly port: DatabaseRules = {
@@ -21,6 +22,9 @@ export class ActiveVersion {
     current: () => this.#current,
     raise: (version) => {
       this.#current = Math.max(this.#current, version);
+    },
+    watchAgreement: (isPending) => {
+      this.#isPending = isPending;
     },
   };
 
@@ -58,9 +62,20 @@ export class ActiveVersion {
     this.#current = this.#applied = version;
   }
 
-  /** Waits until the cluster has agreed on the newest version, but only in the first moments: a mixed cluster will not. */
-  async agreed(clock: Clock): Promise<void> {
-    this.#agreementDueMs ??= clock.nowMs() + agreementMs;
-    while (!this.isNewest && clock.nowMs() < this.#agreementDueMs) await sleep(clock, pollMs);
+  /** Whether the newest version is expected: the members are still being asked, and none is known to be older or down. */
+  get isPending(): boolean {
+    return !this.isNewest && this.#isPending();
+  }
+
+  /** Waits for the newest version while it is pending, until the caller's signal aborts. */
+  async agreed(clock: Clock, signal: AbortSignal | undefined): Promise<void> {
+    const mayWait = (): boolean => signal?.aborted === false && this.isPending;
+    while (mayWait()) await sleep(clock, pollMs);
+  }
+
+  /** Waits for the newest version, but only in the first moments after the first call. */
+  async grace(clock: Clock): Promise<void> {
+    this.#graceEndsMs ??= clock.nowMs() + graceMs;
+    while (!this.isNewest && clock.nowMs() < this.#graceEndsMs) await sleep(clock, pollMs);
   }
 }

@@ -291,12 +291,11 @@ export class SqliteDatabase implements Database {
     const { error } = this.#files.corruption;
     if (error !== null) return Promise.reject(error);
     const call = { caller, admission };
-    if (scriptKind(sql) !== null) return this.#admitScript(readScript(params), call);
-    if (isVacuum(sql)) return this.#versionAgreed().then(() => this.#checkVacuumSpace());
-    const admit = (): Promise<void> | undefined => this.#admit(scriptOfString(sql, params), call);
-    return !this.#version.isNewest && needsNewestRules.test(sql)
-      ? this.#versionAgreed().then(admit)
-      : admit();
+    const admit = (): Promise<void> | undefined => {
+      if (scriptKind(sql) !== null) return this.#admitScript(readScript(params), call);
+      return isVacuum(sql) ? this.#checkVacuumSpace() : this.#admit(scriptOfString(sql, params), call);
+    };
+    return this.#versionFor(sql, admission)?.then(admit) ?? admit();
   }
 
   /** @throws ClusterError `SQL_NODES_OUTDATED`, `SQL_NOT_ALLOWED`, and those of {@link withExactValues} */
@@ -306,7 +305,7 @@ export class SqliteDatabase implements Database {
 
   /** @throws ClusterError `SQL_NODES_OUTDATED` while a node of an older release would ignore the key, and those of `encodeWrite` */
   async encodeIdempotentWrite(text: string, params: readonly SqlValue[], key: string): Promise<Uint8Array> {
-    await this.#versionAgreed();
+    await this.#versionGrace();
     this.#version.require('idempotencyKeys');
     return this.#encoder.encode(text, params, key);
   }
@@ -344,7 +343,10 @@ export class SqliteDatabase implements Database {
     const isScript = scriptKind(sql) !== null;
     const query = isScript ? { sql, params } : withExactValues({ sql, params });
     // Clients send an empty script to ask whether the cluster supports scripts.
-    if (isScript && readScript(params).steps.length === 0) this.#version.require('scripts');
+    if (isScript && readScript(params).steps.length === 0 && !this.#version.supports('scripts')) {
+      await this.#version.agreed(this.#ports.clock, signal);
+      this.#version.require('scripts');
+    }
     const { reading } = await this.#files.ready();
     const short = isScript ? null : reading.queryNow(query, this.#resultBytesMax);
     const result = await (short instanceof Promise ? withTicket(short, ticketOf(signal)) : short);
@@ -598,8 +600,18 @@ export class SqliteDatabase implements Database {
     return checkVacuumSpace({ usedBytes, freeBytes: this.#disk.freeBytes }, this.#local.host?.channel);
   }
 
-  #versionAgreed(): Promise<void> {
-    return this.#ports.startProcess === null ? Promise.resolve() : this.#version.agreed(this.#ports.clock);
+  /** Waits for the newest command version, if the write depends on it. */
+  #versionFor(sql: string, admission: WriteAdmission | undefined): Promise<void> | undefined {
+    if (this.#version.isNewest) return undefined;
+    const agreed = (): Promise<void> => this.#version.agreed(this.#ports.clock, admission?.signal);
+    const isScript = scriptKind(sql) !== null;
+    if (!isScript && (isVacuum(sql) || needsNewestRules.test(sql))) return this.#versionGrace().then(agreed);
+    const needsVersion = isScript || admission?.isIdempotent === true || takeSettings(sql).settings !== null;
+    return needsVersion && this.#version.isPending ? agreed() : undefined;
+  }
+
+  #versionGrace(): Promise<void> {
+    return this.#ports.startProcess === null ? Promise.resolve() : this.#version.grace(this.#ports.clock);
   }
 
   #handleApplied(applied: Applied): void {

@@ -40,6 +40,11 @@ export interface DatabaseRules {
   current(): number;
   /** Called when every member of the Raft group supports this version. */
   raise(rules: number): void;
+  /**
+   * Called before the first write. `isPending` tells whether the members are still being asked for their versions, and none is known to
+   * be older or down. A statement that needs a newer version may wait meanwhile.
+   */
+  watchAgreement?(isPending: () => boolean): void;
 }
 
 /** Batches several writes into one Raft log entry. Each keeps its own result, and a failed one does not affect the others. */
@@ -172,6 +177,8 @@ export interface DatabaseReading {
 export interface WriteAdmission {
   /** Aborts when the caller has cancelled or timed out. */
   readonly signal: AbortSignal;
+  /** Whether the write has an `idempotencyKey`. */
+  readonly isIdempotent?: boolean;
   /** Resolves when this replica has applied every write that was acknowledged before. */
   catchUp(): Promise<void>;
   /** Reports that a check is running whose duration the database limits. The default timeout of the write then does not apply to it. */

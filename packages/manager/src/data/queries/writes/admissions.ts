@@ -21,6 +21,7 @@ export interface AdmittedWrite {
   readonly sql: string;
   readonly params: readonly SqlValue[];
   readonly actor: string;
+  readonly isIdempotent?: boolean;
   /** Set for a write from the network, whose sender retries it with this session mark. */
   readonly retriedAs: SessionMark | undefined;
 }
@@ -29,6 +30,7 @@ export interface AdmittedWrite {
 const catchUpMaxMs = 3_600_000;
 
 class Check implements WriteAdmission {
+  readonly isIdempotent: boolean;
   isRunning = false;
   result: Promise<void> | undefined;
   expiry: TimerHandle | null = null;
@@ -38,8 +40,9 @@ class Check implements WriteAdmission {
   /** Made on demand, because most writes are admitted immediately. */
   #cancel: AbortController | null = null;
 
-  constructor(options: AdmissionsOptions) {
+  constructor(options: AdmissionsOptions, isIdempotent: boolean) {
     this.#options = options;
+    this.isIdempotent = isIdempotent;
   }
 
   get signal(): AbortSignal {
@@ -75,7 +78,7 @@ export class Admissions {
     const { sql, params, actor, retriedAs } = write;
     const known =
       retriedAs === undefined || this.#retried.size === 0 ? undefined : this.#retried.get(keyOf(write));
-    const check = known ?? new Check(this.#options);
+    const check = known ?? new Check(this.#options, write.isIdempotent === true);
     check.ticket = ticketOf(deadline.signal);
     if (check.isRunning) check.ticket?.pin();
     const result = (check.result ??= database.admitWrite?.(sql, params, actor, check));

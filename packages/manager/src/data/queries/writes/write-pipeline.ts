@@ -174,6 +174,7 @@ export class WritePipeline {
   /** Resolves to the deadline for the rest of the write. Undefined: it is admitted immediately, as most are. */
   #admit(replica: Replica, write: Write, deadline: Deadline): Promise<Deadline> | undefined {
     const { actor, database, params, session, source, sql } = write;
+    const isIdempotent = write.idempotencyKey !== undefined;
     const retriedAs = source === 'application' ? undefined : session;
     // A sender that retries has to get the response before it tries another node.
     const writable = (until: Deadline): Promise<void> | undefined =>
@@ -182,10 +183,12 @@ export class WritePipeline {
         retriedAs === undefined ? 1 : Math.min(1, this.#options.attemptTimeoutMs / until.leftMs) / 2,
       );
     const check = (until: Deadline): Promise<Deadline> | undefined =>
-      this.#admissions.admit(database, { sql, params, actor, retriedAs }, until)?.then(async (rest) => {
-        await writable(rest);
-        return rest;
-      });
+      this.#admissions
+        .admit(database, { sql, params, actor, isIdempotent, retriedAs }, until)
+        ?.then(async (rest) => {
+          await writable(rest);
+          return rest;
+        });
     const blocked = writable(deadline);
     if (blocked === undefined) return check(deadline);
     return blocked.then(() => {
