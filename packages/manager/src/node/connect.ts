@@ -12,6 +12,7 @@ import { followAddresses } from '../network/membership/announce-addresses.ts';
 import { codecHashes } from '../wiring/open-node.ts';
 import { calls } from '../network/arguments.ts';
 import { PortableClient } from '../client/client.ts';
+import { ClusterPin } from '../client/cluster-pin.ts';
 import { parseAddress } from '../base/config.ts';
 import { Deadline } from '../base/deadline.ts';
 import { asClusterError, managerError } from '../base/errors.ts';
@@ -123,6 +124,7 @@ export class ClusterClient extends PortableClient {
       { directory, logger, metrics: registry },
     );
     const messenger = messengerComponent(transport, registry, {});
+    const pin = new ClusterPin({ clock: systemClock, logger, messenger, directory, attemptTimeoutMs });
     const closed = new AbortController();
     setMaxListeners(0, closed.signal);
     const discover = (): Promise<void> =>
@@ -136,6 +138,7 @@ export class ClusterClient extends PortableClient {
       transport,
       directory,
       systemClock,
+      (nodeId) => pin.admit(nodeId),
       seeds.length > 0 ? discover : undefined,
     );
     const renewal = new CertificateRenewal({
@@ -184,7 +187,7 @@ export class ClusterClient extends PortableClient {
     let rotated = { of: [] as readonly string[], nodes: [] as readonly string[] };
     const client = new ClusterClient({
       clock: systemClock,
-      messenger: { ...messenger, close },
+      messenger: { ...messenger, request: pin.request, close },
       get nodes() {
         const { nodes } = directory;
         if (nodes !== rotated.of)

@@ -45,6 +45,7 @@ import { SqlStreamChannel } from '../data/transactions/sql-streams.ts';
 import { Removals } from '../topology/removals/removals.ts';
 import { Reconfiguration } from '../topology/reconfiguration/reconfiguration.ts';
 import { Backups } from '../recovery/backup/backup.ts';
+import { serveClusterIdentity } from '../topology/bootstrap/cluster-identity.ts';
 import { CommandVersions } from '../replication/command-version.ts';
 import { dataRoster } from '../replication/data-roster.ts';
 import { Divergence } from '../replication/divergence/divergence.ts';
@@ -623,6 +624,7 @@ export class Runtime {
     const onBug = (error: unknown): void => lifecycle.componentFailed(asClusterError(error));
     if (this.#isQuiescenceDisabled) this.disableQuiescence();
     this.#own(this.health).serve(node);
+    serveClusterIdentity(messenger, node);
     this.#own(openShardWatch(context, node, onBug));
     events.watch(components);
     this.#own(
@@ -634,6 +636,7 @@ export class Runtime {
         databases: replicas.databases,
         logOf: (group) =>
           group === raftGroups.controlStore.groupId ? (coordination?.log() ?? null) : replicas.logOf(group),
+        isGone: (id) => members.isGone(id),
         onBug,
       }),
     );

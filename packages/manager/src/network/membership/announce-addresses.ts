@@ -34,22 +34,38 @@ export function announceAddresses(
   membership.onEvent(() => announcer.membersChanged());
 }
 
-/** At a client. @returns a function that stops it. */
+/**
+ * At a client.
+ * @param admit rejects unless that node belongs to the client's cluster. Another cluster's list would replace the client's own nodes.
+ * @returns a function that stops it.
+ */
 export function followAddresses(
   transport: Transport,
   directory: MemberDirectory,
   clock: Clock,
+  admit: (nodeId: string) => Promise<void>,
   rediscover?: () => Promise<void>,
 ): () => void {
   const follower = new AddressFollower({
     clock,
-    ask: (nodeId) => transport.request(nodeId, controlTypeIds.nodeAddresses, new Uint8Array(0)),
+    ask: async (nodeId) => {
+      await admit(nodeId);
+      return transport.request(nodeId, controlTypeIds.nodeAddresses, new Uint8Array(0));
+    },
     connect: (nodeId) => transport.ping(nodeId),
     nodes: () => directory.nodes,
     rediscover,
     learn: (addresses) => directory.learnAddresses(addresses),
   });
-  transport.handle(controlTypeIds.nodeAddresses, (bytes) => follower.received(bytes), { roles: ['node'] });
+  transport.handle(
+    controlTypeIds.nodeAddresses,
+    (bytes, { from }) =>
+      admit(from).then(
+        () => follower.received(bytes),
+        () => undefined,
+      ),
+    { roles: ['node'] },
+  );
   transport.onEvent(({ type, peer }) => {
     if (type === 'up') follower.connected(peer);
     else follower.disconnected(peer);

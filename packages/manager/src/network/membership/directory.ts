@@ -73,6 +73,13 @@ export class MemberDirectory {
     return takesConfigured ? (configured ?? learned) : (learned ?? configured);
   }
 
+  /** Whether the node is dialled at an address from the configuration, and not at one that another node has announced. */
+  isConfigured(nodeId: string): boolean {
+    if (!Object.hasOwn(this.#configured, nodeId)) return false;
+    const [configured, dialled] = [this.#configured[nodeId], this.#addressOf(nodeId)];
+    return configured?.host === dialled?.host && configured?.port === dialled?.port;
+  }
+
   /** To be called when a node was not found at this place. The next dial goes to its other address, if it has one. */
   missed(nodeId: string, place: Place): void {
     this.relays?.missed(nodeId, place);

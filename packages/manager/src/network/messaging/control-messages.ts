@@ -615,6 +615,13 @@ export const controlMessages = {
     request: json('floor of a shard', floorRequestSchema),
     response: empty,
   }),
+  /** The log ID of the node's cluster: `client/cluster-pin.ts`. Null: it knows none, or its cluster is fenced. */
+  clusterIdentity: since('0.10', {
+    id: extended(230),
+    from: clients,
+    request: empty,
+    response: json('cluster identity', z.object({ logId: identity.nullable(), hasLeader: z.boolean() })),
+  }),
   /** The cluster's shards; null if the node cannot confirm them now. */
   catalogue: since('0.8', {
     id: extended(36),

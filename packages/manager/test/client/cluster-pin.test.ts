@@ -1,0 +1,91 @@
+import { expect, test } from 'vitest';
+import type { PortableClient } from '../../src/client/client.ts';
+import { followingClient } from '../simulated-client.ts';
+import { SimulatedCluster } from '../simulated-cluster.ts';
+
+const voters = ['n1', 'n2', 'n3'];
+
+/** A production cluster with a gateway and a client, and the cluster `copy`, which has served a write. */
+async function twoClusters(configured: readonly string[]) {
+  const cluster = new SimulatedCluster(...voters, 'gateway', 'copy');
+  cluster.hasShard = false;
+  await cluster.startAll([...voters, 'gateway'], { voters });
+  await cluster.start('copy', { voters: ['copy'] });
+  for (const id of ['n1', 'copy']) expect(await cluster.query(id, 'SET a 0')).toBe('ok');
+  await cluster.untilReady('gateway');
+  const client = await followingClient(cluster, 'web', configured);
+  await add(cluster, client);
+  return { cluster, client };
+}
+
+async function add(cluster: SimulatedCluster, client: PortableClient): Promise<string> {
+  return (await cluster.outcome(client.query('ADD a 1', { timeoutMs: 20_000 }))).code;
+}
+
+/** A write with an attempt at an unresponsive node fails in the other cluster, because its outcome is unknown. */
+const addAfterSwitch = (cluster: SimulatedCluster, client: PortableClient): Promise<void> =>
+  cluster.until('the client writes', async () => (await add(cluster, client)) === 'ok');
+
+/** An idle client polls no node. */
+async function readForSeconds(cluster: SimulatedCluster, client: PortableClient): Promise<void> {
+  for (let second = 0; second < 12; second++, await cluster.world.pass(1000))
+    await cluster.outcome(client.query('GET a', { consistency: 'stale' }));
+}
+
+/** Production loses its quorum, so it cannot fence the copy that joins it. */
+async function joinDuringOutage(cluster: SimulatedCluster): Promise<void> {
+  for (const id of ['n1', 'n2']) cluster.world.crash(id);
+  await cluster.world.pass(5000);
+  await cluster.start('copy', { voters: ['copy'], join: cluster.seeds('gateway') });
+  await cluster.world.pass(3000);
+}
+
+test('a client does not write to a copy that its gateway announces, while its own cluster responds', async () => {
+  const { cluster, client } = await twoClusters(['gateway']);
+  await joinDuringOutage(cluster);
+  expect(await add(cluster, client)).toBe('MANAGER_QUERY_TIMEOUT');
+  expect(await cluster.query('copy', 'GET a')).toBe(0);
+  expect(cluster.warnings.filter((line) => line.startsWith('web'))).toEqual([
+    'web: refusing a node from a different cluster',
+  ]);
+
+  for (const id of ['n1', 'n2']) await cluster.start(id);
+  expect(await add(cluster, client)).toBe('ok');
+});
+
+test.each([
+  ['at the same time', 0],
+  ['earlier', 1],
+])('a client prefers its configured address to an announced cluster that responds %s', async (_, lost) => {
+  const { cluster, client } = await twoClusters(['gateway', 'n1']);
+  await joinDuringOutage(cluster);
+  for (const id of ['gateway', 'n3']) cluster.world.crash(id);
+  if (lost > 0) await addAfterSwitch(cluster, client);
+  cluster.wipe('n1');
+  await cluster.start('n1', { voters: ['n1'] });
+  await cluster.untilReady('n1');
+  if (lost > 0) await readForSeconds(cluster, client);
+  await addAfterSwitch(cluster, client);
+  expect([await cluster.query('n1', 'GET a'), await cluster.query('copy', 'GET a')]).toEqual([1, lost]);
+});
+
+test('a client follows another cluster only while its own is silent', async () => {
+  const { cluster, client } = await twoClusters(voters.concat('copy'));
+  for (const id of [...voters, 'gateway']) cluster.world.crash(id);
+  await addAfterSwitch(cluster, client);
+  expect(await cluster.query('copy', 'GET a')).toBe(1);
+
+  for (const id of voters) await cluster.start(id);
+  await cluster.untilReady(...voters);
+  await readForSeconds(cluster, client);
+  await addAfterSwitch(cluster, client);
+  expect([await cluster.query('n1', 'GET a'), await cluster.query('copy', 'GET a')]).toEqual([2, 1]);
+});
+
+test('the client of a fenced cluster finds the one that has won', async () => {
+  const { cluster, client } = await twoClusters(['copy']);
+  await cluster.join('copy', 'n1').catch(() => undefined);
+  await cluster.until('fenced', async () => (await cluster.query('copy', 'GET a')) === 'MANAGER_SPLIT_BRAIN');
+  await addAfterSwitch(cluster, client);
+  expect(await cluster.query('n1', 'GET a')).toBe(1);
+});
