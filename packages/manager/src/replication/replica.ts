@@ -20,6 +20,8 @@ import {
 import { lockWaitMs } from './proposals/writer.ts';
 import type { Shard } from './shard.ts';
 
+const confirmationAttemptMs = 1000;
+
 const verdictPollMs = 50;
 
 /** The session mark of a caller. An earlier attempt with it may have been applied. */
@@ -154,6 +156,16 @@ export class Replica {
     const applied = this.longWrites?.readBarrier(call, mayRedirect) ?? this.log.barrier(call);
     const verified = this.verified(call);
     return verified === undefined ? applied : Promise.all([applied, verified]).then(([index]) => index);
+  }
+
+  /**
+   * For a read that its caller retries on the other hosts until its deadline. They may be confirmed already, so it waits only briefly
+   * for the main group to confirm this replica. Undefined: it is confirmed.
+   * @throws ClusterError `MANAGER_REPLICA_BEHIND`
+   */
+  confirmedSoon({ leftMs, signal }: Deadline): Promise<void> | undefined {
+    if (this.log.mayBeReplaced?.() !== true) return undefined;
+    return this.log.admitRead?.({ timeoutMs: Math.min(leftMs, confirmationAttemptMs), signal }) ?? undefined;
   }
 
   /** For a read: waits until the outcome of a prepared transaction is visible here. @throws ClusterError as `assertCurrent`. */

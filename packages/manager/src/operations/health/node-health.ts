@@ -274,6 +274,7 @@ export class HealthReporter {
               })),
             ),
       shards,
+      isGettingShards: components.catalogue.isGettingShards === true,
       groups,
       failedGroups: node.reports.failures,
       logFailure: replicas.failure,

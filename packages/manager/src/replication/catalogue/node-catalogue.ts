@@ -36,6 +36,7 @@ import {
   shardIn,
   shardsWithout,
 } from './catalogue.ts';
+import { CountRollout } from './count-rollout.ts';
 import type { PeerReplicas } from './peer-replicas.ts';
 import { factsIn, PlacementRecord } from './placement-record.ts';
 import type { CatalogueComponent, CataloguePeers, PlacementFacts } from './ports.ts';
@@ -84,6 +85,7 @@ export class NodeCatalogue implements CatalogueComponent {
   #areNamesChecked = false;
   #failedFetches = 0;
   #discarded: Promise<void> = Promise.resolve();
+  #rollout = new CountRollout();
   #wasReady = false;
   #wasReadyAsMember = false;
   #voters: readonly string[] = [];
@@ -152,6 +154,7 @@ export class NodeCatalogue implements CatalogueComponent {
     const discarded = file.clear().then(() => deleteLogs(file.hasHadShards));
     this.#discarded = discarded.catch(() => undefined);
     this.#areNamesChecked = false;
+    this.#rollout = new CountRollout();
     this.#reset();
     await discarded;
   }
@@ -294,23 +297,19 @@ export class NodeCatalogue implements CatalogueComponent {
     return this.#firstBarrier === 'passed' && (this.foundingOf(group)?.log ?? log) === log;
   }
 
-  /** @throws ClusterError `MANAGER_REPLICA_BEHIND` */
+  /** @throws ClusterError `MANAGER_REPLICA_BEHIND` at the deadline, `MANAGER_ABORTED` */
   async whenConfirmed(group: number, logOf: () => string | null, deadline: Deadline): Promise<void> {
-    const shortest = new Deadline(
-      this.#options.clock,
-      Math.min(deadline.leftMs, responseMs),
-      deadline.signal,
-    );
     while (!this.isConfirmed(group, logOf())) {
       if (this.#failure !== null) throw this.#failure;
       this.#awaitFirstBarrier();
-      if (shortest.leftMs <= 0 || deadline.signal?.aborted === true)
+      if (deadline.signal?.aborted === true) throw deadline.ofRead().error('MANAGER_NO_LEADER');
+      if (deadline.leftMs <= 0)
         throw managerError(
           'MANAGER_REPLICA_BEHIND',
           `The main group has not confirmed the generation of this node's replica of ${numberedShard(group).name}.`,
           { retry: 'safe' },
         );
-      await this.#sleep(shortest);
+      await this.#sleep(deadline);
     }
   }
 
@@ -387,9 +386,26 @@ export class NodeCatalogue implements CatalogueComponent {
     return this.#failure?.code === 'MANAGER_SHARDS_MISMATCH';
   }
 
+  get isGettingShards(): boolean {
+    const { declared, file, foundings } = this.#options;
+    const peers = this.#peers;
+    if (declared.count === null || peers === null) return false;
+    const knowsOfShard = (): boolean =>
+      this.replicas !== null ||
+      file.former !== null ||
+      (this.#record?.count === null && allShardsOf(this.#record).length > 0) ||
+      foundedShards(this.#view?.annotations).length > 0 ||
+      declared.shards.some(({ group }) => foundings.hasEntries(group));
+    return this.#rollout.isInProgress(knowsOfShard, () => ({
+      voters: peers.knownVoters.all(),
+      reports: peers.reports.all,
+    }));
+  }
+
   /** A member that was ready before the cluster got its count stays ready, so that the rollout of that count continues. */
   get readinessHold(): string | null {
-    if (this.awaitsCount && !this.#wasReady) return 'the cluster has not confirmed the shard count';
+    if (this.awaitsCount && !this.#wasReady && !this.isGettingShards)
+      return 'the cluster has not confirmed the shard count';
     const lacksCount = this.#record?.count != null && this.#options.declared.count === null;
     return lacksCount && !this.#wasReadyAsMember && this.#view !== null ? this.problem : null;
   }

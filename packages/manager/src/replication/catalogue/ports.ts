@@ -49,6 +49,8 @@ export interface CatalogueComponent extends CatalogueSource, PlacementFacts {
   whyUnfounded(group: number): string | null;
   /** How this node's settings differ from the catalogue, for its health report. */
   readonly problem: string | null;
+  /** Whether this node has a count, and the cluster has never had a shard because voters still run without it. */
+  readonly isGettingShards?: boolean;
   /** Why these settings keep the node from becoming ready; null if they do not. */
   readonly readinessHold: string | null;
   /** Call it when a health check finds the node ready. */

@@ -43,6 +43,7 @@ function assess(overrides: Overrides = {}): HealthReport {
     failedGroups: new Map(),
     groups: [],
     shards: null,
+    isGettingShards: false,
     corruption: [],
     unconfirmed: [],
     reports: new Map([['n3', { boot: 'b', sequence: 1, hasLeader: true, replicas: [] }]]),

@@ -197,6 +197,8 @@ export class LocalReads {
   ): Promise<number> {
     if (replica.isBypassed)
       throw managerError('MANAGER_REPLICA_BEHIND', 'This replica cannot reach the leader.');
+    const confirmed = replica.confirmedSoon(deadline);
+    if (confirmed !== undefined) await confirmed;
     const call = { timeoutMs: Math.min(deadline.leftMs, barrierMs), signal: deadline.signal };
     const index = await replica.barrier(call, isPinned !== true);
     // A transaction may be acknowledged while its changes are not applied here before its outcome is known.

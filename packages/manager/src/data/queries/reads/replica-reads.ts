@@ -58,9 +58,12 @@ export class ReplicaReads {
       handleControl(messenger, message, ({ group, consistency, payload }, { priority, signal }) =>
         settled(context.nodeId, async () => {
           const { sql, params, timeoutMs } = codec.decode('Query', payload);
-          const found = await this.#asQuery({ priority, signal, timeoutMs }, (deadline) =>
-            this.#readHere(replicas.requireServing(group), { sql, params, consistency }, deadline),
-          ).catch((error: unknown) => Promise.reject(databaseError(error)));
+          const found = await this.#asQuery({ priority, signal, timeoutMs }, async (deadline) => {
+            const replica = replicas.requireServing(group);
+            const confirmed = consistency === 'stale' ? undefined : replica.confirmedSoon(deadline);
+            if (confirmed !== undefined) await confirmed;
+            return this.#readHere(replica, { sql, params, consistency }, deadline);
+          }).catch((error: unknown) => Promise.reject(databaseError(error)));
           const result = { nodeId: context.nodeId, columns: [...found.columns], rows: rowsToSend(found) };
           return this.#codec.encode({ kind: 'QueryResult', ...result });
         }),

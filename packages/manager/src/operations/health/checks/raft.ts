@@ -11,6 +11,8 @@ export interface RaftInput extends ClusterInput {
   readonly failedGroups: ReadonlyMap<string, ClusterError>;
   /** Null unless `replicas` is a number. */
   readonly shards: ShardReadiness | null;
+  /** Whether a rolling restart is giving the cluster its first shards, which do not exist yet. */
+  readonly isGettingShards: boolean;
 }
 
 /** A healthy follower answers every heartbeat, and has committed entries within moments. */
@@ -56,7 +58,8 @@ const replicaProblems: Readonly<Record<VoterReport['replicas'][number]['state'],
 };
 
 /** A rollout stops the next voter as soon as this one is ready. So a voter, present or future, must be able to vote in every group. */
-export function voteChecks({ log, logFailure, nodeId, reports, shards, voters }: RaftInput): HealthCheck[] {
+export function voteChecks(input: RaftInput): HealthCheck[] {
+  const { isGettingShards, log, logFailure, nodeId, reports, shards, voters } = input;
   const own = reports.get(nodeId);
   if (typeof own !== 'object' || logFailure !== null) return [];
   // A wiped voter learns that it is one only from the others.
@@ -75,7 +78,7 @@ export function voteChecks({ log, logFailure, nodeId, reports, shards, voters }:
     own.replicas.filter(({ group, state }) =>
       group === mainGroupName
         ? !isDescribed || state === 'unverified'
-        : shards === null || shardGroupOf(group) === null,
+        : (shards === null && !isGettingShards) || shardGroupOf(group) === null,
     ),
   );
 }
