@@ -19,6 +19,14 @@ test.each([
   },
 );
 
+test('a rollout that waits for readiness adds shards, which then serve', async () => {
+  const { world } = await runPlacement(1, false, {
+    ...small,
+    ...planOf('grow', { addsShards: true, rounds: [] }),
+  });
+  expect([world.broke, world.counters.get('addShards')]).toEqual([null, 1]);
+});
+
 test('a drain moves SQLite replicas beside locks and sessions, with faults at its steps', async () => {
   const more = { nodes: 3, database: 'sqlite', workloads: ['locks', 'sessions'] } as const;
   const { world } = await runPlacement(1, false, { ...small, ...planOf('drain', more, 'steps') });

@@ -33,12 +33,14 @@ export interface ProcessOptions {
   /** The main database first. A node without one has no data directory either. */
   readonly databases: readonly DatabaseName[];
   /** They take the place of all databases but the main one. */
-  readonly counted?: Omit<CountedShards, 'open'> & {
-    readonly freeBytes: () => number;
-    /** The size that a file seems to have; undefined: its real one. */
-    readonly sizeOf: (path: string) => number | undefined;
-    readonly onFileRemoved: (path: string) => void;
-  };
+  readonly counted?:
+    | (Omit<CountedShards, 'open'> & {
+        readonly freeBytes: () => number;
+        /** The size that a file seems to have; undefined: its real one. */
+        readonly sizeOf: (path: string) => number | undefined;
+        readonly onFileRemoved: (path: string) => void;
+      })
+    | undefined;
   /** Lists take the place of SQLite. */
   readonly lists?: { readonly flushes: boolean };
   /** Asked before each batch of a shard. False: the batch never completes. */

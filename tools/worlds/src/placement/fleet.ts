@@ -27,6 +27,8 @@ export class Fleet extends Deployment {
   readonly mayExit = new Set<Machine>();
   /** They start without a number of replicas, so their handshake is that of a release without placement. */
   readonly oldHosts = new Set<Machine>();
+  /** Whether a host starts without the setting `shards`. */
+  lacksShards: (machine: Machine) => boolean = () => false;
   /** They report no free space, although their writes still succeed. */
   readonly shortOfSpace = new Set<Machine>();
   /** Its list of `voters` omits it, so it has no Raft log. */
@@ -126,6 +128,7 @@ export class Fleet extends Deployment {
           if (group !== undefined) observer.deletes('filesRemoved', machine.name, group);
         },
       },
+      ...(this.lacksShards(machine) && { counted: undefined, databases: options.databases.slice(0, 1) }),
       ...(database === 'lists' && { lists: { flushes } }),
       survives: (entries) => this.survives?.(machine.name, entries) ?? true,
       log: (level, message) => {

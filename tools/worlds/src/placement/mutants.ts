@@ -221,6 +221,12 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     breaks: [invariants.lastCopyKept],
     plan: during('rollOutEmptyVolumes'),
   },
+  unreadyWithoutShards: {
+    name: 'rollout: a node with a count is not ready until the cluster has shards',
+    patches: patch('catalogue/count-rollout.ts', "return this.#state === 'inProgress'", 'return false'),
+    breaks: [invariants.serves],
+    plan: during('grow', { addsShards: true }),
+  },
   slowShardsStayActive: {
     name: 'quiescence: slow heartbeats switch it off for shards',
     patches: patch('replication/raft-groups.ts', 'shardHeartbeatMsMax: 500', 'shardHeartbeatMsMax: 100'),

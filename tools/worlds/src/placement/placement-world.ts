@@ -23,6 +23,7 @@ const mustHappen = [
     'setNumber',
     'resize',
     'smallDisk',
+    'addShards',
   ],
   ['cluster backup', 'loseShard'],
   ['opened', 'founded', 'staged', 'promoted', 'removed', 'closed', 'tombstone', 'filesRemoved'].flatMap(

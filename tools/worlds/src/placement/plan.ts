@@ -24,6 +24,8 @@ export interface Round {
 }
 
 export interface Plan extends Mix {
+  /** Whether the cluster forms without shards, and gets them from a rollout. */
+  readonly addsShards: boolean;
   readonly foundingFaults: Faults;
   readonly rounds: readonly Round[];
 }
@@ -89,6 +91,7 @@ export const planOf = (
   nodes: 4,
   voters: 3,
   hasSizes: false,
+  addsShards: false,
   foundingFaults: 'none',
   rounds: [{ actions: [action], faults }],
   ...stagings[action],
@@ -123,7 +126,8 @@ function drawPlanWithoutSizes(seed: number): Plan {
   const rounds = Array.from({ length: prng.chance(0.15) ? 2 : 1 }, drawRound);
   if (mix.replicas === 'all' && prng.chance(0.4))
     rounds[0] = { actions: ['setNumber'], faults: drawFaults() };
-  const plan = { ...mix, foundingFaults: prng.chance(0.25) ? drawFaults() : 'none', rounds };
+  const addsShards = Prng.fromSeed(seed, 'add shards').chance(0.1);
+  const plan = { ...mix, addsShards, foundingFaults: prng.chance(0.25) ? drawFaults() : 'none', rounds };
   // Its own generator keeps the plans of the other seeds as they are.
   const bad = Prng.fromSeed(seed, 'bad entry');
   if (mix.replicas !== 'all' && bad.chance(0.14)) {

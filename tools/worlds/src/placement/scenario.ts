@@ -1,5 +1,6 @@
 /** One seed: a cluster forms, and goes through one or two rounds. After each round the faults end, and the cluster has to settle. */
 import { runNemesis } from '../cluster/nemesis.ts';
+import { addShards } from './add-shards.ts';
 import { badEntries } from './bad-entries.ts';
 import { finish, settle } from './convergence.ts';
 import { disasters } from './disasters.ts';
@@ -46,7 +47,8 @@ export async function runScenario(fleet: Fleet, plan: Plan): Promise<void> {
   world.onStep(() => {
     if (world.steps > eventsMax) world.fail(invariants.noStorm, `the run has taken ${eventsMax} events`);
   });
-  provide(fleet, plan.nodes);
+  if (plan.addsShards) await addShards(fleet);
+  else provide(fleet, plan.nodes);
   await runRound(plan.foundingFaults, ['opened', 'founded'], () => workload.start());
   fleet.isFormed = true;
   fleet.operator.clients.connect();
