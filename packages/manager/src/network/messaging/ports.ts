@@ -72,7 +72,7 @@ export interface MessengerComponent {
     listener: (change: { readonly up: boolean; readonly peer: string; readonly reason: string }) => void,
   ): void;
   /** How long `stop()` waits for the application's handlers. Absent: it does not wait. @internal */
-  readonly drainTimeoutMs?: number;
+  readonly drainTimeoutMs?: () => number;
   /** Refuses these types from other processes from now on, so that a one-way message is not acknowledged. @internal */
   refuse?(isRefused: (typeId: number) => boolean): void;
   close(): Promise<void>;

@@ -157,7 +157,7 @@ export function messengerComponent(
     isIdle: (peer) => closedIdle.has(peer),
     onPeer: (listener) =>
       void transport.onEvent(({ type, peer, reason }) => listener({ up: type === 'up', peer, reason })),
-    drainTimeoutMs: engineOf(transport).config.drainTimeoutMs,
+    drainTimeoutMs: () => engineOf(transport).config.drainTimeoutMs,
     refuse: (isRefused) => engineOf(transport).refuse(isRefused),
     close: () => transport.stop(),
     metrics: () => {
