@@ -1,6 +1,6 @@
 // The writer pool in virtual time, on real files. Its threads run in this one, and a test decides where they get stuck or crash.
 import { EventEmitter } from 'node:events';
-import { cpSync, existsSync, mkdtempSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Prng, toPromise } from '@cluster/core';
@@ -596,6 +596,33 @@ it('a snapshot keeps the pages that another program has checkpointed', async () 
   await settled(a.write('VACUUM'));
   expect((await settled(bytesOf(image))).includes('original')).toBe(true);
 });
+
+it.each(['another', 'the same'])(
+  'a paused install leaves the files alone that %s replica has reopened',
+  async (who) => {
+    let isShort = true;
+    const renameDurably = async (from: string, to: string): Promise<void> => {
+      await simulatedFiles.renameDurably(from, to);
+      if (isShort) throw new Error('EMFILE: too many open files');
+    };
+    ports = { ...ports, clock: fakeableClock, files: { ...simulatedFiles, renameDurably } };
+    const [a, b] = await shards(2);
+    const install = b.install(a.index, imageOf(await settled(a.take().then(bytesOf))));
+    install.catch(() => undefined);
+    await pass(100);
+    expect(b.database.obstacle()).toMatchObject({ code: 'DISK_TOO_MANY_FILES' });
+    await settled(b.database.released());
+    isShort = false;
+    const next = who === 'another' ? await open('shard-1') : b;
+    await settled(next.restore());
+    await settled(insert(next));
+    // The next owner of the directory has begun to receive a snapshot.
+    writeFileSync(`${b.path}.image-new`, 'incomplete');
+    await expect(settled(install)).rejects.toBeInstanceOf(Error);
+    await settled(next.database.released());
+    expect(await count(await open('shard-1'))).toBe(1);
+  },
+);
 
 it('a crash fails only the shard whose call was running', async () => {
   const [a, b, c] = (await shards(3)) as [StoredReplica, StoredReplica, StoredReplica];

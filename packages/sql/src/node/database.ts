@@ -176,7 +176,7 @@ export class SqliteDatabase implements Database {
   readonly #pause: DiskPause;
   readonly #skipEntries: readonly number[];
   #obstacle: ClusterError | null = null;
-  readonly #retry: Retry = (step, only) => this.#pause.retry(step, () => this.#files.isLocked, only);
+  readonly #retry: Retry = (step, only) => this.#pause.retry(step, this.#files.watchLock(), only);
   /** Of the batch that was applied last. */
   #lockOutcomes: readonly LockOutcome[] = [];
 

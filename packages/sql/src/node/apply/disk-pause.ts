@@ -72,8 +72,10 @@ export class DiskPause {
           if (code === undefined || code !== (only ?? code) || !isOpen()) throw error;
           hasPaused = true;
           this.report(error);
+          await sleep(this.#clock, retryMs);
+          // The directory may have another owner by now.
+          if (!isOpen()) throw error;
         }
-        await sleep(this.#clock, retryMs);
       }
     } finally {
       if (hasPaused) this.report(null);

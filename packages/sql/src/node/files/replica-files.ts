@@ -83,6 +83,12 @@ export class ReplicaFiles {
     return this.#locking !== null;
   }
 
+  /** @returns a function that tells whether the directory has stayed locked since this call. */
+  watchLock(): () => boolean {
+    const locking = this.#locking;
+    return () => locking !== null && this.#locking === locking;
+  }
+
   /** Why {@link open} is null. */
   get unavailable(): ClusterError {
     return this.corruption.error ?? failed('it is closed');
