@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { toPromise } from '@cluster/core';
+import { ClusterError, toPromise } from '@cluster/core';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readCommand } from '../src/commands.ts';
@@ -232,5 +232,28 @@ it('settings apply only to their SQL string, and require one', async () => {
   });
   await expect(node.query('PRAGMA journal_mode = DELETE; DELETE FROM t')).rejects.toMatchObject({
     code: 'SQL_NOT_ALLOWED',
+  });
+});
+
+it('on a full disk, fails only if a migration is pending', async () => {
+  const full: Querying = {
+    query: (sql, options) =>
+      node.database.classify(sql).readOnly
+        ? node.query(sql, options)
+        : Promise.reject(
+            new ClusterError({
+              code: 'SQL_DISK_FULL',
+              fault: 'caller',
+              message: 'Full.',
+              advice: 'Free space.',
+            }),
+          ),
+  };
+  const changes = ['CREATE TABLE a (x)'];
+  await expect(migrate(full, changes)).rejects.toMatchObject({ code: 'SQL_DISK_FULL' });
+  await migrate(node, changes);
+  expect(await migrate(full, changes)).toBe(0);
+  await expect(migrate(full, [...changes, 'CREATE TABLE b (x)'])).rejects.toMatchObject({
+    code: 'SQL_DISK_FULL',
   });
 });

@@ -123,7 +123,7 @@ class MigrationRun {
     const changes = this.#changes;
     const stopListening = onAbort(this.#signal, () => this.#cancel.abort(this.#signal?.reason));
     try {
-      await this.#write(createTable);
+      await this.#ensureTable();
       let made = 0;
       for (let known = await this.#versions(); ; known = await this.#versions()) {
         checkUnchanged(known, changes);
@@ -147,6 +147,16 @@ class MigrationRun {
       });
     } catch (error) {
       this.#cancel.abort(error);
+    }
+  }
+
+  /** A database that rejects writes for lack of space must not keep the application from starting, if no migration is pending. */
+  async #ensureTable(): Promise<void> {
+    try {
+      await this.#write(createTable);
+    } catch (error) {
+      if (!ClusterError.is(error) || error.code !== 'SQL_DISK_FULL') throw error;
+      await this.#versions(false).catch(() => Promise.reject(error));
     }
   }
 
