@@ -219,11 +219,14 @@ class RunningCall<T> {
     if (error.code === 'MANAGER_WRITE_PENDING') this.#deadline = this.#renewal ?? this.#deadline;
   }
 
-  /** Space does not return within a timeout. So a write ends when every node has failed it, most of them for lack of space. */
+  /**
+   * Space does not return within a timeout. So a write ends when every node has failed it, most of them for lack of space.
+   * `SQL_WRITES_WAIT` does not count: a brief shortage of file descriptors or memory causes it too.
+   */
   #failIfFull(): void {
     if (this.#call.isWrite !== true || this.#isInDoubt || this.#hasInFlight) return;
     const errors = this.#options.targets.all().map((node) => this.#refusals?.get(node));
-    const full = errors.filter((error) => error && (isDiskFull(error) || error.code === 'SQL_WRITES_WAIT'));
+    const full = errors.filter((error) => error && isDiskFull(error));
     if (full[0] !== undefined && 2 * full.length > errors.length && !errors.includes(undefined))
       throw full[0];
   }

@@ -5,7 +5,14 @@
  * makes it a culprit, and one that has been stopped stays one until space returns, its data shrinks, or its replica leaves. The reserve
  * is above the one at which a database rejects every write, which leaves the difference to the other databases.
  */
-import { type Clock, describeError, diskError, type Logger, type TimerHandle } from '@cluster/core';
+import {
+  type Clock,
+  describeError,
+  diskError,
+  encodeJson,
+  type Logger,
+  type TimerHandle,
+} from '@cluster/core';
 import type { DatabaseSpace } from '@cluster/transactions';
 import { tagNames } from '../network/membership/node-info.ts';
 import type { MembershipPort } from '../network/membership/ports.ts';
@@ -24,13 +31,13 @@ const growth = { dataBytes: 2 * mebi, logBytes: 8 * mebi };
 const hysteresisBytes = 4 * mebi;
 /** Applied writes cause a measurement. A timer runs only for a shard that is near its reserve. */
 const pollMs = { busy: 100, idle: 1000 };
-/** The tag shares a gossip packet with the application's metadata. */
-const announcedMax = 24;
+/** The tag shares 512 bytes with the application's metadata, and leaves room for the tags `shortage` and `unready`. */
+const announced = { shardsMax: 24, allTagsBytesMax: 480 };
 
 export interface GrowthWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly membership: Pick<MembershipPort, 'member' | 'setTag'>;
+  readonly membership: Pick<MembershipPort, 'member' | 'self' | 'setTag'>;
   readonly problems: Pick<DiskProblems, 'onChange' | 'reportGrowth'>;
   readonly shards: readonly Pick<Shard, 'database' | 'follow' | 'group' | 'watch'>[];
   /** Undefined: this node has no replica of the group. */
@@ -131,6 +138,17 @@ export class GrowthWatch {
     });
   }
 
+  /** @param growing the fastest first. The slowest are left out if the node's other tags need the room. */
+  #fittingTag(growing: readonly number[]): string | null {
+    for (let count = growing.length; ; count--) {
+      const named = growing.slice(0, count).toSorted((a, b) => a - b);
+      const tag = formatLowSpace(this.#isShortForAll, named);
+      if (count <= 1) return tag;
+      const tags = { ...this.#options.membership.self().tags, [tagNames.lowSpace]: tag };
+      if (encodeJson(tags).length <= announced.allTagsBytesMax) return tag;
+    }
+  }
+
   #announce(): void {
     const { logger, membership } = this.#options;
     const all = [...this.#watched];
@@ -140,12 +158,9 @@ export class GrowthWatch {
     const growing = all
       .filter(([, { isCulprit }]) => isCulprit)
       .toSorted(([, a], [, b]) => gainOf(b) - gainOf(a))
-      .slice(0, announcedMax)
+      .slice(0, announced.shardsMax)
       .map(([group]) => group);
-    const tag = formatLowSpace(
-      this.#isShortForAll,
-      growing.toSorted((a, b) => a - b),
-    );
+    const tag = this.#fittingTag(growing);
     if (tag === this.#tag) return;
     this.#tag = tag;
     try {
