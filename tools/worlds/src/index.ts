@@ -26,6 +26,8 @@ export { groupsWorld, groupsWorldWith } from './groups/groups-world.ts';
 export { raftWorld, raftWorldWith } from './raft/raft-world.ts';
 export {
   acknowledgedBeforeFlush,
+  appliedEvicted,
+  backlogKept,
   damageForgotten,
   inForceAtCommit,
   learnerCounted,

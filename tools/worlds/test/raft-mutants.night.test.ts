@@ -7,6 +7,8 @@ import { hunt } from './hunt.ts';
 
 const {
   acknowledgedBeforeFlush,
+  appliedEvicted,
+  backlogKept,
   damageForgotten,
   foreignMemberBelieved,
   inForceAtCommit,
@@ -86,6 +88,13 @@ describe('planted bugs are found', () => {
 
   test('entries that are read back without their checksum', () => {
     expect(find(readBackUnverified, 10, weights, 1, 'log matching')).not.toBeNull();
+  });
+
+  test.each([
+    [appliedEvicted, 'applied entries stay in memory'],
+    [backlogKept, 'a backlog leaves memory'],
+  ])('$name', (mutant, invariant) => {
+    expect(find(mutant, 15, weights, 1, invariant)).toMatchObject({ invariant });
   });
 
   test('a corrupt log that is treated as empty', () => {

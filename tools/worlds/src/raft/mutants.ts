@@ -3,7 +3,13 @@
  * each of them.
  */
 import { assert, type Clock, type Disk, type DiskFile, type Done, type WallClock } from '@cluster/core';
-import type { LogStorage, MemberChange, RaftChannel, SnapshotStorage } from '@cluster/raft';
+import {
+  LogCache,
+  type LogStorage,
+  type MemberChange,
+  type RaftChannel,
+  type SnapshotStorage,
+} from '@cluster/raft';
 import {
   decodeMessage,
   encodeMessage,
@@ -26,6 +32,8 @@ export interface Mutant {
   readonly rules?: Rules;
   /** The bug needs evicted commands. Other bugs are planted in a world without eviction. */
   readonly evicts?: true;
+  /** The log cache of a replica that should have none. */
+  readonly logCache?: () => LogCache;
   /** The bug is in eager quiescence, which shards use. All other bugs run without it. */
   readonly isEager?: boolean;
   /** Changes what a replica is asked for when its members are to be changed. */
@@ -144,6 +152,23 @@ export const readBackUnverified: Mutant = {
         if (last?.kind === 'command') last.command.fill(0, 1);
         done(outcome);
       }),
+  }),
+};
+
+/** A replica without a log cache evicts its applied entries along with its backlog. */
+export const appliedEvicted: Mutant = {
+  name: 'applied entries that are evicted without a log cache',
+  evicts: true,
+  logCache: () => new LogCache(0),
+};
+
+/** The replica does not learn that its storage can read, and so keeps its backlog. */
+export const backlogKept: Mutant = {
+  name: 'a backlog that stays in memory',
+  evicts: true,
+  storage: (storage) => ({
+    recover: (groupId, done) => storage.recover(groupId, done),
+    write: (groupId, write, done) => storage.write(groupId, write, done),
   }),
 };
 

@@ -490,7 +490,7 @@ class RaftRun {
         channel: keepalives?.channel ?? channel,
         ...(keepalives && { keepalives, electionPacer: new ElectionPacer() }),
         storage: witness.watch(storage),
-        logCache: this.#cacheBytes === undefined ? undefined : new LogCache(this.#cacheBytes),
+        logCache: this.#cacheBytes === undefined ? mutant?.logCache?.() : new LogCache(this.#cacheBytes),
         snapshots: mutant?.snapshots?.(files) ?? files,
         stateMachine: machine,
         seed: ports.seed,
