@@ -1,4 +1,5 @@
 /** Responds to the coordinator of a shard's recovery. Every node does, because one that does not counts as an older release. */
+import { formatDuration } from '@cluster/core/support';
 import type { CompleteContext } from '../../base/context.ts';
 import type { RevocationsComponent } from '../../replication/coordination/ports.ts';
 import { Deadline } from '../../base/deadline.ts';
@@ -77,7 +78,7 @@ export function serveRecovery(parts: RecoveryServerParts, generations: Generatio
       if (isSkip && parts.shardHost.guard?.isStuck(group, endlessMs) === true)
         throw managerError(
           'MANAGER_RECOVERY_UNFINISHED',
-          `The new replica has been applying one batch for ${endlessMs / 1000} s, and continues. If an entry never ends, skip that one too. If the log output names none, kill and restart that node until it does.`,
+          `The new replica has been applying one batch for ${formatDuration(endlessMs)}, and continues. If an entry never ends, skip that one too. If the log output names none, kill and restart that node until it does.`,
         );
       const deadline = new Deadline(clock, stepMs, signal);
       deadline.check('MANAGER_NO_LEADER');
