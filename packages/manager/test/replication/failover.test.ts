@@ -1,3 +1,4 @@
+import { ClusterError } from '@cluster/core';
 import { World } from '@cluster/sim';
 import { RemoteHandlerError } from '@cluster/transport';
 import { expect, it } from 'vitest';
@@ -145,3 +146,12 @@ for (const code of ['MANAGER_SESSION_FORBIDDEN', 'MANAGER_SESSION_EXPIRED'] as c
     });
   });
 }
+
+it.each([
+  ['SQL_WRITES_WAIT', { nodeId: expect.any(String) }],
+  ['SQL_DISK_FULL', { code: 'SQL_DISK_FULL', stateChanged: false }],
+])('ends a write early only for a full disk, when all nodes report %s for 3 s', async (code, expected) => {
+  const error = new ClusterError({ code, fault: 'environment', message: 'No.', advice: 'Wait.' });
+  const { outcome } = await writeTo(['a', 'b', 'c'], (_to, nowMs) => (nowMs < 3000 ? [1, error] : [1]));
+  expect(outcome).toMatchObject(expected);
+});
