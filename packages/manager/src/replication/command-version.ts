@@ -91,7 +91,10 @@ export class CommandVersions {
     this.#upgrades.add(upgrade);
     rules.watchAgreement?.(
       () =>
-        this.#upgrades.has(upgrade) && logOf(group) !== null && !this.#members(group)?.some(isOlderOrDown),
+        rules.current() < rules.newest &&
+        this.#upgrades.has(upgrade) &&
+        logOf(group) !== null &&
+        !this.#members(group)?.some(isOlderOrDown),
     );
     return () => {
       this.#upgrades.delete(upgrade);
