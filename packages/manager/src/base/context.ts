@@ -20,7 +20,7 @@ import type { LatencyWatch } from './latency-watch.ts';
 export interface PlacementSettings {
   readonly replicas: number;
   readonly replaceAfterMs: number;
-  readonly balanceBy: 'size' | 'count';
+  readonly balanceBy?: 'size' | 'count';
 }
 
 export interface NodeContext {

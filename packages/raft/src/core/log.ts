@@ -31,7 +31,7 @@ export interface EvictingLogView extends LogView {
   /** The commands up to this index are only in the storage. The base if none is evicted. */
   readonly evictedIndex: number;
   /** If this entry is evicted, the last one that is evicted with it; otherwise null. */
-  evictedUpTo(index: number): number | null;
+  evictedUpTo?(index: number): number | null;
   /** The last index of a slice from `from` to at most `to`, of at most `bytesMax`, but of at least one entry. */
   endOfSlice(from: number, to: number, bytesMax: number): number;
   /** Whether the log has an entry with this index, term and size. */

@@ -33,7 +33,7 @@ export function watchBacklog(world: World, node: string, replica: RaftReplica): 
     if (hasLargeBacklog)
       world.fail('a backlog leaves memory', `${node} keeps it after entry ${appliedIndex}`);
     for (let index = appliedIndex + 1; index <= log.lastIndex; index++)
-      if (log.evictedUpTo(index) !== null) return world.counters.add('backlogsEvicted');
+      if (typeof log.evictedUpTo?.(index) === 'number') return world.counters.add('backlogsEvicted');
   });
 }
 

@@ -89,7 +89,7 @@ export function viewOf({ core }: RaftReplica): ReplicaView {
     get lastIndex() {
       return log.lastIndex;
     },
-    isEvicted: (index) => log.evictedUpTo(index) !== null,
+    isEvicted: (index) => typeof log.evictedUpTo?.(index) === 'number',
     termAt: (index) => log.termAt(index),
     entryAt: (index) => log.entryAt(index),
   };
