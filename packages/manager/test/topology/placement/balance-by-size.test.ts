@@ -135,6 +135,14 @@ describe('balancing by size', () => {
     expect(model.begin()).toHaveLength(1);
   });
 
+  it('moves no small shard while all its voters are down to the reserve of their Raft logs', () => {
+    const model = placed('abcd', ['abc', 0.0001]);
+    for (const id of 'abc') model.change(id, { freeBytes: 12 * mebi });
+    expect(model.begin()).toEqual([]);
+    model.change('c', { freeBytes: 20 * mebi });
+    expect(model.begin()).toMatchObject([{ to: 'd', reason: 'balance' }]);
+  });
+
   it.each(['repair', 'drain'])('prefers a host that keeps its headroom for a %s', (reason) => {
     const model = placed('abcdefg', ['abc', 1], ['dfg', 40], ['efg', 60]);
     model.disks.set('d', 46 * gibi);

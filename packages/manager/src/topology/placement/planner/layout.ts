@@ -76,9 +76,14 @@ export const movesPerHostMax = 2;
 const mebi = 1024 * 1024;
 /** The receiver stores a snapshot before it installs it, and Raft keeps a reserve. */
 const bytesToReceive = ({ bytes }: ShardView): number => 2 * bytes + 64 * mebi;
-/** What Raft requires of a sender. */
+/**
+ * Below this, a host rejects writes, and the rest belongs to its Raft logs. If all voters are below it, a new replica would accept writes
+ * that use up their reserves.
+ */
+const logReserveBytes = 16 * mebi;
+/** What a sender needs: above a mebibyte, what Raft requires for a snapshot. */
 const bytesToSend = ({ bytes }: ShardView): number =>
-  bytes <= mebi ? 0 : bytes + Math.min(Math.max(bytes, 24 * mebi), 64 * mebi);
+  bytes <= mebi ? logReserveBytes : bytes + Math.min(Math.max(bytes, 24 * mebi), 64 * mebi);
 /** An optional move leaves room for the host's data to grow by this much. */
 const headroom = 0.25;
 /** Near the reserve at which a host rejects writes, and less than any move leaves. */
