@@ -48,7 +48,7 @@ export class ClusterPin {
   readonly #inFlight = new Map<string, Promise<Identity>>();
   #pinned: string | null = null;
   #former: string | null = null;
-  /** Whether the pinned cluster has replaced the former one, and no configured node has reported it. */
+  /** Whether no configured node has reported the pinned cluster. */
   #isOnlyAnnounced = false;
   /** Since when the polls have found only announced nodes. */
   #onlyAnnouncedSinceMs: number | null = null;
@@ -144,9 +144,10 @@ export class ClusterPin {
       preferring(configured, ({ hasLeader }) => hasLeader).map((one) => one.logId),
     );
     if (logId == null || rivals.length > 0) return;
-    const isOnlyAnnounced = pinned !== null && !found.some(({ nodeId }) => directory.isConfigured(nodeId));
-    if (isOnlyAnnounced && clock.nowMs() - (this.#onlyAnnouncedSinceMs ??= clock.nowMs()) < announcedAfterMs)
-      return;
+    const isOnlyAnnounced = !found.some(({ nodeId }) => directory.isConfigured(nodeId));
+    // A new client has no cluster to wait for.
+    const mustWait = isOnlyAnnounced && pinned !== null;
+    if (mustWait && clock.nowMs() - (this.#onlyAnnouncedSinceMs ??= clock.nowMs()) < announcedAfterMs) return;
     this.#pin(logId, this.#isOnlyAnnounced ? this.#former : pinned);
     this.#isOnlyAnnounced = isOnlyAnnounced;
   }

@@ -1,5 +1,8 @@
+import { ManualClock } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
 import type { PortableClient } from '../../src/client/client.ts';
+import { ClusterPin } from '../../src/client/cluster-pin.ts';
+import { controlMessages } from '../../src/network/messaging/control-messages.ts';
 import { followingClient } from '../simulated-client.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
@@ -88,4 +91,25 @@ test('the client of a fenced cluster finds the one that has won', async () => {
   await cluster.until('fenced', async () => (await cluster.query('copy', 'GET a')) === 'MANAGER_SPLIT_BRAIN');
   await addAfterSwitch(cluster, client);
   expect(await cluster.query('n1', 'GET a')).toBe(1);
+});
+
+test('a new client leaves an announced cluster once a configured node reports another', async () => {
+  const logIds = new Map([['copy', 'aa']]);
+  const request = (to: string): Promise<Uint8Array> => {
+    const logId = logIds.get(to);
+    return logId === undefined
+      ? Promise.reject(new Error('The node is down.'))
+      : Promise.resolve(controlMessages.clusterIdentity.response.encode({ logId, hasLeader: true }));
+  };
+  const pin = new ClusterPin({
+    clock: new ManualClock(),
+    logger: { log: () => undefined },
+    messenger: { isConnected: () => true, onPeer: () => undefined, request, requestTimeoutMs: 5000 },
+    directory: { nodes: ['n1', 'copy'], isConfigured: (id) => id === 'n1' },
+    attemptTimeoutMs: 1000,
+  });
+  await pin.admit('copy');
+  logIds.set('n1', 'bb');
+  await pin.admit('n1');
+  await expect(pin.admit('copy')).rejects.toThrow('copy belongs to a different cluster');
 });
