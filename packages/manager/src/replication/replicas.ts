@@ -19,7 +19,6 @@ import type { MessengerComponent } from '../network/messaging/ports.ts';
 import type { BoundMark } from '../network/messaging/session-owner.ts';
 import { identityOf } from '../network/messaging/writer-wire.ts';
 import { mainGroup } from './durable-state.ts';
-import type { ReportedConfiguration } from './fault-tolerance.ts';
 import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
 import type { OpenTransactions } from './handoff.ts';
 import type { CompleteLog, LogChange } from './ports.ts';
@@ -27,6 +26,7 @@ import { watchLongWrites } from './progress/progress-channel.ts';
 import { RemoteLog, serveRemoteLogs } from './proposals/remote-log.ts';
 import { Replica, type ReplicaOptions } from './replica.ts';
 import { ResultRelease } from './proposals/result-release.ts';
+import type { ReportTable } from './report-table.ts';
 import type { Shard } from './shard.ts';
 import { internalOwner, ResidueClass, SessionIds } from './proposals/session-ids.ts';
 
@@ -52,11 +52,8 @@ export interface CallRoute {
 }
 
 export interface ReplicasOptions {
-  /** The voters of a shard's reported configuration, or else all nodes that may host it. */
-  readonly reportedHosts: (group: number) => readonly string[];
-  readonly reportedConfiguration: (group: number) => ReportedConfiguration | null;
-  /** Whether each shard is stored on a subset of the nodes. */
-  readonly arePlaced: () => boolean;
+  readonly reports: Pick<ReportTable, 'configurationOf' | 'hosts' | 'placement'>;
+  readonly catalogue: { readonly hostsEveryShard: boolean };
   readonly context: CompleteContext;
   /** All replicated databases, the main one first. */
   readonly databases: readonly Shard[];
@@ -266,10 +263,21 @@ export class Replicas {
 
   /** The other voters of any group, even one that is not in `shards`. */
   peersOf(group: number): readonly string[] {
-    const { arePlaced, context, reportedHosts } = this.#options;
-    if (this.#groups.has(group) || !arePlaced())
+    if (this.#groups.has(group) || !this.#arePlaced)
       return (this.#groups.get(group) ?? this.#data).locator.peers();
-    return reportedHosts(group).filter((id) => id !== context.nodeId);
+    return this.#reportedHosts(group).filter((id) => id !== this.#options.context.nodeId);
+  }
+
+  /** The voters of a shard's reported configuration, or else all nodes that may host it. */
+  #reportedHosts(group: number): readonly string[] {
+    const { reports } = this.#options;
+    return reports.configurationOf(group)?.voters ?? reports.hosts();
+  }
+
+  /** Whether each shard is stored on a subset of the nodes. The catalogue of a gateway may be outdated. */
+  get #arePlaced(): boolean {
+    const { catalogue, knownVoters, reports } = this.#options;
+    return !catalogue.hostsEveryShard || (knownVoters.role !== 'replica' && reports.placement !== null);
   }
 
   /** Creates the locator of a Raft group. */
@@ -281,8 +289,7 @@ export class Replicas {
       nodeId,
       clock,
       messenger,
-      dataVoters: () =>
-        this.#isPlaced(parts.group) ? this.#options.reportedHosts(parts.group) : knownVoters.all(),
+      dataVoters: () => (this.#isPlaced(parts.group) ? this.#reportedHosts(parts.group) : knownVoters.all()),
     });
     this.#locators.set(parts.group, locator);
     return locator;
@@ -336,7 +343,7 @@ export class Replicas {
 
   /** Whether the group is a shard that only some nodes store. */
   #isPlaced(group: number): boolean {
-    return this.isCounted(group) && this.#options.arePlaced();
+    return this.isCounted(group) && this.#arePlaced;
   }
 
   /**
@@ -345,8 +352,8 @@ export class Replicas {
    */
   #isSuperseded({ group, log }: Replica): boolean {
     if (log.isSuperseded?.() === true) return true;
-    const { context, reportedConfiguration } = this.#options;
-    const reported = reportedConfiguration(group);
+    const { context, reports } = this.#options;
+    const reported = reports.configurationOf(group);
     return (
       reported !== null &&
       !reported.voters.includes(context.nodeId) &&

@@ -58,6 +58,7 @@ import type { CompleteLog } from '../replication/ports.ts';
 import { PreferredLeader } from '../replication/leadership/preferred-leader.ts';
 import { VoterReports } from '../replication/voter-reports.ts';
 import { Replicas } from '../replication/replicas.ts';
+import { ReportTable } from '../replication/report-table.ts';
 import { type NodeRestarts, openRestarts } from '../operations/restart/open-restarts.ts';
 import type { NodeSessions } from '../data/sessions/node-sessions.ts';
 import { openSessions } from '../data/sessions/open-sessions.ts';
@@ -339,22 +340,9 @@ export class Runtime {
     });
     const knownVoters = new KnownVoters(context, logs.get(mainGroup));
     const databases = this.#environment.shards ?? [];
-    const replicas: Replicas = this.#own(
-      new Replicas({
-        context,
-        databases,
-        logs,
-        messenger,
-        knownVoters,
-        onBug,
-        // The catalogue of a gateway may be outdated.
-        arePlaced: () =>
-          !catalogue.hostsEveryShard ||
-          (knownVoters.role !== 'replica' && this.node?.reports.placement != null),
-        reportedHosts: (group) =>
-          this.node?.reports.configurationOf(group)?.voters ?? this.node?.reports.hosts() ?? [],
-        reportedConfiguration: (group) => this.node?.reports.configurationOf(group) ?? null,
-      }),
+    const table = new ReportTable({ context, membership, messenger, members, knownVoters });
+    const replicas = this.#own(
+      new Replicas({ context, catalogue, databases, logs, messenger, knownVoters, reports: table, onBug }),
     );
     serveReplicaRequests(context, components);
     coordination?.locateWith((parts) => replicas.addLocator(parts));
@@ -370,6 +358,7 @@ export class Runtime {
         members,
         knownVoters,
         replicas,
+        table,
       }),
     );
     components.targets?.serve(messenger, reports);

@@ -152,7 +152,7 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     name: 'drain: fault tolerance ignores the shards',
     patches: [
       prepend(
-        'replication/voter-reports.ts',
+        'replication/report-table.ts',
         'voterSets',
         'return voterSetsOf(this.#options.knownVoters.all(), this.all, this.placement).slice(0, 1)',
       ),

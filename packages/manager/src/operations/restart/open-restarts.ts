@@ -35,7 +35,7 @@ export interface OpenRestartsOptions {
   readonly members: NodeMembership;
   readonly replicas: Replicas;
   readonly transfers: LeadershipTransfers;
-  readonly reports: Pick<VoterReports, 'configurationOf' | 'own' | 'placement'>;
+  readonly reports: Pick<VoterReports, 'configurationOf' | 'placement' | 'refresh'>;
   readonly balancer: BalancerPort;
   readonly transactions: NodeTransactions | null;
   readonly events: EventHub<ClusterEvent>;
@@ -153,7 +153,8 @@ function openAgent(options: OpenRestartsOptions): RestartAgent {
 function groupsOf(options: OpenRestartsOptions): readonly RestartGroup[] {
   const { context, controlStore, replicas, transfers } = options;
   const isDurable = context.config.dataDir !== undefined;
-  const { own, placement } = options.reports;
+  const own = options.reports.refresh();
+  const { placement } = options.reports;
   // A removed replica of a placed shard never catches up, and a staged one may take hours.
   const isCountedOn = (group: number): boolean => {
     if (placement === null) return true;

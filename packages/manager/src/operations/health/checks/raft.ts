@@ -2,7 +2,7 @@ import type { ClusterError } from '@cluster/core';
 import { formatDuration } from '@cluster/core/support';
 import type { VoterReport } from '../../../network/messaging/control-schemas.ts';
 import { groupLabel, mainGroupName, replicaIn, shardGroupOf } from '../../../replication/fault-tolerance.ts';
-import { leaderlessMsMax } from '../../../replication/voter-reports.ts';
+import { leaderlessMsMax } from '../../../replication/own-report.ts';
 import { type ClusterInput, failure, type HealthCheck } from './check.ts';
 import { affectsReadiness, type ShardReadiness } from '../shard-readiness.ts';
 
