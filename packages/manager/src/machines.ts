@@ -22,6 +22,7 @@ export { moveMachine } from './replication/targets/move.machine.ts';
 export { plannerMachine } from './topology/placement/planner/planner.machine.ts';
 export { replicaProgressMachine } from './replication/progress/progress.machine.ts';
 export { bootstrapMachine } from './topology/bootstrap/bootstrap.machine.ts';
+export { discoveryMachine } from './topology/bootstrap/discovery.machine.ts';
 export { tombstonesMachine } from './topology/removals/tombstones.machine.ts';
 export { autopilotMachine } from './topology/voters/autopilot.machine.ts';
 export { generationMachine } from './recovery/shard-recovery/generation.machine.ts';

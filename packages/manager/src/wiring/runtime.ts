@@ -7,7 +7,7 @@ import { withStandardNames } from '@cluster/core/support';
 import { coordinationSettings } from '@cluster/leases';
 import { ManagerMetrics } from '../base/metrics.ts';
 import { type Bootstrap, openBootstrap } from '../topology/bootstrap/node-bootstrap.ts';
-import { SeedSearch } from '../topology/bootstrap/seed-search.ts';
+import { Discovery } from '../topology/bootstrap/discovery.ts';
 import { NodeChanges } from '../data/changes/node-changes.ts';
 import { closeEach, closeInOrder } from './closing.ts';
 import {
@@ -78,6 +78,7 @@ export interface RunningNode {
   readonly reports: VoterReports;
   readonly divergence: Divergence;
   readonly bootstrap: Bootstrap;
+  readonly discovery: Discovery;
   readonly removals: Removals;
   /** Null unless `voters` is `{ expect }`. */
   readonly autopilot: Autopilot | null;
@@ -122,7 +123,6 @@ export class Runtime {
   readonly #environment: Environment;
   readonly #context: CompleteContext;
   readonly #guard: ClientGuard;
-  readonly #search: SeedSearch | null;
   #components: NodeComponents | null = null;
   /** Stopped in reverse order, before the components close. */
   readonly #features: { stop(): void }[] = [];
@@ -146,7 +146,7 @@ export class Runtime {
       isLogged: ({ code, fault, retry }) =>
         code === 'MANAGER_NAME_LOST' ||
         // The seed search logs the refusal that ends it.
-        (this.#search?.problem != null && retry === 'useless' && fault !== 'bug'),
+        (this.node?.discovery.seedProblem != null && retry === 'useless' && fault !== 'bug'),
       leaveTimeoutMs: config.leaveTimeoutMs,
       stopTimeoutMs: config.stopTimeoutMs,
       hasRunningHandlers: () => this.dispatcher.drain.isBusy,
@@ -209,27 +209,8 @@ export class Runtime {
       guard: this.#guard,
       leadership: () => this.reportedLeadership,
       forkProblems: () => this.#deletions?.forkProblems ?? [],
-      searchProblem: () => this.#search?.problem ?? null,
+      searchProblem: () => this.node?.discovery.problem ?? null,
     });
-    const { join = [] } = config;
-    this.#search =
-      join.length === 0
-        ? null
-        : new SeedSearch({
-            clock,
-            join,
-            resolve: environment.seedsOf ?? (async () => join),
-            joinCluster: (seeds) => this.join({ seeds, signal: undefined }),
-            contact: (seeds, signal) => this.#started().components.membership.join(seeds, signal),
-            knowsVoters: () => this.#started().knownVoters.all().length > 0,
-            knowsOthers: () =>
-              this.lifecycle.isOpen &&
-              this.#started()
-                .members.nodes()
-                .filter(({ state }) => state === 'Alive').length > 1,
-            onAttempt: (isAlone) => this.#started().bootstrap.seedsAsked(isAlone),
-            onRefused: (error) => logger.log('error', error.line),
-          });
   }
 
   /** @throws ClusterError `MANAGER_NOT_RUNNING`, `MANAGER_LEFT`, `MANAGER_STOPPED`, `MANAGER_FAILED` */
@@ -240,7 +221,7 @@ export class Runtime {
 
   async start(): Promise<void> {
     await this.lifecycle.start();
-    this.#search?.start();
+    this.node?.discovery.searchSeeds();
   }
 
   async join(request: JoinRequest): Promise<number> {
@@ -281,7 +262,7 @@ export class Runtime {
   #stateChanged(state: LifecycleState): void {
     if (!this.lifecycle.isOpen && this.node !== null) this.events.resign(this.node.replicas.mainLog);
     if (state !== 'starting' && !state.startsWith('running')) {
-      this.#search?.stop();
+      this.node?.discovery.closing();
       this.node?.members.stopJoining();
     }
     // The transport closes last. Until then it must not acknowledge a message whose handler could no longer work.
@@ -393,6 +374,11 @@ export class Runtime {
         hasWritten: () => own.data.index > 0,
         onDiscard: () => this.events.noLeader(replicas.mainLog),
       }),
+    );
+    const joinCluster = (seeds: readonly string[]): Promise<number> =>
+      this.join({ seeds, signal: undefined });
+    const discovery = this.#own(
+      new Discovery({ context, membership, members, knownVoters, bootstrap, joinCluster, onBug }),
     );
     const { namesakes, revocations, tombstones: file } = components;
     const removals = this.#own(
@@ -593,6 +579,7 @@ export class Runtime {
     return {
       ...monitored,
       changes,
+      discovery,
       backups,
       queries,
       reconfiguration,

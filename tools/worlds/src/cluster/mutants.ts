@@ -78,6 +78,18 @@ const stopDuringJoin: Procedure = async (operator) => {
   await machine.shutDown(false);
 };
 
+/** A new machine starts while all others are down, for longer than one attempt to join takes. */
+const startBeforeSeeds: Procedure = async (operator) => {
+  const { deployment, prng } = operator;
+  const machines = deployment.members;
+  const machine = operator.newMachine();
+  deployment.disturb();
+  await Promise.all(machines.map((one) => one.shutDown(false)));
+  machine.start();
+  await operator.wait(15_000 + prng.exponential(5000));
+  for (const one of machines) one.start();
+};
+
 export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   failedLogForgotten: {
     name: 'a failed Raft log is announced as no log, so the other nodes bootstrap an empty cluster',
@@ -166,9 +178,21 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   },
   searchEnded: {
     name: 'after all voters have left and restarted, nodes do not find each other again',
-    patches: [prepend('bootstrap/rejoin.ts', 'refresh', 'return')],
+    patches: [prepend('bootstrap/voter-contacts.ts', 'refresh', 'return')],
     breaks: [invariants.recovers],
     plan: during([restartWithoutSeeds], { form: 'listed', leaveQuorumWaitMs: 0, hasStaleJoin: true }),
+  },
+  seedsNotRetried: {
+    name: '`manager.discovery` settles after a failed attempt, so a node that starts before its seeds stays alone',
+    patches: [
+      {
+        file: 'bootstrap/discovery.machine.ts',
+        find: "SEEDS_FAILED: { target: '.rechecking'",
+        replace: "SEEDS_FAILED: { target: 'settled'",
+      },
+    ],
+    breaks: [invariants.recovers],
+    plan: during([startBeforeSeeds]),
   },
   seedNotRedialed: {
     name: 'a redeployed seed without seeds of its own stays alone',

@@ -294,7 +294,7 @@ export class HealthReporter {
       choice: node.bootstrap.health,
       isShared: config.voters === undefined,
       expectedVoters: config.autopilot?.expect,
-      searchProblem: this.#searchProblem(node),
+      searchProblem: this.#options.searchProblem(),
       advertisedVoters: node.knownVoters.advertised,
       quorum: components.quorum?.view ?? null,
     };
@@ -394,7 +394,7 @@ export class HealthReporter {
   survives(node: MonitoredNode, expired: readonly string[] = [], paths: PathMatrix['paths'] = []): Survival {
     const { config, nodeId } = this.#options.context;
     // An unresponsive address is not worth reporting, but one with another key or cluster name is.
-    const problem = this.#searchProblem(node);
+    const problem = this.#options.searchProblem();
     const mismatch = problem !== null && /gossip key|label/.test(problem) ? problem : null;
     const sets = node.reports.voterSets();
     const reports = node.reports.all;
@@ -474,10 +474,6 @@ export class HealthReporter {
     const unannounced = hasReplica ? own?.unannouncedVersion : undefined;
     return (await requestEngine(components.messenger, id, { group: mainGroup, index: 0 }, unannounced, call))
       .engine;
-  }
-
-  #searchProblem(node: MonitoredNode): string | null {
-    return this.#options.searchProblem() ?? node.bootstrap.health?.rejoinProblem ?? null;
   }
 
   #summary(node: MonitoredNode): NodeHealth {

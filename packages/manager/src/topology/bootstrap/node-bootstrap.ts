@@ -4,7 +4,7 @@ import { complete } from '@cluster/core/support';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
 import { tagNames } from '../../network/membership/node-info.ts';
-import type { JoinRequest } from '../../network/membership/node-membership.ts';
+import type { JoinRequest, NodeMembership } from '../../network/membership/node-membership.ts';
 import type { MemberView } from '../../network/membership/ports.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
@@ -21,7 +21,6 @@ import { GossipPeers, type GossipPeersOptions } from './gossip-peers.ts';
 import type { BootstrapRequest, BootstrapResponse, NewLog } from './inputs-and-effects.ts';
 import { decodeClaim, encodeClaim } from './log-claim.ts';
 import { isForeign, logIdOf, type LogReport, wasRemoved } from './precedence.ts';
-import { Rejoin, type RejoinOptions } from './rejoin.ts';
 import type { ReplaceableQuorum } from './replaceable-quorum.ts';
 import { reportOf } from './reports.ts';
 import { isIn, type StateName } from './states.ts';
@@ -38,11 +37,13 @@ import {
   storedIdOf,
   votersOf,
 } from './survey.ts';
+import { VoterContacts, type VoterContactsOptions } from './voter-contacts.ts';
 
 const learnerCheckMs = 5000;
 
 export interface NodeBootstrapOptions
-  extends CallGateOptions, ClusterUsageOptions, GossipPeersOptions, RejoinOptions {
+  extends CallGateOptions, ClusterUsageOptions, GossipPeersOptions, VoterContactsOptions {
+  readonly members: NodeMembership;
   readonly quorum: (QuorumComponent & Partial<ReplaceableQuorum>) | null;
   readonly isRemoved: IsRemoved;
   /** The node is about to discard its empty Raft log. */
@@ -60,8 +61,6 @@ export interface BootstrapHealth {
   readonly hasForeignLog: boolean;
   /** Why a node without data does not bootstrap a cluster. */
   readonly obstacle: string | null;
-  /** Why the search for the lost voters fails; null if there is no such search. */
-  readonly rejoinProblem: string | null;
 }
 
 const requestTimeoutMs = 2000;
@@ -84,7 +83,10 @@ function followedLogId(situation: Situation, voters = votersOf(situation)): stri
   return claim ? logIdOf(claim) : null;
 }
 
-export type Bootstrap = Omit<NodeBootstrap, 'health'> & { readonly health: BootstrapHealth | null };
+export type Bootstrap = Omit<NodeBootstrap, 'health' | 'voterContacts'> & {
+  readonly health: BootstrapHealth | null;
+  readonly voterContacts: VoterContacts | null;
+};
 
 /** Without `localLogs`, the Raft groups are fixed, and bootstrap does not run. */
 export function openBootstrap(
@@ -113,16 +115,17 @@ export function openBootstrap(
     confirmRemoval: ignore,
     onSurveyed: ignore,
     health: null,
+    voterContacts: null,
     join: (request) => options.members.join(request),
   };
 }
 
 export class NodeBootstrap {
   readonly gate: CallGate;
+  readonly voterContacts: VoterContacts;
   readonly #options: NodeBootstrapOptions;
   readonly #peers: GossipPeers;
   readonly #engine: BootstrapEngine;
-  readonly #rejoin: Rejoin;
   readonly #census: CensusPoll;
   readonly #storages: StorageMemory;
   /** The node whose request for a promise is being handled. */
@@ -143,9 +146,7 @@ export class NodeBootstrap {
   #signsOfSplitBrain: ReadonlySet<string> = new Set();
   #loggedState: StateName = 'opening';
   /** The part of `health` that visits every member, computed once per survey. */
-  #findings:
-    | (Omit<BootstrapHealth, 'fencedBy' | 'rejoinProblem'> & { readonly situation: Situation })
-    | null = null;
+  #findings: (Omit<BootstrapHealth, 'fencedBy'> & { readonly situation: Situation }) | null = null;
 
   constructor(options: NodeBootstrapOptions) {
     this.#options = options;
@@ -157,7 +158,7 @@ export class NodeBootstrap {
     const engine = (this.#engine = this.#createEngine());
     const isUsed = (): boolean => this.#usage.isUsed(engine.situation.stored);
     this.gate = new CallGate(options, engine);
-    this.#rejoin = new Rejoin(options, engine);
+    this.voterContacts = new VoterContacts(options, engine);
     this.#census = new CensusPoll({ context, messenger, replicas, engine, isUsed });
     this.#shareVoters();
   }
@@ -197,7 +198,6 @@ export class NodeBootstrap {
 
   stop(): void {
     this.#engine.stop();
-    this.#rejoin.stop();
     this.#census.stop();
     this.#learnerTimer?.cancel();
     this.#peers.stop();
@@ -331,7 +331,6 @@ export class NodeBootstrap {
       hasForeignLog: isForeignLog,
       obstacle,
       fencedBy: situation.stored.fencedBy,
-      rejoinProblem: this.#rejoin.problem,
     };
   }
 
@@ -489,7 +488,7 @@ export class NodeBootstrap {
     replicas.refresh();
     if (admission !== null) localLogs.admit(admission);
     this.#watchSplitBrain();
-    this.#rejoin.refresh();
+    this.voterContacts.refresh();
     this.#census.refresh();
     this.#watchLearner();
     if (state !== this.#loggedState) logTransition(logger, this.#loggedState, state, situation);
