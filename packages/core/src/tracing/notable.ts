@@ -273,6 +273,7 @@ const notableStates: Readonly<Record<string, Labels>> = {
     halted: ['failure', 'rolling restart halted'],
     '*': ['change', 'rolling restart'],
   },
+  'manager.removal': { '*': ['change', 'node removal'] },
   'manager.move': { '*': ['change', 'replica move'] },
   'manager.deletion': { deleting: ['change', 'replica deletion'], idle: ['change', 'replica deletion'] },
   'manager.shardRecovery': { '*': ['change', 'shard recovery'] },

@@ -15,12 +15,11 @@ import { controlMessages } from '../../network/messaging/control-messages.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { QuorumComponent } from '../../replication/quorum/ports.ts';
 import type { Removals } from '../removals/removals.ts';
-import { mainGroupName, marginOf, replicaIn, type VoterSet } from '../../replication/fault-tolerance.ts';
+import { mainGroupName, replicaIn } from '../../replication/fault-tolerance.ts';
 import type { VoterReports } from '../../replication/voter-reports.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import type { NodeChange, RosterRequest } from '../../network/messaging/control-schemas.ts';
 import type { RequireRoster } from '../../replication/data-roster.ts';
-import { successorOf, withdraw } from '../voters/autopilot.ts';
 import { forwardToVoter, serveGateways } from './gateway-forwarding.ts';
 import {
   joinIfUnlisted,
@@ -32,8 +31,8 @@ import {
 import { whileProgressing } from './while-progressing.ts';
 import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
 import type { ShardHostComponent } from '../../replication/hosting/ports.ts';
-import { membersOf } from './drain/drain-checks.ts';
 import { Drains } from './drain/drains.ts';
+import { RemovalRunner } from './removal/removal-runner.ts';
 
 export interface ReconfigurationOptions {
   readonly context: CompleteContext;
@@ -59,7 +58,6 @@ export interface ReconfigurationOptions {
 
 type RemoveOptions = CallOptions & { readonly bar?: boolean; readonly mustExist?: boolean };
 
-const retryMs = 20;
 const removedMax = 1024;
 /** How many names an error lists. */
 const namedMax = 20;
@@ -78,18 +76,10 @@ const configuredAsGateway = (nodeId: string): ClusterError =>
     },
   );
 
-function costsQuorum(nodeId: string, { available, voters }: VoterSet): ClusterError {
-  const down = voters.filter((id) => !available.includes(id)).join(', ');
-  return managerError(
-    'MANAGER_CHANGE_UNFINISHED',
-    `Cannot remove ${nodeId}: only ${available.length} of the remaining ${voters.length} voters are up, so the quorum would be lost.`,
-    { advice: `Restart or remove ${down} first. No state changed.`, stateChanged: false },
-  );
-}
-
 export class Reconfiguration {
   readonly drains: Drains;
   readonly #options: ReconfigurationOptions;
+  readonly #removal: RemovalRunner;
   /** Names that were removed through this node, so that a repeated `removeNode` is not taken for a typo. */
   readonly #removed = new Set<string>();
 
@@ -97,11 +87,13 @@ export class Reconfiguration {
     this.#options = options;
     this.drains = new Drains({
       ...options,
-      remove: async (nodeId, deadline) => {
-        await this.#removeMember(nodeId, true, deadline);
-        deadline.check('MANAGER_CHANGE_UNFINISHED');
-        await options.removals.record(nodeId, options.members.isGone(nodeId));
-      },
+      remove: (nodeId, deadline) => this.#removal.removeDrained(nodeId, deadline),
+    });
+    this.#removal = new RemovalRunner({
+      ...options,
+      drains: this.drains,
+      // The leader may complete the removal between two calls.
+      onDrain: (nodeId) => this.#remember(nodeId),
     });
     handleControl(options.messenger, controlMessages.roster, (request, { signal }) =>
       orFailure(() => this.#serve(request, signal)),
@@ -179,11 +171,11 @@ export class Reconfiguration {
 
   /** Completes a removal that needs no leader. @returns false if the change needs one. */
   async #forgotLostNode(change: NodeChange): Promise<boolean> {
-    const { bootstrap, removals } = this.#options;
+    const { bootstrap } = this.#options;
     if (change.call !== 'removeNode' || change.bar) return false;
     if (!(await bootstrap.mayForget(change.nodeId)) && !this.#isOutsiderWithoutLeader(change.nodeId))
       return false;
-    await removals.record(change.nodeId, true);
+    await this.#removal.removeLost(change.nodeId, this.#deadline({}));
     return true;
   }
 
@@ -235,93 +227,12 @@ export class Reconfiguration {
     { nodeId, bar, mustExist }: Extract<NodeChange, { call: 'removeNode' }>,
     deadline: Deadline,
   ): Promise<void> {
-    const { context, knownVoters, members, removals, replicas, revocations } = this.#options;
     const known = this.#knownNames();
     if (!known.has(nodeId) && !this.#removed.has(nodeId)) {
       if (mustExist) throw unknownNode(nodeId, known);
-      context.logger.log('warn', 'removeNode: unknown node', { node: nodeId });
+      this.#options.context.logger.log('warn', 'removeNode: unknown node', { node: nodeId });
     }
-    const isPlaced = replicas.data !== null && this.#options.catalogue.replicas !== null;
-    const isDrained = isPlaced && membersOf(replicas.data.log.status()).includes(nodeId);
-    if (isPlaced) await this.#drain(nodeId, deadline);
-    const isGone = members.isGone(nodeId);
-    const voters = knownVoters.all();
-    // A gateway only has to forget the node, unless it is a voter of a Raft group that is still running.
-    const votesElsewhere =
-      voters.includes(nodeId) && voters.some((id) => id !== nodeId && !members.isGone(id));
-    if (!isPlaced && (replicas.data !== null || !isGone || votesElsewhere))
-      await this.#removeMember(nodeId, false, deadline);
-    // `shards.replicas` can take effect after the main group has removed the node, and before the shards have followed.
-    if (context.placement !== undefined && !isDrained && !(isPlaced && bar) && members.isOtherAlive(nodeId))
-      await this.drains.awaitMoves(nodeId, deadline);
-    if (bar)
-      await (revocations ?? controlStoreMissing('removeNode')).change(`node/${nodeId}`, true, deadline);
-    await removals.record(nodeId, isGone);
-  }
-
-  async #drain(nodeId: string, deadline: Deadline): Promise<void> {
-    const { members, membership, messenger, reports } = this.#options;
-    // The leader may complete the removal between two calls.
-    this.#remember(nodeId);
-    // A spare is about to become a host.
-    if (!members.isGone(nodeId) && !reports.hosts().includes(nodeId))
-      await withdraw(messenger, membership, nodeId);
-    await this.drains.drain(nodeId, deadline);
-  }
-
-  async #removeMember(nodeId: string, isDrained: boolean, deadline: Deadline): Promise<void> {
-    const { context, knownVoters, members, membership, messenger, quorum, replicas } = this.#options;
-    const roster = this.#options.requireRoster('removeNode');
-    for (;;) {
-      const epoch = await this.#promoteSuccessor(nodeId, deadline);
-      // `shards.replicas` may have taken effect meanwhile. If it does after the read barrier, the epoch changes.
-      if (!isDrained && context.placement !== undefined && (await this.drains.isPlaced(deadline)))
-        return this.#drain(nodeId, deadline);
-      this.#checkRemoval(nodeId);
-      // A sole voter stays eligible, because Raft refuses its removal.
-      const isSole = knownVoters.all().every((id) => id === nodeId);
-      if (!members.isGone(nodeId) && !isSole) await withdraw(messenger, membership, nodeId);
-      // The node leaves the quorum roster before it loses its vote in the main group.
-      await quorum?.roster.remove(nodeId, deadline);
-      try {
-        return await roster.change({ nodeId, becomes: 'removed', epoch }, deadline);
-      } catch (error) {
-        if (!ClusterError.is(error) || error.code !== 'MANAGER_ROSTER_CHANGED') throw error;
-        // The attempt may have removed this node itself, and only its response is missing.
-        if (replicas.data === null) return;
-        await deadline.sleep(retryMs);
-      }
-    }
-  }
-
-  /**
-   * With `voters.expect`, a spare takes the vote first, so that the voters never number fewer than expected.
-   * @returns the configuration that the removal applies to, because the leader may remove a surplus voter meanwhile; null for any.
-   */
-  async #promoteSuccessor(nodeId: string, deadline: Deadline): Promise<number | null> {
-    const { context, replicas, requireRoster } = this.#options;
-    const expect = context.config.autopilot?.expect;
-    for (;;) {
-      const { log } = replicas.requireData('removeNode');
-      const roster = requireRoster('removeNode');
-      const status = log.status();
-      if (expect === undefined || !status.voters.includes(nodeId)) return null;
-      if (status.voters.length > expect) return status.membersIndex;
-      const successor = await successorOf(nodeId, status, this.#options);
-      if (successor === null) return null;
-      await roster.add(successor, true, deadline);
-    }
-  }
-
-  /** Raft would refuse to give up a working quorum too, but only as a transient error, which is retried until the deadline. */
-  #checkRemoval(nodeId: string): void {
-    const { members, reports } = this.#options;
-    // A missing connection may be transient, so it is no reason for a final refusal.
-    const before = { ...reports.voterSets((id) => !members.isGone(id))[0], brokenLinks: [] };
-    const others = (ids: readonly string[]): readonly string[] => ids.filter((id) => id !== nodeId);
-    const voters = others(before.voters);
-    const after = { ...before, voters, available: voters.filter((id) => !members.isGone(id)) };
-    if (voters.length > 0 && marginOf(before) >= 0 && marginOf(after) < 0) throw costsQuorum(nodeId, after);
+    await this.#removal.remove(nodeId, bar, deadline);
   }
 
   /** Every name in the member list, the Raft configuration and the quorum roster. */

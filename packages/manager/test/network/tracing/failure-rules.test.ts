@@ -32,6 +32,9 @@ const routine: Readonly<Record<string, string>> = {
     'REQUESTED, LOCK_ACQUIRED, LOCK_FAILED, CONTENDED, after keepTime, DRAINED, after lockTimeout, CONFLICT, after timeSlice, COMMIT_DELAYED, GROUP_COMPLETE, after commitDelay',
   // BLOCKED: a drain waits for its moves, and `status()` shows why.
   'manager.drain': 'RECORDED, PASSED, BLOCKED, after retry',
+  // CONFIGURATION_CHANGED: the voters are counted again.
+  'manager.removal':
+    'REQUESTED, SHARDS_LEFT, LOSS_DECLARED, DRAINED, SUCCESSOR_SETTLED, PLACEMENT_CONFIRMED, WITHDRAWN, ROSTER_LEFT, MAIN_GROUP_LEFT, CONFIGURATION_CHANGED, BACKOFF_ENDED, MOVES_ENDED, REVOKED, RECORDED',
   'manager.leavePermits': 'ELECTED, PERMIT_REQUESTED, DEPOSED, after earlierPermitsExpire',
   // DENIED, LEADER_MISSING: retried, and the last reason is recorded when the wait times out.
   'manager.leave':
