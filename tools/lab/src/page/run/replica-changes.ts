@@ -1,4 +1,4 @@
-/** The steps of replica moves, deletions and shard recoveries, in words. */
+/** The steps of replica moves, deletions, shard recoveries and node removals, in words. */
 import type { TraceStep } from '@cluster/core';
 import type { Finding } from './incidents/incident.ts';
 import { brief } from './labels.ts';
@@ -37,6 +37,20 @@ const phrases: ReadonlyMap<string, string> = new Map(
       'locked.settingAside': 'sets its replica aside',
       'locked.settingAside SET_ASIDE': 'has set its replica aside',
       'locked.installing': 'installs the new Raft log',
+    },
+    'manager.removal': {
+      draining: 'waits for the drain of %',
+      promoting: 'promotes a successor of %, if it needs one',
+      confirmingPlacement: 'checks whether % needs a drain',
+      withdrawing: 'checks the quorum without %',
+      leavingQuorumRoster: 'removes % from the quorum roster',
+      leavingMainGroup: 'removes % from the main group',
+      backingOff: 'retries the removal of %, because the voters have changed',
+      awaitingMoves: 'waits for % to leave its shards',
+      revoking: 'revokes the certificates of %',
+      recording: 'records the tombstone of %',
+      'recording RECORDED': 'has removed %',
+      idle: 'ends its attempt to remove %',
     },
     'manager.shardRecovery': {
       planning: 'checks the recovery plan',

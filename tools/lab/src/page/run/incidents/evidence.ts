@@ -38,7 +38,7 @@ const silentMsDefault = 1000;
 /** Load or a few lost packets can also cause a shorter silence between running nodes. */
 const partitionMsMin = 2000;
 /** Within one process, the monotonic clock and the wall clock do not move apart by this much between two steps. */
-const clockJumpMsMin = 1000;
+export const clockJumpMsMin = 1000;
 
 /** The states in which a node, or its replica of one group, has stopped answering. */
 const endStates = new Set([
@@ -63,7 +63,7 @@ export const isNoResponse = (code = ''): boolean =>
   /UNREACHABLE|CONNECT_FAILED|SILENT|TIMEOUT|^NET_|CLOSED|CONNECTION_LOST/.test(code);
 
 /** When the process of a step began, by the wall clock. */
-const originOf = ({ t, at = t }: TraceStep): number => at - t;
+export const originOf = ({ t, at = t }: TraceStep): number => at - t;
 
 const partitionText = (observer: string, nodes: readonly string[]): string =>
   `network partition: ${observer} heard nothing from ${nodes.join(', ')}, which kept running`;

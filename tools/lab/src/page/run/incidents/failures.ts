@@ -198,6 +198,7 @@ function failure(evidence: Evidence, episode: Episode): Incident {
   // The manager's machines retry what has failed without a reason.
   const isRoutine =
     what === 'call rejected' ||
+    what === 'removal attempt failed' ||
     (isLogged(first) && (step.input as Fields)['level'] !== 'error') ||
     (what.endsWith(' failed') && reason === '');
   const repeats =

@@ -5,6 +5,7 @@ import { electionIncidents } from './elections.ts';
 import { Evidence } from './evidence.ts';
 import { failureIncidents } from './failures.ts';
 import type { Incident } from './incident.ts';
+import { unfinishedRemovals } from './removals.ts';
 import { sessionMoves } from './routing.ts';
 import { shardIncidents } from './shard-problems.ts';
 import { slowIncidents } from './slowness.ts';
@@ -19,6 +20,7 @@ export function incidentsOf(log: RunLog, evidence = new Evidence(log)): readonly
     ...electionIncidents(evidence),
     ...failureIncidents(evidence),
     ...shardIncidents(evidence),
+    ...unfinishedRemovals(evidence),
     ...sessionMoves(evidence),
     ...slowIncidents(evidence.slow),
     ...linkIncidents(evidence.degraded),

@@ -2,6 +2,7 @@
 import { mainGroup } from '../groups.ts';
 import type { Rare } from './evidence.ts';
 import type { Period } from './incident.ts';
+import { isRemovedAfter } from './removals.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -62,6 +63,7 @@ function wasRemoved(all: readonly Rare[], node: string, { toMs }: Period): boole
 /** @param period of the episode that begins with this failure. */
 export function followsMembershipChange(all: readonly Rare[], first: Rare, period: Period): boolean {
   const { code, subject, what } = first;
+  if (what === 'removal attempt failed') return isRemovedAfter(all, subject ?? first.step.node, period.toMs);
   if (what === 'voter change failed') return isHarmlessVoterChange(all, first, period);
   return code === 'TRANSPORT_PEER_UNKNOWN' && subject !== undefined && wasRemoved(all, subject, period);
 }
