@@ -136,6 +136,12 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     breaks: [invariants.drainedFirst],
     plan: during('drain'),
   },
+  removalSkipsDrain: {
+    name: 'removal: `manager.removal` does not notice that the shards are placed, and skips the drain',
+    patches: patch('removal/removal.machine.ts', "'isPlaced' in event && event.isPlaced", 'false'),
+    breaks: [invariants.drainedFirst],
+    plan: during('loseHost'),
+  },
   lastHostsDrained: {
     name: 'drain: it is accepted although too few hosts would remain',
     patches: patch('catalogue/placement-record.ts', 'isDraining && remaining < replicas', 'false'),
