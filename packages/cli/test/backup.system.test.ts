@@ -207,6 +207,6 @@ it('accept a database directory whose Raft log is in a separate directory', asyn
   cpSync(join(old, 'log'), old, { recursive: true });
   await expect(startOn(old)).rejects.toMatchObject({
     code: 'MANAGER_DATA_UNREADABLE',
-    message: `Found two Raft logs, in ${old} and in ${join(old, 'log')}.`,
+    message: `Found two Raft logs, in "${old}" and in "${join(old, 'log')}".`,
   });
 });

@@ -1,4 +1,4 @@
-import type { NodeActivity, ShardStatus } from '@cluster/manager';
+import type { NodeActivity, NodeStatus, ShardStatus } from '@cluster/manager';
 import { expect, it } from 'vitest';
 import { hostSizesLine, hotLine, shardTable } from '../src/node/shard-text.ts';
 import { statusText } from '../src/node/commands/operate.ts';
@@ -140,4 +140,36 @@ it('`status` prints a warning of many nodes once, and the slowest shards of a no
     'a: s3 (for the last 9 s)',
     'a: and likewise in 2 more, which --json lists',
   ]);
+});
+
+it('`status` names a hot shard, and says whose view it is without a majority of the voters', () => {
+  const shard = { hosts: [], leaderId: 'a', sizeBytes: null, failureMargin: 1 };
+  const shards = [
+    { ...shard, group: 3, name: 'shard-3', calls: { reads: 1, writes: 1, isHot: false } },
+    { ...shard, group: 4, name: 'shard-4', calls: { reads: 90, writes: 8, isHot: true } },
+  ];
+  const health = {
+    ready: true,
+    reasons: [],
+    role: 'follower',
+    term: 1,
+    commitIndex: 1,
+    appliedIndex: 1,
+    certificateExpiresSeconds: null,
+  } satisfies NodeStatus['health'];
+  const textWith = (responsive: readonly string[]): string => {
+    const nodes = ['a', 'b', 'c'].map((id): NodeStatus => ({
+      id,
+      addr: '',
+      state: 'Alive',
+      votes: true,
+      health: responsive.includes(id) ? health : null,
+    }));
+    return statusText({ nodeId: 'a', leaderId: 'a', nodes, shards });
+  };
+  expect(textWith(['a', 'b'])).toContain('\nshard-4: hot, with 98% of all calls\n');
+  expect(textWith(['a', 'b'])).not.toContain('view');
+  expect(textWith(['a'])).toContain(
+    '\nthis is the view of a, which reaches 1 of 3 voters and may itself be cut off\n',
+  );
 });

@@ -139,6 +139,7 @@ export class PortableManager implements AsyncDisposable {
       catalogue: (call) => this.#readable(call).components.catalogue,
       configured: environment.shards ?? [],
       whyUnfounded: (group) => runtime.node?.components.catalogue.whyUnfounded(group),
+      lossOf: (database) => (runtime.lifecycle.isOpen ? runtime.node?.groupHealth.lossOf(database) : null),
     });
     shardOptionChecks.set(this, this.#shards.ignoresShardOption);
     this.#spans = environment.tracing && new CallSpans(environment.tracing);
@@ -150,6 +151,7 @@ export class PortableManager implements AsyncDisposable {
         ...(runtime.running(call).transactions ?? controlStoreMissing(call)).parts,
         shardOf: (selector, options) => this.#shards.resolve(call, selector, options),
         ignoresShardOption: this.#shards.ignoresShardOption,
+        explain: (error, databases) => this.#shards.explain(error, databases),
       }),
       () => runtime.own.transactionEnded(),
       (work, sql) =>
@@ -518,8 +520,11 @@ export class PortableManager implements AsyncDisposable {
         calls.check('propose', { command }, options);
         this.#siblingOptions.check('propose', options);
       }
-      const { writes } = this.#runtime.running('propose').queries;
-      if (this.#environment.tracing === undefined && shardOptionIn(options) === null && !options.group)
+      const { groupHealth, queries } = this.#runtime.running('propose');
+      const { writes } = queries;
+      // The fast path adds no promise, so it cannot explain an error.
+      const isPlain = this.#environment.tracing === undefined && !groupHealth.wasMainLost;
+      if (isPlain && shardOptionIn(options) === null && !options.group)
         return writes.propose(command, options, this.#proposeRejected);
       return this.#traced(
         () => callSpan('propose'),
@@ -613,17 +618,20 @@ export class PortableManager implements AsyncDisposable {
   }
 
   async *#rows(text: string, options: RowsOptions): AsyncGenerator<readonly SqlValue[]> {
+    let group = mainGroup;
     try {
       calls.check('rows', { sql: text }, options);
       this.#siblingOptions.check('rows', options);
       const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
       const call = shardOptionIn(options) === null ? options : await this.#shards.withGroup('rows', options);
+      group = call.group ?? mainGroup;
       const rows = this.#runtime.running('rows').queries.reads.rows(sql, params, call);
       const { tracing } = this.#environment;
       yield* tracing === undefined ? rows : inSpan(tracing, statementSpan(text, tracing.queryText), rows);
     } catch (error) {
-      this.#rejected?.record('rows', error);
-      throw error;
+      const explained = this.#shards.explain(error, [group]);
+      this.#rejected?.record('rows', explained);
+      throw explained;
     }
   }
 

@@ -109,6 +109,8 @@ export interface TransactionParts {
   readonly shardOf?: (selector: ShardSelector, options: CallOptions) => Promise<{ readonly name: string }>;
   /** Default: no option is ignored. */
   readonly ignoresShardOption?: IgnoresShardOption;
+  /** Names the cause in an error if one of these databases is unavailable. It returns an error of its own unchanged. */
+  readonly explain?: (error: ClusterError, databases: Iterable<string>) => ClusterError;
   readonly nodeId: string;
   readonly timeoutMs: number;
 }
@@ -275,7 +277,8 @@ export class Transactions implements TransactionManager {
         throw transactionsError('MANAGER_STOPPED', 'This node stopped before the transaction could begin.', {
           retry: 'safe',
         });
-      waiting.check('MANAGER_LIFE_LOST');
+      if (waiting.leftMs <= 0 || waiting.signal?.aborted === true)
+        throw explainedIn(parts, waiting.error('MANAGER_LIFE_LOST'), []);
       await deadline.sleep(leasePollMs, (wake) => {
         const watching = lease.onChange(wake);
         return () => watching.cancel();
@@ -458,7 +461,7 @@ class OpenTransaction implements Transaction {
     try {
       return await mine;
     } catch (error) {
-      const failure = this.#errorForCaller(asClusterError(error));
+      const failure = explainedIn(this.#parts, this.#errorForCaller(asClusterError(error)), this.databases);
       if (failure.fault !== 'caller' && failure.retry === 'safe') this.refusal ??= failure;
       throw failure;
     }
@@ -483,16 +486,23 @@ async function resultOf<T>(
   work: Promise<T>,
   transaction: OpenTransaction,
   deadline: Deadline<TransactionsErrorCode>,
-  { engine }: TransactionParts,
+  parts: TransactionParts,
 ): Promise<T> {
   if (await endsWithin(work, deadline)) return work;
   throwIfAborted(deadline.signal);
   if (!transaction.isOpen) return work;
   // A node that closes ends the wait before the deadline.
-  if (engine.isStopped) throw stopped(transaction.id);
+  if (parts.engine.isStopped) throw stopped(transaction.id);
   const message = `Transaction ${transaction.id} was aborted: its callback timed out.${usedBy(transaction)}`;
-  throw transactionsError('MANAGER_TRANSACTION_REFUSED', message);
+  throw explainedIn(parts, transactionsError('MANAGER_TRANSACTION_REFUSED', message), transaction.databases);
 }
+
+/** Every transaction needs the voters of the main database, which store its decision. */
+const explainedIn = (
+  { explain }: TransactionParts,
+  error: ClusterError,
+  databases: Iterable<string>,
+): ClusterError => explain?.(error, [...databases, mainParticipant]) ?? error;
 
 /** Names the databases of a transaction that has timed out, because one of them may be unavailable. */
 const usedBy = ({ databases }: OpenTransaction): string =>

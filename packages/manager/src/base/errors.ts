@@ -276,7 +276,9 @@ export const managerError = errorMaker<ManagerErrorCode>(managerErrors);
 
 /** Returns a ClusterError unchanged, and wraps anything else under `code` as the cause. */
 export const asClusterError = (error: unknown, code: ManagerErrorCode = 'MANAGER_INTERNAL'): ClusterError =>
-  ClusterError.is(error) ? error : managerError(code, `${describeError(error)}.`, { cause: error });
+  ClusterError.is(error)
+    ? error
+    : managerError(code, describeError(error).replace(/\.?$/, '.'), { cause: error });
 
 /**
  * The response of a leaving node to a query from another process.

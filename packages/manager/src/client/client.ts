@@ -44,6 +44,7 @@ import type { MetricValues } from '../base/metrics.ts';
 import { orThrow, tryControl } from '../network/messaging/peer-support.ts';
 import { ClientCatalogue } from './client-catalogue.ts';
 import { ClientDatabase } from './client-database.ts';
+import { ClientQuorums } from './client-quorums.ts';
 import { ClientReads, type ClientRouting } from './client-reads.ts';
 import { ClientSender } from './client-sender.ts';
 
@@ -84,6 +85,7 @@ export class PortableClient implements AsyncDisposable {
   /** By Raft group; undefined is the default database. */
   readonly #databases = new Map<number | undefined, ClientDatabase>();
   readonly #reads: ClientReads;
+  readonly #quorums: ClientQuorums;
   readonly #own = new OwnWritesByGroup();
   readonly #siblingOptions: SiblingOptions;
   readonly #shards: ShardResolver;
@@ -118,6 +120,9 @@ export class PortableClient implements AsyncDisposable {
       this.assertOpen();
       return [...new Set([...this.#reads.view.candidates(), ...parts.nodes])];
     };
+    const { view } = this.#reads;
+    const reachable = (): readonly string[] => [...new Set([...view.candidates(), ...view.inOrder()])];
+    this.#quorums = new ClientQuorums({ clock, messenger, nodes: reachable });
     const catalogue = new ClientCatalogue({ messenger, attemptTimeoutMs, nodes });
     this.#shards = new ShardResolver({
       clock,
@@ -179,7 +184,7 @@ export class PortableClient implements AsyncDisposable {
   async #query(text: string, options: ClientQueryOptions & Partial<AsObjects>): Promise<unknown> {
     const ticket = new Ticket(this.#parts.clock, options.priority, options.signal);
     try {
-      return await this.#execute(text, options, ticket);
+      return await this.#quorums.during(options.group, this.#execute(text, options, ticket));
     } finally {
       this.#reads.counters.queryEnded(ticket);
     }
@@ -295,18 +300,28 @@ export class PortableClient implements AsyncDisposable {
     const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
     this.assertOpen();
     const { nodes } = this.#parts;
-    const { messenger, route: shard } = this.#database((await this.#shards.withGroup('rows', options)).group);
+    const { group } = await this.#shards.withGroup('rows', options);
+    const { messenger, route: shard } = this.#database(group);
     this.#reads.view.refresh();
     const candidates = shard.hosts() ?? this.#reads.view.candidates();
     const route = this.#reads.balancer.pick({ candidates, priority: options.priority });
     route?.done({ ok: null });
-    yield* rowsOfNodes(messenger, [...new Set([...(route ? [route.nodeId] : []), ...nodes])], {
+    const rows = rowsOfNodes(messenger, [...new Set([...(route ? [route.nodeId] : []), ...nodes])], {
       sql,
       params,
       priority: options.priority,
       signal: options.signal,
       timeoutMs: options.timeoutMs,
     });
+    try {
+      // Only the first row waits for a quorum.
+      const first = await this.#quorums.during(group, rows.next());
+      if (first.done === true) return;
+      yield first.value;
+      yield* rows;
+    } finally {
+      await rows.return(undefined);
+    }
   }
 
   /**
@@ -318,7 +333,7 @@ export class PortableClient implements AsyncDisposable {
     this.#siblingOptions.check('openSession', options);
     const deadline = this.#deadline(options);
     return this.#shards.inGroup('openSession', options, ({ group }) =>
-      this.#database(group).remote.openWriter(null, deadline),
+      this.#quorums.during(group, this.#database(group).remote.openWriter(null, deadline)),
     );
   }
 
@@ -418,6 +433,7 @@ export class PortableClient implements AsyncDisposable {
   /** Closes the connections; idempotent. It first takes up to a second to release large results that the nodes cache for retries. */
   async stop(): Promise<void> {
     this.#closed = true;
+    this.#quorums.stop();
     await (this.#released ??= Promise.all(
       [...this.#databases.values()].map(({ remote }) => remote.release(releaseOnStopMs)),
     ));

@@ -11,7 +11,7 @@ import type { ClusterStatus } from '../operations/health/cluster-status.ts';
 import type { RestartProgress } from '../base/types.ts';
 import { adminSocketName } from './admin.ts';
 import { valueFromJson, valueToJson } from './admin-commands.ts';
-import { socketOfRunning, whyUnreachable } from './data-socket.ts';
+import { noNodeAdvice, socketOfRunning, whyUnreachable } from './data-socket.ts';
 
 /** The lines that the node writes, and a way to respond. */
 interface NodeConversation {
@@ -61,7 +61,7 @@ async function open(
   }: { readonly body?: string | undefined; readonly first?: object; readonly timeoutMs?: number | undefined },
 ): Promise<{ readonly response: IncomingMessage; readonly call: ReturnType<typeof request> }> {
   const noNode = (cause: unknown): ClusterError =>
-    managerError('MANAGER_CONNECT_FAILED', whyUnreachable(dataDir, cause), { cause });
+    managerError('MANAGER_CONNECT_FAILED', whyUnreachable(dataDir, cause), { cause, advice: noNodeAdvice });
   const socket = await socketOfRunning(dataDir, adminSocketName).catch((cause: unknown) => {
     throw noNode(cause);
   });

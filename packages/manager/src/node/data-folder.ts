@@ -104,7 +104,7 @@ export async function folderBesideDatabase(logDir: string): Promise<string> {
   const folder = dirname(logDir);
   if (basename(logDir) !== logDirectoryName || !(await holdsLog(folder))) return logDir;
   if (!(await holdsLog(logDir))) return folder;
-  throw managerError('MANAGER_DATA_UNREADABLE', `Found two Raft logs, in ${folder} and in ${logDir}.`, {
+  throw managerError('MANAGER_DATA_UNREADABLE', `Found two Raft logs, in "${folder}" and in "${logDir}".`, {
     advice: `Keep one and move the other away: either ${join(folder, 'wal')} with the files beside it, or ${logDir}. Restore a backup into a new directory.`,
   });
 }

@@ -1,7 +1,7 @@
 /** Unix sockets in a data directory, protected by the directory's permissions. Not available on Windows. */
 import { chmod, rm } from 'node:fs/promises';
 import type { Server } from 'node:net';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { type SocketDirectory, socketDirectory } from '@cluster/core/node';
 import { dataFolderAt } from './data-folder.ts';
 
@@ -54,6 +54,12 @@ export async function listenInFolder(
   };
 }
 
+/** A relative path such as `.` would not say where the command has looked. */
+export const noNodeOn = (dataDir: string): string =>
+  `No node is running on the data directory "${resolve(dataDir)}".`;
+
+export const noNodeAdvice = 'Name the data directory of a running node with --data or CLUSTER_DATA_DIR.';
+
 /** Why a connection to the socket of a node has failed, as a sentence. */
 export function whyUnreachable(dataDir: string, cause: unknown): string {
   if (process.platform === 'win32')
@@ -61,5 +67,5 @@ export function whyUnreachable(dataDir: string, cause: unknown): string {
   const { code } = cause as NodeJS.ErrnoException;
   if (code === 'EACCES') return `Permission denied for ${dataDir}: run the command as the user of the node.`;
   if (code === 'ECONNRESET' || code === 'EPIPE') return `The node on ${dataDir} closed the connection.`;
-  return `No node is running on ${dataDir}.`;
+  return noNodeOn(dataDir);
 }

@@ -25,6 +25,7 @@ import {
 } from './catalogue/catalogue.ts';
 import { mainGroup } from './durable-state.ts';
 import { keyHash } from './key-hash-adapter.ts';
+import { mayBeQuorumLoss, type QuorumLoss, withQuorumLoss } from './quorum-loss.ts';
 
 type Selector = { readonly [Field in keyof ShardSelector]?: ShardSelector[Field] | undefined };
 type Options = CallOptions &
@@ -60,7 +61,7 @@ const unavailableCodes =
 
 /** Shards fail independently, and the caller of a shard key does not know which one it has used. */
 export function namingShard<Failure>(error: Failure, shard: string): Failure | ClusterError {
-  if (!ClusterError.is(error) || !unavailableCodes.test(error.code)) return error;
+  if (!mayBeQuorumLoss(error) || !unavailableCodes.test(error.code)) return error;
   const { advice, cause, code, fault, retry, stateChanged } = error;
   const message = `${error.message} The call was for ${shard}.`;
   return new ClusterError({ advice, cause, code, fault, message, retry, stateChanged });
@@ -97,6 +98,8 @@ export interface ShardResolverOptions {
   /** The shards in this node's settings. Their groups and names resolve without a quorum. */
   readonly configured: readonly ShardInfo[];
   readonly whyUnfounded?: (group: number) => string | null | undefined;
+  /** Absent on a client, which has to ask the nodes. */
+  readonly lossOf?: (database: number | string) => QuorumLoss | null | undefined;
 }
 
 export class ShardResolver {
@@ -158,7 +161,7 @@ export class ShardResolver {
       // Only the main database exists, so a call that names another one still fails.
       const isMain =
         (given.group ?? mainGroup) === mainGroup && (given.participant ?? main.name) === main.name;
-      return isIgnored && isMain ? run(given) : this.#inSelected(call, given, run);
+      return isIgnored && isMain ? this.#inMain(given, run) : this.#inSelected(call, given, run);
     };
     const isIgnored = this.ignoresShardOption(option, options);
     if (typeof isIgnored === 'boolean') return proceed(isIgnored, options);
@@ -172,14 +175,17 @@ export class ShardResolver {
     run: (options: Given) => Promise<T>,
   ): Promise<T> {
     const isByKey = hasShardKey(call, options);
-    if (!isByKey && (options.group ?? mainGroup) === mainGroup) return run(options);
+    if (!isByKey && (options.group ?? mainGroup) === mainGroup) return this.#inMain(options, run);
     const work = (resolved: Given): Promise<T> => {
       const { group = mainGroup } = resolved;
       return run(resolved).catch((error: unknown) => {
         const name = find(this.#options.configured, group)?.name;
         const shard = name ?? (isByKey ? `shard-${group}` : `the shard with Raft group ${group}`);
         const reason = this.#options.whyUnfounded?.(group);
-        throw namingShard(error, reason ? `${shard}: ${reason}` : shard);
+        throw namingShard(
+          reason ? error : this.explain(error, [group]),
+          reason ? `${shard}: ${reason}` : shard,
+        );
       });
     };
     if (!isByKey) return work(options);
@@ -188,6 +194,24 @@ export class ShardResolver {
     if (known !== null) return work({ ...copyOptions(options), group: resolveShard(selector, known).group });
     const later = this.#deferred(options);
     return this.resolve(call, selector, options).then(({ group }) => work({ ...later(), group }));
+  }
+
+  #inMain<Given, T>(options: Given, run: (options: Given) => Promise<T>): Promise<T> {
+    return this.#options.lossOf === undefined ? run(options) : run(options).catch(this.#failedInMain);
+  }
+
+  readonly #failedInMain = (error: unknown): never => {
+    throw this.explain(error, [mainGroup]);
+  };
+
+  /** The error of a call, with the missing nodes if one of its databases has no quorum. They are given by group or by name. */
+  explain<Failure>(error: Failure, databases: Iterable<number | string>): Failure | ClusterError {
+    if (!mayBeQuorumLoss(error)) return error;
+    for (const database of databases) {
+      const loss = this.#options.lossOf?.(database);
+      if (loss) return withQuorumLoss(error, loss);
+    }
+    return error;
   }
 
   /** Captures the options of a call that has to wait. @returns them with the remaining timeout. */

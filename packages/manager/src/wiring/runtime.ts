@@ -19,7 +19,8 @@ import {
 import type { CompleteContext } from '../base/context.ts';
 import type { Environment } from './environment.ts';
 import { asClusterError, managerError } from '../base/errors.ts';
-import { logEvent } from '../operations/events/event-log.ts';
+import { GroupHealthWatch } from '../replication/group-health-watch.ts';
+import { eventLogger } from '../operations/events/event-log.ts';
 import { watchIntegrity } from '../operations/events/integrity-watch.ts';
 import { NodeEvents } from '../operations/events/node-events.ts';
 import { drainProgress, snapshotsTo } from '../operations/health/cluster-status.ts';
@@ -76,6 +77,7 @@ export interface RunningNode {
   readonly replicas: Replicas;
   readonly transfers: LeadershipTransfers;
   readonly reports: VoterReports;
+  readonly groupHealth: GroupHealthWatch;
   readonly divergence: Divergence;
   readonly bootstrap: Bootstrap;
   readonly discovery: Discovery;
@@ -198,7 +200,7 @@ export class Runtime {
       },
     );
     this.events = new NodeEvents(this.#context, this.metrics, this.leadership);
-    this.events.hub.listen((event) => logEvent(logger, event));
+    this.events.hub.listen(eventLogger(logger));
     this.events.hub.listen((event) => {
       if (event.type === 'LogFailed' || (event.type === 'LifecycleChanged' && event.state === 'failed'))
         environment.traceSaver?.failed();
@@ -342,6 +344,7 @@ export class Runtime {
         table,
       }),
     );
+    const groupHealth = new GroupHealthWatch({ ...components, context, replicas, reports });
     components.targets?.serve(messenger, reports);
     components.targets?.lineages?.watch(reports, logs.get(mainGroup));
     const transfers = new LeadershipTransfers({ ...context, membership, messenger, balancer, catalogue });
@@ -481,6 +484,7 @@ export class Runtime {
         own,
         knownVoters,
         replicas,
+        groupHealth,
         bootstrap: bootstrap.gate,
         ownerOf: (sessionId) => sessions?.ownerOf(sessionId) ?? null,
         assertOpen: (what) => lifecycle.assertOpen(what),
@@ -578,6 +582,7 @@ export class Runtime {
     this.#own(reconfiguration.drains);
     return {
       ...monitored,
+      groupHealth,
       changes,
       discovery,
       backups,
@@ -601,7 +606,7 @@ export class Runtime {
     if (this.#isQuiescenceDisabled) this.disableQuiescence();
     this.#own(this.health).serve(node);
     serveClusterIdentity(messenger, node);
-    this.#own(openShardWatch(context, node, onBug));
+    this.#own(openShardWatch(context, node, () => lifecycle.state.startsWith('running'), onBug));
     events.watch(components);
     this.#own(
       new CommandVersions({

@@ -6,7 +6,7 @@ import type { ServeSqlOptions, SqlServer } from '@cluster/sql/server';
 import { Command } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
 import { splitShards, withDatabase } from '../database.ts';
-import { eventText } from '@cluster/manager';
+import { EventLines } from '../event-lines.ts';
 import { type NodeConfiguration, nodeConfiguration, type NodeOptions } from '../node-configuration.ts';
 import { line } from '../safe-output.ts';
 import { openSqlPort, sqlPortOptions } from '../sql-port.ts';
@@ -259,7 +259,9 @@ async function leave(
 }
 
 async function print(manager: ClusterNetworkManager, json: boolean, out: Context['out']): Promise<void> {
+  const lines = new EventLines();
   for await (const event of manager.events()) {
-    out(json ? `${JSON.stringify(event)}\n` : `${new Date(event.at).toISOString()}  ${eventText(event)}\n`);
+    const text = json ? JSON.stringify(event) : lines.of(event);
+    if (text !== null) out(json ? `${text}\n` : `${new Date(event.at).toISOString()}  ${text}\n`);
   }
 }

@@ -6,7 +6,7 @@ import type { Context, MakeCommand } from '../context.ts';
 import { localDataDir } from '../database.ts';
 import { removeWithProgress } from '../drain-progress.ts';
 import { line } from '../safe-output.ts';
-import { drainLine, shardSummary } from '../shard-text.ts';
+import { drainLine, hotLine, shardSummary } from '../shard-text.ts';
 import { table } from '../table.ts';
 import { integer } from '../usage.ts';
 
@@ -81,15 +81,26 @@ export function statusText({ drains = [], nodeId, nodes, shards = [], survives }
   const head = ['node', 'state', 'role', 'ready', 'applied', 'certificate', 'address'];
   return [
     table(head, rows),
+    viewLine(nodeId, nodes),
     ...engineLines(nodes),
     ...nodes.flatMap((node) => problems(node, (survives?.nodes ?? 0) >= 0)),
     ...warningLines(nodes),
     ...nodes.flatMap(slowLines),
     ...nodes.flatMap(({ id, activities = [] }) => activities.map((activity) => activityText(id, activity))),
     shardSummary(shards),
+    hotLine(shards),
     ...drains.map(drainLine),
     survives === undefined ? '' : survivalText(survives),
   ].join('');
+}
+
+/** A node on the minority side cannot tell whether the others are down, or serve without it. */
+function viewLine(nodeId: string, nodes: readonly NodeStatus[]): string {
+  const voters = nodes.filter(({ votes }) => votes);
+  const responsive = voters.filter(({ health }) => health !== null).length;
+  return voters.length === 0 || 2 * responsive > voters.length
+    ? ''
+    : line`this is the view of ${nodeId}, which reaches ${responsive} of ${voters.length} voters and may itself be cut off`;
 }
 
 /** One line for each version, so that an unfinished upgrade stands out. */

@@ -153,7 +153,7 @@ export const recoverCommand: MakeCommand = ({ out, err }, done) =>
           for (const { dataDir: path, lastIndex, lastTerm } of found)
             out(line`Raft group ${groupId} in ${path} ends with entry ${lastIndex} of term ${lastTerm}`);
           out(
-            line`Raft group ${groupId} is recovered from ${best.dataDir}. Writes after entry ${best.lastIndex} of term ${best.lastTerm} are lost, even if they were acknowledged.`,
+            line`Raft group ${groupId} is recovered from "${best.dataDir}". Writes after entry ${best.lastIndex} of term ${best.lastTerm} are lost, even if they were acknowledged.`,
           );
           if (skip !== undefined)
             out(

@@ -6,11 +6,15 @@ import { copyOptions, withCapturedParams, withNumbers } from '@cluster/transacti
 import { Deadline } from '../../base/deadline.ts';
 import { logMissing, managerError } from '../../base/errors.ts';
 import type { Callers } from '../../network/messaging/callers.ts';
+import { handleControl } from '../../network/messaging/control.ts';
+import { controlMessages } from '../../network/messaging/control-messages.ts';
 import type { SendMessageOptions } from '../../network/messaging/dispatcher.ts';
 import type { InFlightCalls } from '../../network/messaging/in-flight-calls.ts';
 import type { ClusterMessage, ClusterMessageInput } from '../../network/messaging/messages.ts';
 import { markFields } from '../../network/messaging/session-owner.ts';
+import { identityOf } from '../../network/messaging/writer-wire.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
+import type { GroupHealthWatch } from '../../replication/group-health-watch.ts';
 import type { QueryOptions, RouteOptions } from './options.ts';
 import type { Route } from './ports.ts';
 import { QueryPaths } from './query-paths.ts';
@@ -23,6 +27,7 @@ import { LogWrites } from './writes/log-writes.ts';
 export interface NodeQueriesOptions extends Omit<QueryServerOptions, 'paths' | 'reads'> {
   readonly callers: Callers;
   readonly inFlight: InFlightCalls;
+  readonly groupHealth: Pick<GroupHealthWatch, 'lossOf'>;
   /** Calls wait until bootstrap has decided which Raft log the node uses. */
   readonly bootstrap: { readonly isDecided: boolean; decided(deadline: Deadline): Promise<void> };
   /** The node that serves a session, if the control store names one. */
@@ -45,6 +50,10 @@ export class NodeQueries {
       afterBootstrap: (call, what) => this.#afterBootstrap(call, what),
     });
     this.#server = new QueryServer({ ...options, paths: this.#paths, reads: this.reads });
+    handleControl(options.messenger, controlMessages.quorumLoss, ({ group }, { role, from }) => {
+      const selected = group ?? this.#server.groupOf(identityOf(role, from));
+      return selected === undefined ? null : options.groupHealth.lossOf(selected);
+    });
   }
 
   query(sql: string, options: QueryOptions): Promise<QueryResult> {

@@ -295,6 +295,13 @@ export const controlMessages = {
     request: json('request for a partial backup', backup.partialBackupSchema, 4 * kibi),
     response: result(withPayload(json('backup chunk', z.object({ stream: index.nullable() })))),
   }),
+  /** Why a database has no quorum; null if the node has no evidence of that. A null `group` is the client's default database. */
+  quorumLoss: since('0.10', {
+    id: extended(253),
+    from: clients,
+    request: json('quorum loss request', z.object({ group: index.nullable() })),
+    response: json('quorum loss', health.quorumLossSchema.nullable(), 16 * kibi),
+  }),
   /** The recent read and write rates of a node's replicas, for `status()`. */
   shardRates: since('0.9', {
     id: extended(151),

@@ -119,6 +119,8 @@ export type NodeDiagnosis = z.output<typeof nodeDiagnosisSchema>;
 export const shardRatesSchema = z.array(z.object({ group: index, reads: count, writes: count })).readonly();
 export type ShardRates = z.output<typeof shardRatesSchema>;
 
+export const quorumLossSchema = z.object({ name, cause: z.string().max(4096), isConfirmed: z.boolean() });
+
 /** A node's replicas of shards. `sizeBytes` is 0 if it is not known. */
 export const shardReportSchema = z
   .array(z.object({ group: index, name, term: index, leaderId: name.nullable(), sizeBytes: count }))

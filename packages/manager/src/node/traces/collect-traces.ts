@@ -5,6 +5,7 @@ import { ClusterError, describeError } from '@cluster/core';
 import { managerError } from '../../base/errors.ts';
 import type { ClusterStatus } from '../../operations/health/cluster-status.ts';
 import { askRunning } from '../admin-client.ts';
+import { noNodeAdvice, noNodeOn } from '../data-socket.ts';
 import { dataFolderAt, ownerOfFolder } from '../data-folder.ts';
 import { savedTraces, traceDirectoryOf } from './saved-traces.ts';
 import { parseTraceNames, type TraceName } from './trace-name.ts';
@@ -39,7 +40,8 @@ const relayMs = 5000;
 export async function collectTraces(dataDir: string, timeoutMs: number): Promise<CollectedTraces> {
   const directory = await dataFolderAt(dataDir);
   const local = (await ownerOfFolder(directory))?.nodeId;
-  if (local === undefined) throw managerError('MANAGER_CONNECT_FAILED', `No node is running on ${dataDir}.`);
+  if (local === undefined)
+    throw managerError('MANAGER_CONNECT_FAILED', noNodeOn(dataDir), { advice: noNodeAdvice });
   const traces: CollectedTrace[] = [];
   const reasons = new Map<string, string>();
   const failed = (nodeId: string, error: unknown): null => {

@@ -30,6 +30,16 @@ const levels: Readonly<Partial<Record<ClusterEvent['type'], LogLevel>>> = {
 /** The logger adds the time, the message contains the error, and metadata values are only for the application. */
 const unlogged: ReadonlySet<string> = new Set(['type', 'at', 'value', 'error']);
 
+/** Logs each event, except a configuration change that leaves the voters as they were. */
+export function eventLogger(logger: Logger): (event: ClusterEvent) => void {
+  let voters = '';
+  return (event) => {
+    const before = voters;
+    if (event.type === 'RosterChanged') voters = event.voters.toSorted().join();
+    if (event.type !== 'RosterChanged' || voters !== before) logEvent(logger, event);
+  };
+}
+
 export function logEvent(logger: Logger, event: ClusterEvent): void {
   const level = levels[event.type];
   if (level === undefined) return;

@@ -77,7 +77,7 @@ function describe(event: ClusterEvent): string {
     case 'SlotMoved':
       return `session slot ${event.slot} moved from ${event.from} to ${event.to}`;
     case 'RestartProgressed':
-      return `rolling restart: ${event.step} ${event.nodeId ?? ''}; ${event.left.length} nodes left`;
+      return `rolling restart: ${event.step}${event.nodeId ? ` ${event.nodeId}` : ''}; ${event.left.length} nodes left`;
     case 'TransactionSettled':
       return `transaction ${event.transactionId} is ${event.outcome} at ${event.participant}`;
     case 'HotspotDetected':

@@ -1,25 +1,35 @@
-/** Runs the `ShardWatch` of a node, and serves its call rates to `status()`. */
+/** Runs the `ShardWatch` and the `ShardLog` of a node, and serves its call rates to `status()`. */
 import type { CompleteContext } from '../../base/context.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
+import type { GroupHealthWatch } from '../../replication/group-health-watch.ts';
 import type { MonitoredNode } from './node-health.ts';
+import { ShardLog } from './shard-log.ts';
 import { ShardWatch } from './shard-watch.ts';
 import { surveyTimeoutMs } from './survey-pace.ts';
 
 const sampleEveryMs = 5000;
 
 export function openShardWatch(
-  { clock, eventLoop, metrics, nodeId, tracer }: CompleteContext,
-  { components, placement, replicas, reports }: MonitoredNode,
+  { clock, eventLoop, logger, metrics, nodeId, tracer }: CompleteContext,
+  {
+    components,
+    groupHealth,
+    placement,
+    replicas,
+    reports,
+  }: MonitoredNode & { readonly groupHealth: GroupHealthWatch },
+  isRunning: () => boolean,
   onBug: (error: unknown) => void,
 ): { stop(): void } {
   const watch = new ShardWatch(metrics);
+  const log = new ShardLog(logger, groupHealth);
   let dueMs = 0;
   handleControl(components.messenger, controlMessages.shardRates, () => watch.rates(clock.nowMs()));
   const sample = async (): Promise<void> => {
     const shards = replicas.databases.filter(({ group }) => group !== mainGroup);
-    if (shards.length === 0) return;
+    if (shards.length === 0) return isRunning() ? log.sample(clock.nowMs(), null, []) : undefined;
     const main = replicas.mainLog?.status();
     const moves = main?.role === 'leader' ? await placement.status({ timeoutMs: surveyTimeoutMs(1) }) : null;
     if (dueMs === Infinity) return;
@@ -34,6 +44,7 @@ export function openShardWatch(
       placement: reports.placement,
       moves,
     });
+    if (isRunning()) log.sample(nowMs, moves, watch.rates(nowMs));
     for (const problem of problems) tracer?.happened(problem, { t: nowMs, cause: null, node: nodeId });
   };
   eventLoop.onSample(() => {

@@ -188,8 +188,11 @@ function quorumFindings(main: VoterSet | undefined, shards: readonly Redundancy[
 }
 
 /** A move that waits beside others in flight may only be queued behind them. */
+export const stuckAmong = (moves: readonly PlannedMove[]): readonly PlannedMove[] =>
+  moves.every(({ waitsFor }) => waitsFor !== null) ? moves : [];
+
 function stuckMoves(moves: readonly PlannedMove[]): Finding {
-  const stuck = moves.every(({ waitsFor }) => waitsFor !== null) ? moves : [];
+  const stuck = stuckAmong(moves);
   const cause = stuck.find(({ to }) => to !== null) ?? stuck[0];
   return { problem: 'stuckMove', shards: stuck.map(nameOf), detail: cause?.waitsFor ?? '' };
 }

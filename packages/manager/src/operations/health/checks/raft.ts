@@ -2,6 +2,7 @@ import type { ClusterError } from '@cluster/core';
 import { formatDuration } from '@cluster/core/support';
 import type { VoterReport } from '../../../network/messaging/control-schemas.ts';
 import { groupLabel, mainGroupName, replicaIn, shardGroupOf } from '../../../replication/fault-tolerance.ts';
+import { someOf } from '../../../replication/group-health.ts';
 import { leaderlessMsMax } from '../../../replication/own-report.ts';
 import { type ClusterInput, failure, type HealthCheck } from './check.ts';
 import { affectsReadiness, type ShardReadiness } from '../shard-readiness.ts';
@@ -86,13 +87,10 @@ export function voteChecks(input: RaftInput): HealthCheck[] {
 export function placedShardChecks({ shards }: RaftInput): HealthCheck[] {
   if (shards === null) return [];
   const { awaited, lost, missing, needed, stuck } = shards;
-  const named = (all: readonly string[]): string =>
-    all.slice(0, groupsNamedMax).join(', ') +
-    (all.length > groupsNamedMax ? ` and ${all.length - groupsNamedMax} more` : '');
   if (awaited.length > 0)
     return failure(
       'replica',
-      `this node does not know its shards yet: no report from ${named(awaited)}`,
+      `this node does not know its shards yet: no report from ${someOf(awaited)}`,
       true,
     );
   return [
@@ -101,19 +99,19 @@ export function placedShardChecks({ shards }: RaftInput): HealthCheck[] {
       'replica',
       missing.length === 0
         ? null
-        : `this node has started without its data of ${named(missing)}, and no quorum can refill it: keep the disks of the other hosts, and start them or run \`cluster recover --shard\``,
+        : `this node has started without its data of ${someOf(missing)}, and no quorum can refill it: keep the disks of the other hosts, and start them or run \`cluster recover --shard\``,
       true,
     ),
     ...failure(
       'copies',
       lost.length === 0
         ? null
-        : `no quorum of replicas is reachable for ${named(lost)}: see \`cluster shards\``,
+        : `no quorum of replicas is reachable for ${someOf(lost)}: see \`cluster shards\``,
       false,
     ),
     ...failure(
       'database',
-      stuck.length === 0 ? null : `no replica of ${named(stuck)} gets past an entry: see the log output`,
+      stuck.length === 0 ? null : `no replica of ${someOf(stuck)} gets past an entry: see the log output`,
       false,
     ),
   ];
@@ -163,8 +161,11 @@ export function followerChecks({ isInMemory, log }: RaftInput): HealthCheck[] {
     ({ heardMsAgo, matchIndex }) =>
       (heardMsAgo ?? 0) > silentMsMax || commitIndex - matchIndex > entriesBehindMax,
   );
-  const late = behind.map(
-    ({ nodeId, matchIndex }) => `${nodeId} is ${commitIndex - matchIndex} entries behind`,
+  const late = behind.map(({ heardMsAgo, matchIndex, nodeId }) =>
+    // The match index of a silent follower says nothing about it: a new leader starts at 0, and an idle one adds no entries.
+    heardMsAgo !== null && heardMsAgo > silentMsMax
+      ? `${nodeId} has not responded${Number.isFinite(heardMsAgo) ? ` for ${Math.round(heardMsAgo / 1000)} s` : ''}`
+      : `${nodeId} is ${commitIndex - matchIndex} entries behind`,
   );
   const back = returning.map(
     (nodeId) =>

@@ -1,0 +1,46 @@
+/** The error of a call to a database without a quorum. Only its text changes: programs depend on the code, `retry` and `stateChanged`. */
+import { ClusterError } from '@cluster/core';
+import { codeOf } from '../base/errors.ts';
+
+export interface QuorumLoss {
+  /** Of the shard, or `the main group`. */
+  readonly name: string;
+  readonly cause: string;
+  /** False: it is the view of a node that may be cut off. */
+  readonly isConfirmed: boolean;
+}
+
+const consequences =
+  /^(?:RAFT_(?:TIMEOUT|NO_LEADER)|TRANSPORT_(?:TIMEOUT|CONNECT_FAILED|CONNECTION_LOST|MAYBE_DELIVERED|PEER_(?:SILENT|UNKNOWN|UNREACHABLE))|MANAGER_(?:QUERY_TIMEOUT|NO_LEADER|NO_ENDPOINT|REPLICA_BEHIND|PEER_LOST|LIFE_LOST|RECORDS_UNAVAILABLE|TRANSACTION_(?:REFUSED|UNKNOWN)))$/;
+
+const explained = new WeakSet<ClusterError>();
+
+/** Whether a lost quorum can cause this error, and its text does not say so yet. */
+export const mayBeQuorumLoss = (error: unknown): error is ClusterError =>
+  ClusterError.is(error) && consequences.test(String(codeOf(error))) && !explained.has(error);
+
+function outcomeOf({ code, message }: ClusterError): string {
+  if (code === 'MANAGER_TRANSACTION_UNKNOWN') return message;
+  if (code === 'MANAGER_TRANSACTION_REFUSED') return 'The transaction was aborted.';
+  return code.endsWith('_TIMEOUT') ? 'The call timed out.' : 'The call failed.';
+}
+
+/** The original error becomes the cause. */
+export function withQuorumLoss(error: ClusterError, { cause, name }: QuorumLoss): ClusterError {
+  const { code, fault, retry, stateChanged } = error;
+  const inDoubt = retry === 'unsafe' || stateChanged;
+  const result = new ClusterError({
+    code,
+    fault,
+    retry,
+    stateChanged,
+    cause: error,
+    message: `${outcomeOf(error)} ${name.replace(/^the /, 'The ')} has no quorum: ${cause}.`,
+    advice: `${inDoubt ? error.advice : 'The call changed nothing.'} Restart or reconnect the missing nodes: \`cluster status\` shows how to recover if they are lost.`,
+  });
+  explained.add(result);
+  // The error of a remote handler keeps its class and its `remoteCode`.
+  Object.setPrototypeOf(result, Object.getPrototypeOf(error) as object);
+  const others = Object.entries(error).filter(([key]) => !Object.hasOwn(result, key));
+  return Object.assign(result, Object.fromEntries(others));
+}
