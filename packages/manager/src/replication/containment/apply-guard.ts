@@ -7,6 +7,9 @@
  * exit. A placed replica is then *held*: it votes as usual, and fails when it reaches that entry. Any other group only logs it, because its
  * failure would restart the process anyway.
  *
+ * A slow entry loses its turn, and then overlaps the markers of other groups. A death at that time could be due to any of them, so it holds
+ * none. Each gets a longer turn after the restart, and is blamed if it is in flight at that death too.
+ *
  * A kill during a long, healthy write leaves the same marker. So nothing is skipped here, and an operator can release a hold.
  */
 import {
@@ -86,6 +89,8 @@ const restartsMax = 2;
  * root of a replay's length, which the default `raft.snapshotEntries` limits to 50,000.
  */
 const markedEntriesMax = 256;
+/** How long marked work runs before the next begins, and the same for an entry that overlapped other work at the last death. */
+const turnMs = { first: 5000, again: 30_000 };
 /** A replica that has spent this long on one batch is stuck. */
 export const stuckMs = 5000;
 /** A state machine is not told of entries without commands, so the end of a replay is polled. */
@@ -105,6 +110,8 @@ export class ApplyGuard {
   readonly #repairs = new WeakSet<EntryHold>();
   /** The marker of the last process, until its group opens. */
   #blamed: MarkedEntry | null = null;
+  /** The entries that overlapped other marked work when the last process ended. */
+  #overlapped: readonly MarkedEntry[] = [];
   #loaded: Promise<void> | null = null;
   #timer: TimerHandle | null = null;
   #hasWarned = false;
@@ -173,8 +180,7 @@ export class ApplyGuard {
     const hold = this.#holdIn(group, log);
     const open = this.#replicas.get(group);
     const replica = open !== undefined && (logOf(open) ?? log) === log ? open : undefined;
-    if (index <= Math.max(replica?.appliedIndex ?? 0, hold?.reason === 'applied' ? hold.index : 0))
-      return 'applied';
+    if (index <= Math.max(replica?.appliedIndex ?? 0, appliedIndexIn(hold))) return 'applied';
     if (replica?.batch?.entries.some((entry) => entry.index === index && entry.command.length > 0) === true)
       return replica.beganMs === null ? 'failed' : 'applying';
     if (hold?.index === index) return 'held';
@@ -226,16 +232,24 @@ export class ApplyGuard {
 
   get #state(): GuardState {
     const markers = [...this.#markers];
+    const entries = markers.filter((one) => 'index' in one);
+    const isAlone = markers.length === 1;
     return {
       isRunning: this.#replicas.size > 0,
       restarts: [...this.#restarts],
-      markers: markers
-        .slice(markers.findLastIndex((one) => 'first' in one) + 1)
-        .filter((one) => 'index' in one),
+      markers: entries.filter((one) => isAlone || this.#hasOverlapped(one)),
+      overlapping: isAlone ? [] : entries,
       batches: markers.filter((one) => 'first' in one),
       narrowed: [...this.#narrowed.values()],
       holds: [...this.#holds.values()],
     };
+  }
+
+  #hasOverlapped(marker: Marker): boolean {
+    return (
+      'index' in marker &&
+      this.#overlapped.some(({ group, index }) => group === marker.group && index === marker.index)
+    );
   }
 
   async #load(): Promise<void> {
@@ -248,9 +262,10 @@ export class ApplyGuard {
     }
     for (const hold of stored.holds) this.#holds.set(hold.group, hold);
     for (const batch of [...stored.narrowed, ...stored.batches]) this.#narrowed.set(batch.group, batch);
-    this.#blamed = stored.markers.at(-1) ?? null;
-    if (this.#blamed !== null && this.#holds.get(this.#blamed.group)?.index !== this.#blamed.index)
-      this.#holds.set(this.#blamed.group, { ...this.#blamed, reason: 'crashed' });
+    this.#overlapped = stored.overlapping;
+    const blamed = (this.#blamed = stored.markers.at(-1) ?? null);
+    if (blamed !== null && this.#holdIn(blamed.group, blamed.log)?.index !== blamed.index)
+      this.#holds.set(blamed.group, { ...blamed, reason: 'crashed' });
   }
 
   #reportBlamed({ group, isPlaced }: Replica, { index }: MarkedEntry): void {
@@ -403,7 +418,8 @@ export class ApplyGuard {
   }
 
   #behind(marker: Marker, replica: Replica, apply: () => Promise<Results>): Promise<Results> {
-    return this.#turns.run('index' in marker, async () => {
+    const ms = this.#hasOverlapped(marker) ? turnMs.again : turnMs.first;
+    return this.#turns.run('index' in marker, ms, async () => {
       try {
         if (!replica.isStopped) {
           this.#markers.add(marker);
@@ -460,6 +476,12 @@ export class ApplyGuard {
       },
     );
   }
+}
+
+/** What a hold proves to have been applied, and perhaps acknowledged, even if the database has lost it since or does not open. */
+function appliedIndexIn(hold: EntryHold | undefined): number {
+  if (hold?.reason === 'applied') return hold.index;
+  return hold?.reason === 'crashed' ? hold.index - 1 : 0;
 }
 
 function logOf({ status }: Replica): string | null {

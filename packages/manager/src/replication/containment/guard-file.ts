@@ -17,14 +17,16 @@ const holdSchema = entrySchema.extend({ reason: z.enum(['crashed', 'held', 'appl
 const rangeSchema = z.object({ group: count, first: count, last: count });
 /** `retried` is an entry whose hold an operator has released. */
 const narrowedSchema = rangeSchema.extend({ retried: count.optional() });
-/** 0.9 ignores `batches` and `narrowed`, and does not write them. */
+/** 0.9 ignores `overlapping`, `batches` and `narrowed`, and does not write them. */
 const stateSchema = z.object({
   /** False after a clean stop. */
   isRunning: z.boolean(),
   /** For each group that has not replayed its Raft log since: the number of unclean restarts. */
   restarts: z.array(z.tuple([count, count])),
-  /** The single entries that are being applied, oldest first. Empty if a batch has begun since the newest. */
+  /** The single entries that a death is blamed on. The last one counts. */
   markers: z.array(entrySchema),
+  /** The single entries that are being applied beside other marked work, because some of it has outlasted its turn. */
+  overlapping: z.array(entrySchema).default([]),
   /** The marked batches that are being applied. */
   batches: z.array(rangeSchema).default([]),
   /** The batches in which a process has ended. Their entries are marked one by one. */
