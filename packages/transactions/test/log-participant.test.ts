@@ -237,6 +237,20 @@ describe('a write lock taken at the start', () => {
     ]);
   });
 
+  test.each([0, 2000])('is released by a commit without statements, after %i ms', async (ms) => {
+    await begin(t);
+    await shard.clock.advance(ms);
+    const next = begin(u, 1);
+    expect(await prepare(t)).toBe('yes');
+    await finish(t, 'committed');
+    await next;
+    await finish(u, 'aborted', 1);
+    expect([shard.values('a'), shard.holders()]).toEqual([
+      [100, 100],
+      [undefined, undefined],
+    ]);
+  });
+
   test('is granted when the previous transaction has ended, at whichever replica', async () => {
     const order: string[] = [];
     await begin(t);

@@ -60,6 +60,8 @@ interface OpenWork {
   ranAfter: number;
   /** The results that the caller saw are no longer correct. */
   isOutdated: boolean;
+  /** Whether a `BEGIN IMMEDIATE` has succeeded. Its lock may have expired since. */
+  hasBegun: boolean;
   /** A statement has rolled back all earlier ones. */
   isRolledBack: boolean;
   /** The ID under which it holds the lock after `BEGIN IMMEDIATE` (its turn); null while it does not. */
@@ -142,6 +144,7 @@ export class LogParticipant implements Participant {
     if (work.isOutdated) throw outdated(id);
     if (beginsTurn.test(statement.sql)) {
       yield* this.#takeTurn(id, work);
+      work.hasBegun = true;
       return nothing;
     }
     if (work.statements.length >= statementsMax)
@@ -189,6 +192,7 @@ export class LogParticipant implements Participant {
         results: [],
         digests: [],
         ranAfter: 0,
+        hasBegun: false,
         isOutdated: false,
         isRolledBack: false,
         turn: null,
@@ -204,7 +208,9 @@ export class LogParticipant implements Participant {
   *#prepare(id: string): Task<Vote> {
     const work = this.#work.get(id);
     if (work?.isRolledBack === true) throw rolledBack(id);
-    if (work === undefined || work.isOutdated || work.statements.length === 0) return 'no';
+    if (work === undefined || work.isOutdated) return 'no';
+    // There is nothing to prepare, and `finish` releases the lock.
+    if (work.statements.length === 0) return work.hasBegun ? 'yes' : 'no';
     work.isVoting = true;
     yield* this.#enter(work);
     try {
