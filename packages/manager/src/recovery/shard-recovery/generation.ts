@@ -402,7 +402,8 @@ export class Generation {
   get #runningExtent(): ReplicaExtent {
     const status = this.#log.status();
     const [{ lastIndex, repair, voters }, log] = [status, logIdOf(status)];
-    return { log, lastIndex, lastTerm: this.#log.lastTerm?.() ?? 0, voters, isCorrupt: repair !== null };
+    const isCorrupt = repair !== null && this.#options.shardHost.guard?.awaitsSnapshot(this.#group) !== true;
+    return { log, lastIndex, lastTerm: this.#log.lastTerm?.() ?? 0, voters, isCorrupt };
   }
 
   /** What counts is on disk. Only a running replica knows its voters, and whether its database is corrupt. */

@@ -87,7 +87,9 @@ export class ShardRecovery {
       const isRepaired = await this.#needsRepair(group);
       if (isRepaired) shardHost.guard?.repairAtHold(group);
       const wasHeld = isRepaired || (await shardHost.guard?.release(group)) === true;
-      if (shardHost.stateOf(group) !== 'failed') return wasHeld;
+      // The majority that had the snapshot is gone, so this replica may be the last one.
+      const waitsInVain = !isRepaired && shardHost.guard?.awaitsSnapshot(group) === true;
+      if (shardHost.stateOf(group) !== 'failed' && !waitsInVain) return wasHeld;
       context.logger.log('info', 'retrying a failed replica', { group });
       await replica.close();
       await replica.open();

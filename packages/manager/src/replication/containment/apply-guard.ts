@@ -69,6 +69,8 @@ interface Replica {
   status: (() => ReplicaStatus) | null;
   /** Makes Raft replace the state machine by a snapshot. Null if it has no snapshots. */
   requestRepair: ((reason: string) => void) | null;
+  /** It has requested that at a hold. */
+  awaitsSnapshot: boolean;
   /** Null until the state machine has reported it. */
   appliedIndex: number | null;
   /** The batch in flight, or the one that has failed. */
@@ -136,6 +138,7 @@ export class ApplyGuard {
       replayIndex,
       status: null,
       requestRepair: null,
+      awaitsSnapshot: false,
       appliedIndex: null,
       batch: null,
       beganMs: null,
@@ -218,6 +221,11 @@ export class ApplyGuard {
   repairAtHold(group: number): void {
     const hold = this.#holds.get(group);
     if (hold !== undefined) this.#repairs.add(hold);
+  }
+
+  /** Whether the replica has requested that snapshot. Raft then reports it as corrupt, but its data is intact. */
+  awaitsSnapshot(group: number): boolean {
+    return this.#replicas.get(group)?.awaitsSnapshot === true;
   }
 
   #narrowedAt(group: number, index: number): NarrowedBatch | undefined {
@@ -403,9 +411,11 @@ export class ApplyGuard {
   }
 
   /** @returns the failure of the batch, which does not stop a replica that has requested a repair. */
-  #stopAtHold({ group, requestRepair }: Replica): ClusterError {
+  #stopAtHold(replica: Replica): ClusterError {
+    const { group, requestRepair } = replica;
     const hold = this.#holds.get(group) as EntryHold;
-    if (this.#repairs.has(hold))
+    replica.awaitsSnapshot = this.#repairs.has(hold);
+    if (replica.awaitsSnapshot)
       requestRepair?.(`this replica cannot apply entry ${hold.index}, which a majority has applied`);
     return held(group, hold.index);
   }
@@ -435,6 +445,7 @@ export class ApplyGuard {
   #noteApplied(replica: Replica, index: number): void {
     replica.appliedIndex = index;
     replica.batch = null;
+    replica.awaitsSnapshot = false;
     // The next write stores that.
     if (index >= (this.#narrowed.get(replica.group)?.last ?? Infinity)) this.#narrowed.delete(replica.group);
     const hold = this.#holds.get(replica.group);

@@ -44,7 +44,7 @@ export interface ShardHostComponent {
   /** Holds replicas before an entry that ends the process, or never ends. */
   readonly guard?: Pick<
     ApplyGuard,
-    'heldAgain' | 'heldEntry' | 'hold' | 'isStuck' | 'release' | 'repairAtHold' | 'stateOf'
+    'awaitsSnapshot' | 'heldAgain' | 'heldEntry' | 'hold' | 'isStuck' | 'release' | 'repairAtHold' | 'stateOf'
   >;
   stateOf(group: number): HostedState;
   /** The groups that are not absent. */

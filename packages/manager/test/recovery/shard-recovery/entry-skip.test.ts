@@ -141,6 +141,33 @@ it('repairs a replica from a snapshot if its retry has ended the process, and a 
   await cluster.untilReady('n2');
 });
 
+it('recovers from a replica that has lost the others while it waited for their snapshot', async () => {
+  const bad = await BadEntryCluster.started();
+  const { cluster } = bad;
+  const retry = (): Promise<boolean> => cluster.world.settle(cluster.at('n2').retryShard(group));
+  bad.effect = (name) => (name === 'n2' ? 'crash' : 'none');
+  bad.send();
+  await bad.supervise(15_000);
+  await cluster.queryShard('n1', group, 'ADD a 10');
+  await retry();
+  await bad.supervise(8000);
+  cluster.setLinks(80);
+  await retry();
+  while (!cluster.warnings.join().includes('MANAGER_REPLICA_CORRUPT')) await cluster.world.pass(5);
+  for (const name of ['n1', 'n3']) {
+    cluster.world.crash(name);
+    for (const path of ['shards', 'shard-3']) cluster.removeDirectory(name, path);
+    bad.powerCycle(name);
+  }
+  bad.effect = () => 'none';
+  await bad.supervise(10_000);
+  await expect(planOf(bad, { empty: true })).rejects.toThrow('n2');
+  await expect(planOf(bad, {})).rejects.toThrow(`n2 is held before entry ${bad.blamed}`);
+  expect(await retry()).toBe(true);
+  await cluster.world.settle(cluster.at('n1').recoverShard(await planOf(bad, {})));
+  await expectReplicas(bad, 11, 1);
+});
+
 const nodes = ['n1', 'n2', 'n3'];
 
 /** Writes that have been committed in a row, and stop every replica again after a restart. */

@@ -28,7 +28,11 @@ function hostOf(groups: readonly number[], { applyMs = 1, deathMs = 0 } = {}) {
     { down: true },
   );
   /** Starts the host, and replays every group until the power fails, at the latest at the end. */
-  const replay = async (diesAt: Condition = () => false, hangsAt: Condition = () => false, killMs = Infinity) => {
+  const replay = async (
+    diesAt: Condition = () => false,
+    hangsAt: Condition = () => false,
+    killMs = Infinity,
+  ) => {
     world.restart('n1');
     const beganMs = world.nowMs;
     let die = (): void => undefined;
@@ -38,9 +42,11 @@ function hostOf(groups: readonly number[], { applyMs = 1, deathMs = 0 } = {}) {
       const inner: StateMachine = {
         restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
         apply: (part, done) => {
-          const has = (condition: Condition): boolean => part.entries.some(({ index }) => condition(group, index));
+          const has = (condition: Condition): boolean =>
+            part.entries.some(({ index }) => condition(group, index));
           if (has(diesAt)) world.after(deathMs, die);
-          else if (!has(hangsAt)) world.after(applyMs, () => done({ ok: true, value: part.entries.map(() => command) }));
+          else if (!has(hangsAt))
+            world.after(applyMs, () => done({ ok: true, value: part.entries.map(() => command) }));
         },
       };
       const replica = await guard.open(group, inner, entries, () => true);
