@@ -31,8 +31,8 @@ it('keeps the epochs until every member has the oldest of the last 64', () => {
 });
 
 it.each([
-  ['900 annotations', 2 ** 20, 899],
-  ['a small `commandBytesMax`', 12_800, 99],
+  ['900 annotations', 2 ** 20, 898],
+  ['a small `commandBytesMax`', 12_800, 98],
   ['a tiny `commandBytesMax`', 1024, 64],
 ])('drops only the oldest epochs at the limit of %s', (_name, bytesMax, kept) => {
   const annotations = after(kept + 20, bytesMax);
@@ -40,9 +40,33 @@ it.each([
   expect([areStorable(annotations), hasPrunedEpochs(annotations)]).toEqual([true, true]);
 });
 
+/** The epochs that 0.9 reads, sends to other nodes, and prunes. */
+const namesOf09 = (annotations: Annotations): readonly string[] =>
+  [...annotations.keys()].filter((name) => name.startsWith('epoch '));
+
+it('shows 0.9 only the last 64 epochs, because it rejects a long history of another node', () => {
+  const annotations = after(800);
+  expect(namesOf09(annotations).map((name) => annotations.get(name))).toEqual(
+    epochs.slice(800 - 64, 800).map(({ index }) => index),
+  );
+});
+
+/** What the next election stores if 0.9 wins it. */
+function ledBy09(elections: number): Annotations {
+  const annotations = new Map(after(elections));
+  const { commitIndex, id, index, term, wallMs } = epochs[elections] as Epoch;
+  annotations.set(`epoch ${[term, id, commitIndex, wallMs].map((one) => one.toString(36)).join(' ')}`, index);
+  for (const name of namesOf09(annotations).slice(0, -64)) annotations.delete(name);
+  return annotations;
+}
+
+it('leaves no gap after a leader of 0.9', () => {
+  expect(epochsIn(ledBy09(200))).toEqual(epochs.slice(137, 201));
+  const next = withEpoch(ledBy09(200), epochs[201] as Epoch, 2 ** 20);
+  expect([epochsIn(next), hasPrunedEpochs(next), next.size]).toEqual([epochs.slice(137, 202), true, 67]);
+});
+
 it('knows that a long list is complete, until a leader of 0.9 prunes it', () => {
   expect([63, 64, 200].map((elections) => hasPrunedEpochs(after(elections)))).toEqual([false, false, false]);
-  const pruned = new Map(after(65));
-  pruned.delete([...pruned.keys()].find((name) => name.startsWith('epoch ')) as string);
-  expect(hasPrunedEpochs(pruned)).toBe(true);
+  expect([64, 65, 200].map((elections) => hasPrunedEpochs(ledBy09(elections)))).toEqual([true, true, true]);
 });

@@ -38,7 +38,11 @@ export interface Lineage {
 export const epochsMin = 64;
 /** Also as JSON, in which replicas compare them. */
 const epochBytesMax = 128;
-const prefix = 'epoch ';
+const lastPrefix = 'epoch ';
+/** For the epochs before the last `epochsMin`. 0.9 must not see them: two of its nodes could not exchange so long a history. */
+const earlierPrefix = 'earlier epoch ';
+/** The index of the epoch that follows the earlier ones. A leader of 0.9 prunes that epoch and keeps them, which would leave a gap. */
+const linkName = 'epochs resume';
 /** The index of the log's first epoch, while a list of `epochsMin` or more is still complete. */
 const firstName = 'first epoch';
 const radix = 36;
@@ -46,18 +50,24 @@ const decoded = new WeakMap<Annotations, readonly Epoch[]>();
 
 export function epochsIn(annotations: Annotations | undefined): readonly Epoch[] {
   if (annotations === undefined) return [];
-  const epochs =
-    decoded.get(annotations) ??
-    [...annotations].flatMap(([name, index]): Epoch | [] => {
-      if (!name.startsWith(prefix)) return [];
-      const fields = name.slice(prefix.length).split(' ');
-      const [term = 0, id = 0, commitIndex = 0, wallMs = 0] = fields.map((one) =>
-        Number.parseInt(one, radix),
-      );
-      return { index, term, id, commitIndex, wallMs };
-    });
+  const epochs = decoded.get(annotations) ?? decodeAll(annotations);
   decoded.set(annotations, epochs);
   return epochs;
+}
+
+function decodeAll(annotations: Annotations): readonly Epoch[] {
+  const last = decode(annotations, lastPrefix);
+  const isContiguous = last.length > 0 && annotations.get(linkName) === last[0]?.index;
+  return isContiguous ? [...decode(annotations, earlierPrefix), ...last] : last;
+}
+
+function decode(annotations: Annotations, prefix: string): readonly Epoch[] {
+  return [...annotations].flatMap(([name, index]): Epoch | [] => {
+    if (!name.startsWith(prefix)) return [];
+    const fields = name.slice(prefix.length).split(' ');
+    const [term = 0, id = 0, commitIndex = 0, wallMs = 0] = fields.map((one) => Number.parseInt(one, radix));
+    return { index, term, id, commitIndex, wallMs };
+  });
 }
 
 export function hasPrunedEpochs(annotations: Annotations | undefined): boolean {
@@ -70,19 +80,11 @@ export function hasPrunedEpochs(annotations: Annotations | undefined): boolean {
  * Adds an epoch. A new leader does not know yet which ones its members need, so it drops the oldest only at the limit.
  * @param bytesMax the size of an entry that every member accepts.
  */
-export function withEpoch(
-  annotations: Annotations,
-  { index, term, id, commitIndex, wallMs }: Epoch,
-  bytesMax: number,
-): Annotations {
-  const fields = [term, id, commitIndex, wallMs].map((field) => field.toString(radix));
-  const next = new Map(annotations).set(prefix + fields.join(' '), index);
-  const epochs = epochsIn(annotations);
-  if (epochs.length === epochsMin - 1) next.set(firstName, (epochs[0] as Epoch).index);
-  const sizeMax = Math.min(annotationsMax, Math.floor(bytesMax / epochBytesMax));
-  if (next.size <= sizeMax) return next;
-  next.delete(firstName);
-  return withLastEpochs(next, Math.max(epochsMin, epochs.length + 1 - (next.size - sizeMax)));
+export function withEpoch(annotations: Annotations, epoch: Epoch, bytesMax: number): Annotations {
+  const epochs = [...epochsIn(annotations), epoch];
+  const next = withEpochs(annotations, epochs, !hasPrunedEpochs(annotations));
+  const excess = next.size - Math.min(annotationsMax, Math.floor(bytesMax / epochBytesMax));
+  return excess > 0 ? withLastEpochs(next, Math.max(epochsMin, epochs.length - excess)) : next;
 }
 
 /**
@@ -112,9 +114,21 @@ export function sharingNames(storages: Storages, previous: Annotations | undefin
 }
 
 function withLastEpochs(annotations: Annotations, count: number): Annotations {
-  const next = new Map(annotations);
-  next.delete(firstName);
-  for (const name of [...next.keys()].filter((key) => key.startsWith(prefix)).slice(0, -count))
-    next.delete(name);
+  return withEpochs(annotations, epochsIn(annotations).slice(-count), false);
+}
+
+const isOfEpochs = (name: string): boolean =>
+  name === firstName || name === linkName || name.startsWith(lastPrefix) || name.startsWith(earlierPrefix);
+
+/** Replaces the epochs, and keeps the other annotations. */
+function withEpochs(annotations: Annotations, epochs: readonly Epoch[], isComplete: boolean): Annotations {
+  const next = new Map([...annotations].filter(([name]) => !isOfEpochs(name)));
+  const earlier = epochs.length - epochsMin;
+  for (const [at, { index, term, id, commitIndex, wallMs }] of epochs.entries()) {
+    const fields = [term, id, commitIndex, wallMs].map((field) => field.toString(radix));
+    next.set((at < earlier ? earlierPrefix : lastPrefix) + fields.join(' '), index);
+  }
+  if (earlier >= 0 && isComplete) next.set(firstName, (epochs[0] as Epoch).index);
+  if (earlier > 0) next.set(linkName, (epochs[earlier] as Epoch).index);
   return next;
 }

@@ -247,7 +247,7 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
   },
   epochsWithGap: {
     name: 'descent: a log keeps an old epoch, and prunes those after it',
-    patches: patch('core/epochs.ts', '.slice(0, -count)', '.slice(1, 1 - count)'),
+    patches: patch('core/epochs.ts', '.slice(-count)', '.toSpliced(1, epochsIn(annotations).length - count)'),
     breaks: [invariants.epochsContiguous],
     plan: during('missElections', { nodes: 3, replaceAfterMs: 300_000 }),
   },

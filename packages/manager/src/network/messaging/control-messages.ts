@@ -605,8 +605,8 @@ export const controlMessages = {
   replicaHistory: since('0.9', {
     id: extended(95),
     from: nodes,
-    request: json('replica history', historyRequestSchema, historyBytesMax),
-    response: json('replica history', replicaHistorySchema.nullable(), historyBytesMax),
+    request: json('replica history', historyRequestSchema, 64 * kibi),
+    response: json('replica history', replicaHistorySchema.nullable(), 64 * kibi),
   }),
   /** The same with all epochs, for a history that 0.9 would reject as too large. */
   longReplicaHistory: since('0.10', {
