@@ -26,6 +26,7 @@ it('bench raft loads our default configuration, the baseline and etcd, in every 
     'puts, 32 clients, first 100 ms of new servers',
     ...cases('linearizable reads'),
     'linearizable reads, 32 clients, first 100 ms of new servers',
+    ...cases('linearizable reads at a follower'),
   ];
   expect(rows.map((row) => row.case)).toEqual([
     ...ofEachStore,
@@ -34,7 +35,7 @@ it('bench raft loads our default configuration, the baseline and etcd, in every 
   const hasEtcd = notes.length === 0;
   // What an operation costs is counted over all of them; a starved machine may complete none in the time that is measured.
   const costs = rows.filter((row) => row.case.endsWith('CPU of all servers'));
-  expect(costs.map(({ ours }) => ours > 0)).toEqual([true, true, true, true]);
+  expect(costs.map(({ ours }) => ours > 0)).toEqual([true, true, true, true, true, true]);
   for (const { case: what, limit, peers } of rows) {
     expect([what, limit === null]).toEqual([what, !what.startsWith('puts')]);
     expect([what, Object.keys(peers)]).toEqual([what, hasEtcd ? ['etcd'] : []]);

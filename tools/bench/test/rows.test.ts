@@ -46,6 +46,22 @@ describe('the rows of bench raft', () => {
     expect(rows[5]).toMatchObject({ ours: 10, limit: null, ratioToLimit: null, peers: { etcd: 20 } });
   });
 
+  it('keep the reads at a follower apart from those at the leader, for each store', () => {
+    const samples: RaftSamples = new Map([
+      ['ours read 1', [result(900)]],
+      ['ours follower-read 1', [result(600)]],
+      ['leveldb follower-read 1', [result(300)]],
+      ['etcd read 1', [result(500)]],
+      ['etcd follower-read 1', [result(200)]],
+    ]);
+    const rates = loadRows(samples, [1], 'new servers', 'bare').filter(({ unit }) => unit === 'reads/s');
+    expect(rates.map((row) => [row.case, row.ours, row.peers['etcd']])).toEqual([
+      ['linearizable reads, 1 client', 900, 500],
+      ['linearizable reads at a follower, 1 client', 600, 200],
+      ['LevelDB, linearizable reads at a follower, 1 client', 300, 200],
+    ]);
+  });
+
   it('compare puts and reads with those of another checkout, in pairs', () => {
     const samples: RaftSamples = new Map(
       ['put 1', 'read 1', 'first'].flatMap((load) => [

@@ -34,12 +34,21 @@ import { startLevelDb } from './leveldb.ts';
 import type { RaftBenchOptions } from './options.ts';
 import { isPutPeer, type PutPeerName, putPeers } from './peers/all.ts';
 import { measureRestart } from './restart.ts';
-import { failoverRows, loadExpectations, loadRows, type RaftSamples, type StoreName } from './rows.ts';
+import {
+  failoverRows,
+  loadExpectations,
+  loadRows,
+  type RaftRunResult,
+  type RaftSamples,
+  type StoreName,
+} from './rows.ts';
 import { measureSteady } from './steady.ts';
 
 /** Ours by default, and what etcd is set to for the failover: an election timeout is drawn between this and twice this. */
 const equalTimings = { heartbeatMs: 50, electionMs: 250 } as const;
 const warmUpClients = { many: 32, few: 4 } as const;
+
+const followerAttemptsMax = 3;
 
 const takesReads = (name: StoreName): boolean => ['ours', 'leveldb', 'before', 'etcd'].includes(name);
 
@@ -145,7 +154,7 @@ class RaftBench {
   }
 
   async #round(round: number): Promise<void> {
-    const { clients, rounds, settings, settleMsMax, profile } = this.#options;
+    const { clients, rounds, settings, profile } = this.#options;
     const [site, { bare, before }] = [this.#site, this.#programs];
     const ours = await this.#startOurStores();
     const clusters = new Map<StoreName, Cluster>(ours);
@@ -162,17 +171,38 @@ class RaftBench {
         for (const [name, cluster] of inTurn([...clusters], round)) {
           if (kind === 'read' && !takesReads(name)) continue;
           const load = this.#loadOf(name, await cluster.leader(), kind, count);
-          await untilSteady(
-            async (runMs) => (await client.run({ ...load, warmMs: 0, warmOperations: 0, runMs })).perSecond,
-            settleMsMax,
-          );
-          await this.#measure(client, cluster, load, `${name} ${kind} ${count}`);
+          await this.#settle(client, load);
+          this.#record(`${name} ${kind} ${count}`, await measure(client, cluster, load));
         }
       }
     }
+    this.#say(`round ${round + 1} of ${rounds}: reads at a follower, 1 client`);
+    for (const [name, cluster] of inTurn([...clusters], round))
+      if (takesReads(name))
+        this.#record(`${name} follower-read 1`, await this.#followerReads(client, name, cluster));
     if (profile !== undefined && round === rounds - 1)
       for (const [name, cluster] of ours) await this.#profile(name, cluster, client);
     await end();
+  }
+
+  /** One client only: concurrent reads share their round trips. A run during which the leader changes is repeated. */
+  async #followerReads(client: RaftClient, name: StoreName, cluster: Cluster): Promise<RaftRunResult> {
+    for (let attempt = 0; attempt < followerAttemptsMax; attempt++) {
+      const leader = await cluster.leader();
+      const follower = serverNames.find((server) => server !== leader) as string;
+      const load = this.#loadOf(name, follower, 'follower-read', 1);
+      await this.#settle(client, load);
+      const readsBefore = (await cluster.reads?.(follower)) ?? 0;
+      const result = await measure(client, cluster, load);
+      const executed = ((await cluster.reads?.(follower)) ?? Infinity) - readsBefore;
+      const succeeded = result.operations - result.failed;
+      if (executed < succeeded)
+        throw new Error(`${name}: follower ${follower} executed only ${executed} of ${succeeded} reads.`);
+      if ((await cluster.leader()) === leader) return result;
+    }
+    throw new Error(
+      `${name}: the leader changed in each of ${followerAttemptsMax} runs of reads at a follower.`,
+    );
   }
 
   async #profile(store: StoreName, ours: ProfiledCluster, client: RaftClient): Promise<void> {
@@ -229,22 +259,26 @@ class RaftBench {
     const { clients, compileMs, valueBytes, runMs } = this.#options;
     const many = Math.max(...clients, warmUpClients.many);
     const load = { store: name, server: await cluster.leader(), clients: many, valueBytes, runMs };
-    await this.#measure(client, cluster, { ...load, kind: 'put' }, `${name} put first`);
+    this.#record(`${name} put first`, await measure(client, cluster, { ...load, kind: 'put' }));
     if (takesReads(name))
-      await this.#measure(client, cluster, { ...load, kind: 'read' }, `${name} read first`);
+      this.#record(`${name} read first`, await measure(client, cluster, { ...load, kind: 'read' }));
     // Code that runs once for each flush is only compiled when there are many flushes.
     for (const count of compileMs > 0 && compiles(name) ? [many, warmUpClients.few] : [])
       await client.run({ ...load, kind: 'put', clients: count, runMs: compileMs });
   }
 
-  async #measure(client: RaftClient, cluster: Cluster, load: RaftLoad, key: string): Promise<void> {
-    const before = await cluster.cpuUs();
-    const result = await client.run(load);
-    const cpuUs = ((await cluster.cpuUs()) - before) / result.operations;
-    this.#samples.set(key, [...(this.#samples.get(key) ?? []), { ...result, cpuUs }]);
+  #settle(client: RaftClient, load: RaftLoad): Promise<void> {
+    return untilSteady(
+      async (runMs) => (await client.run({ ...load, warmMs: 0, warmOperations: 0, runMs })).perSecond,
+      this.#options.settleMsMax,
+    );
   }
 
-  #loadOf(store: StoreName, server: string, kind: 'put' | 'read', clients: number): RaftLoad {
+  #record(key: string, result: RaftRunResult): void {
+    this.#samples.set(key, [...(this.#samples.get(key) ?? []), result]);
+  }
+
+  #loadOf(store: StoreName, server: string, kind: RaftLoad['kind'], clients: number): RaftLoad {
     const { valueBytes, warmMs, warmOperations, runMs } = this.#options;
     return { store, server, kind, clients, valueBytes, warmMs, warmOperations, runMs };
   }
@@ -254,6 +288,12 @@ class RaftBench {
     const prefix = network?.prefix(clientHost);
     return new RaftClient(place.start('clients', this.#programs.client, { prefix }), identities);
   }
+}
+
+async function measure(client: RaftClient, cluster: Cluster, load: RaftLoad): Promise<RaftRunResult> {
+  const before = await cluster.cpuUs();
+  const result = await client.run(load);
+  return { ...result, cpuUs: ((await cluster.cpuUs()) - before) / result.operations };
 }
 
 /** Connects the client to all clusters. @returns a function that ends the client and the clusters. */

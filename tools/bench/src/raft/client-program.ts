@@ -8,7 +8,8 @@ import { openStore, type Store, type StoreOptions } from './stores.ts';
 export interface RaftLoad {
   readonly store: string;
   readonly server: string;
-  readonly kind: 'put' | 'read';
+  /** `follower-read`: a read that `server` itself executes, also if the store's client would choose another. */
+  readonly kind: 'put' | 'read' | 'follower-read';
   readonly clients: number;
   readonly valueBytes: number;
   /** Measurement starts after this time, and after `warmOperations` operations unless they take too long. Default: 0. */
@@ -52,6 +53,7 @@ function run({
   runMs,
 }: RaftLoad): Promise<RaftLoadResult> {
   const target = store(name);
+  const read = kind === 'follower-read' ? (target.readAt ?? target.read) : target.read;
   const value = randomBytes(valueBytes);
   const tookMs: number[] = [];
   let failed = 0;
@@ -76,7 +78,7 @@ function run({
           next();
         };
         if (kind === 'put') target.put(server, key, value, done);
-        else target.read(server, key, done);
+        else read(server, key, done);
       };
       next();
     });

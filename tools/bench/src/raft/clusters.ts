@@ -20,6 +20,8 @@ export interface Cluster {
   stop(): Promise<void>;
   /** CPU time of its processes so far. */
   cpuUs(): Promise<number>;
+  /** The linearizable reads that a server has executed so far. Only where a request may be routed to another server. */
+  reads?(server: string): Promise<number>;
 }
 
 /** A cluster whose failover is measured. */

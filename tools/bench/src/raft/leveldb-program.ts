@@ -13,4 +13,5 @@ const { example, dir, ...options } = attachToParent() as CreateOptions & Record<
 const { leveldb } = (await import(pathToFileURL(example).href)) as Example;
 await runNode({ ...options, database: leveldb(dir), logger: silentLogger }, (node) => ({
   leader: async () => ((await node.healthCheck()).ready ? (await node.status()).leaderId : null),
+  reads: () => Number(/^cluster_queries_served_total\S* (\d+)$/m.exec(node.prometheus())?.[1] ?? 0),
 }));

@@ -49,6 +49,7 @@ export async function startLevelDb(
   return {
     servers,
     leader: () => agreed(() => callAll(remotes.values(), 'leader')),
+    reads: (name) => (remotes.get(name) as Remote).call('reads'),
     process: (name) => remotes.get(name) as Remote,
     stop: () => killAll(remotes.values()),
     cpuUs: () => totalOf(remotes.values(), 'cpuUs'),

@@ -59,7 +59,14 @@ export function loadRows(
       ),
       ...rows(`${kind} first`, [throughput(`${prefix}${what}, ${firstCase}`, `${kind}s`)]),
     ];
-    return [...rowsOf('put', 'puts'), ...rowsOf('read', 'linearizable reads')];
+    return [
+      ...rowsOf('put', 'puts'),
+      ...rowsOf('read', 'linearizable reads'),
+      ...rows(
+        'follower-read 1',
+        figures(`${prefix}linearizable reads at a follower, ${clientsOf(1)}`, 'reads'),
+      ),
+    ];
   };
   return [
     ...compare('ours', '', [limitName, 'etcd', ...putPeerNames]),

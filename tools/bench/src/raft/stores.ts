@@ -14,9 +14,13 @@ import { requestTypes } from './request-types.ts';
 
 export type Done = (ok: boolean) => void;
 
+type Read = (server: string, key: string, done: Done) => void;
+
 export interface Store {
   put(server: string, key: string, value: Uint8Array, done: Done): void;
-  read(server: string, key: string, done: Done): void;
+  readonly read: Read;
+  /** For a store whose `read` chooses the server: a read that this server executes. */
+  readonly readAt?: Read;
 }
 
 export interface StoreOptions {
@@ -54,12 +58,24 @@ async function openOurs({ place, servers }: StoreOptions): Promise<Store> {
 async function openLevelDb({ place: { clusterName, tls }, servers }: StoreOptions): Promise<Store> {
   const nodes = Object.entries(servers).map(([nodeId, address]) => ({ nodeId, address }));
   const client = await ClusterClient.connect({ clusterName, tls, nodes });
+  const pinned = new Map<string, ClusterClient>();
+  for (const node of nodes)
+    pinned.set(node.nodeId, await ClusterClient.connect({ clusterName, tls, nodes: [node] }));
   const textOf = (value: Uint8Array): string => Buffer.from(value).toString('base64').slice(0, value.length);
   return {
     put: (_server, key, value, done) =>
       void tell(done, client.query('PUT', { params: [key, textOf(value)] })),
     read: (_server, key, done) =>
       void tell(done, client.query('GET', { params: [key], consistency: 'linearizable' })),
+    readAt: (server, key, done) =>
+      void tell(
+        done,
+        (pinned.get(server) as ClusterClient).query('GET', {
+          params: [key],
+          consistency: 'linearizable',
+          local: true,
+        }),
+      ),
   };
 }
 
