@@ -23,14 +23,16 @@ import type { Totals } from './client-program.ts';
 export interface ShardsBenchOptions {
   /** The numbers of shards. */
   readonly sizes: readonly number[];
-  /** The length of a measurement. Full load is measured for twice as long, after a warm-up of three times as long. */
+  /** The length of a measurement. Full load is measured for twice as long, after a warm-up of three times as long; idle cost for three times. */
   readonly seconds: number;
+  /** How long our nodes idle before their idle cost is measured. V8 may need over a minute to finish compiling and to release startup memory. */
+  readonly settleSeconds: number;
   /** Where the data directories are created. */
   readonly folder?: string;
 }
 
-export const shardsDefaults: ShardsBenchOptions = { sizes: [1, 32, 256], seconds: 5 };
-export const shardsQuick: ShardsBenchOptions = { sizes: [2], seconds: 0.2 };
+export const shardsDefaults: ShardsBenchOptions = { sizes: [1, 32, 256], seconds: 5, settleSeconds: 90 };
+export const shardsQuick: ShardsBenchOptions = { sizes: [2], seconds: 0.2, settleSeconds: 0.2 };
 
 const pacedPerSecond = 50;
 
@@ -49,8 +51,19 @@ type Figures = Partial<Record<keyof typeof figures, number>>;
 
 interface Sample extends Figures, Totals {
   readonly name: string;
+  /** The shards that were created. */
+  readonly count: number;
   /** The shards that took a first write. */
   readonly shards: number;
+}
+
+/** New processes, whose shards have taken no write yet. */
+interface Cluster {
+  readonly name: string;
+  readonly client: Remote;
+  readonly nodes: readonly (Remote | Foreign)[];
+  /** The figures that only this contender has. They are measured last. */
+  readonly ownFigures?: () => Promise<Figures>;
 }
 
 export function benchShards(options: ShardsBenchOptions, say: Say): Promise<BenchResult> {
@@ -64,38 +77,30 @@ export function benchShards(options: ShardsBenchOptions, say: Say): Promise<Benc
       { node: 'placement/node-program.ts', client: 'shards/client-program.ts' },
       { withSql: true },
     );
-    const ours = async (count: number): Promise<Sample> => {
+    const ours = async (count: number): Promise<Cluster> => {
       const client = place.start('client', programs.client);
       const { nodes, access } = await startHosts(place, programs.node, count);
       await client.call('createTables', access);
-      const costs = await measureCosts(client, nodes, runMs);
-      const messages = await messagesPerWrite(client, nodes, runMs);
-      await killAll(nodes.slice(-1));
-      await client.call('writeToAll');
-      const degradedMessages = await messagesPerWrite(client, nodes.slice(0, -1), runMs);
-      const totals = await client.call<Totals>('totals');
-      await killAll([client, ...nodes]);
-      return { name: counted(count, 'shard'), ...costs, messages, degradedMessages, ...totals };
+      const ownFigures = async (): Promise<Figures> => {
+        const messages = await messagesPerWrite(client, nodes, runMs);
+        await killAll(nodes.slice(-1));
+        await client.call('writeToAll');
+        return { messages, degradedMessages: await messagesPerWrite(client, nodes.slice(0, -1), runMs) };
+      };
+      return { name: counted(count, 'shard'), client, nodes, ownFigures };
     };
-    const jetStream = async (count: number): Promise<Sample> => {
+    const jetStream = async (count: number): Promise<Cluster> => {
       const client = place.start('client', programs.client);
       const { servers, urls } = await startNats(place);
       await client.call('createStreams', { urls, count });
-      const costs = await measureCosts(client, servers, runMs);
-      const totals = await client.call<Totals>('totals');
-      await killAll([client, ...servers]);
-      return { name: `NATS, ${counted(count, 'stream')}`, ...costs, ...totals };
+      return { name: `NATS, ${counted(count, 'stream')}`, client, nodes: servers };
     };
-    const samples: Sample[] = [];
-    const expectations: Expectation[] = [];
-    for (const count of options.sizes) {
-      for (const contender of hasNats ? [ours, jetStream] : [ours]) {
-        const sample = await contender(count);
-        say(JSON.stringify({ ...sample, errors: sample.errors.length }));
-        samples.push(sample);
-        expectations.push(...expectationsOf(sample, count));
-      }
-    }
+    const contenders = [await measureSizes(ours, options, say)];
+    // NATS has no JIT compiler to wait for.
+    if (hasNats)
+      contenders.push(await measureSizes(jetStream, { ...options, settleSeconds: options.seconds }, say));
+    const samples = contenders.flat().toSorted((a, b) => a.count - b.count);
+    const expectations = samples.flatMap(expectationsOf);
     return { ...resultOf(options, samples), notes: [note], expectations };
   }, options.folder);
 }
@@ -119,39 +124,66 @@ async function startNats(place: Workplace): Promise<{ servers: Foreign[]; urls: 
   return { servers: await Promise.all(servers), urls: ports.map((port) => `nats://127.0.0.1:${port}`) };
 }
 
-/** The figures that both contenders have. @param nodes new processes, whose shards have taken no write yet. */
-async function measureCosts(
-  client: Remote,
-  nodes: readonly { readonly pid: number }[],
-  runMs: number,
-): Promise<Figures & Pick<Sample, 'shards'>> {
-  const pids = nodes.map(({ pid }) => pid);
-  const most = async (read: (pid: number) => Promise<number>): Promise<number> =>
-    Math.max(...(await Promise.all(pids.map(read))));
-  const megabytes = async (pid: number): Promise<number> => ((await usageOf([pid])).residentKib * 1024) / 1e6;
-  const withCpuMs = async <T>(work: () => Promise<T>): Promise<[T, number]> => {
-    const before = await usageOf(pids);
-    return [await work(), (await usageOf(pids)).cpuMs - before.cpuMs];
-  };
+/**
+ * The clusters of all sizes settle and idle at the same time, so the run waits only once. The largest starts first, and takes its load
+ * and ends first: a cluster is loaded only beside smaller idle ones.
+ */
+async function measureSizes(
+  start: (count: number) => Promise<Cluster>,
+  { sizes, seconds, settleSeconds }: ShardsBenchOptions,
+  say: Say,
+): Promise<Sample[]> {
+  const runMs = seconds * 1000;
+  const started = [];
+  for (const count of sizes.toSorted((a, b) => b - a)) {
+    const cluster = await start(count);
+    const shards = await cluster.client.call<number>('writeToAll');
+    const startCpuSeconds = await most(cluster, async (pid) => (await usageOf([pid])).cpuMs / 1000);
+    started.push({ cluster, count, shards, startCpuSeconds });
+  }
+  say(`${started.map(({ cluster }) => cluster.name).join('; ')}: settling for ${settleSeconds} s`);
+  await sleep(settleSeconds * 1000);
+  const idled = await Promise.all(
+    started.map(async (one) => ({ ...one, ...(await idleCosts(one.cluster, 3 * runMs)) })),
+  );
+  const samples: Sample[] = [];
+  for (const { cluster, ...earlier } of idled) {
+    const { name, client, nodes, ownFigures } = cluster;
+    const costs = { ...earlier, ...(await loadCosts(cluster, runMs)), ...(await ownFigures?.()) };
+    const sample = { name, ...costs, ...(await client.call<Totals>('totals')) };
+    await killAll([client, ...nodes]);
+    say(JSON.stringify({ ...sample, errors: sample.errors.length }));
+    samples.push(sample);
+  }
+  return samples;
+}
 
-  const shards = await client.call<number>('writeToAll');
-  const startCpuSeconds = await most(async (pid) => (await usageOf([pid])).cpuMs / 1000);
-  await sleep(runMs);
-  const [, idleCpuMs] = await withCpuMs(() => sleep(runMs));
-  const idleMb = await most(megabytes);
-  const idleThreads = await most(async (pid) => (await readdir(`/proc/${pid}/task`)).length);
-  await client.call('saturate', 3 * runMs);
-  const [{ done, perSecond }, cpuMs] = await withCpuMs(() => client.call<Throughput>('saturate', 2 * runMs));
+async function idleCosts(cluster: Cluster, forMs: number): Promise<Figures> {
+  const [, cpuMs] = await withCpuMs(cluster, () => sleep(forMs));
   return {
-    shards,
-    startCpuSeconds,
-    idleMb,
-    idleThreads,
-    idleCpu: (100 * idleCpuMs) / runMs / pids.length,
-    perSecond,
-    cpuUs: (1000 * cpuMs) / done,
-    loadedMb: await most(megabytes),
+    idleCpu: (100 * cpuMs) / forMs / cluster.nodes.length,
+    idleMb: await most(cluster, megabytes),
+    idleThreads: await most(cluster, async (pid) => (await readdir(`/proc/${pid}/task`)).length),
   };
+}
+
+async function loadCosts(cluster: Cluster, runMs: number): Promise<Figures> {
+  const saturate = (forMs: number): Promise<Throughput> => cluster.client.call('saturate', forMs);
+  await saturate(3 * runMs);
+  const [{ done, perSecond }, cpuMs] = await withCpuMs(cluster, () => saturate(2 * runMs));
+  return { perSecond, cpuUs: (1000 * cpuMs) / done, loadedMb: await most(cluster, megabytes) };
+}
+
+const megabytes = async (pid: number): Promise<number> => ((await usageOf([pid])).residentKib * 1024) / 1e6;
+
+const most = async ({ nodes }: Cluster, read: (pid: number) => Promise<number>): Promise<number> =>
+  Math.max(...(await Promise.all(nodes.map(({ pid }) => read(pid)))));
+
+/** @returns the result of the work, and the CPU time of all nodes meanwhile. */
+async function withCpuMs<T>({ nodes }: Cluster, work: () => Promise<T>): Promise<[T, number]> {
+  const pids = nodes.map(({ pid }) => pid);
+  const before = await usageOf(pids);
+  return [await work(), (await usageOf(pids)).cpuMs - before.cpuMs];
 }
 
 async function messagesPerWrite(client: Remote, nodes: readonly Remote[], runMs: number): Promise<number> {
@@ -163,8 +195,8 @@ async function messagesPerWrite(client: Remote, nodes: readonly Remote[], runMs:
   return ((await totalOf(nodes, 'raftMessages')) - before) / writes;
 }
 
-function expectationsOf(sample: Sample, count: number): Expectation[] {
-  const { name, shards, acknowledged, stored, retried, errors } = sample;
+function expectationsOf(sample: Sample): Expectation[] {
+  const { name, count, shards, acknowledged, stored, retried, errors } = sample;
   const failures = errors.length === 0 ? '' : ` (${errors.length} did, first with ${errors[0]})`;
   return [
     { what: `${name}: each took a write (${shards} did)`, held: shards === count },
