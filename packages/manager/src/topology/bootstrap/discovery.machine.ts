@@ -97,7 +97,6 @@ export const discoveryMachine = setup({
       code: 'MANAGER_JOIN_FAILED',
       on: {
         SEEDS_REFUSED: 'a retry would fail in the same way',
-        JOIN_REJECTED: 'another join is in flight',
       },
     },
     {
@@ -162,7 +161,7 @@ export const discoveryMachine = setup({
             joining: {
               description: 'This node is alone, and joins through the seeds as `joinCluster()` does.',
               entry: 'joinCluster',
-              on: { JOIN_REJECTED: '#seedsRefused' },
+              on: { JOIN_REJECTED: { target: 'rechecking', actions: reportAttempt } },
             },
             contacting: {
               description:
@@ -198,7 +197,6 @@ export const discoveryMachine = setup({
             'A seed has responded and another node is known, or this node is in a cluster without one.',
         },
         refused: {
-          id: 'seedsRefused',
           description:
             'A retry cannot succeed, as with a different cluster name or CA. The health check says why.',
           entry: [reportFailure, 'logRefusal'],

@@ -47,7 +47,7 @@ const routine: Readonly<Record<string, string>> = {
     'SUSPECTED, DISMISSED, after backoff, DRY_RUN_PASSED, CLOSED, CONFIRMED, UNPROVABLE, REFUSED, REOPENED, DELETED',
   // SEEDS_FAILED: the attempt is repeated, and `manager.lifecycle` records a failed join.
   'manager.discovery':
-    'STARTED, CLOSING, MEMBERS_CHECKED, SEEDS_RESPONDED, SEEDS_FAILED, after seedBackoff, VOTERS_OBSERVED, CONTACT_ENDED, after voterBackoff',
+    'STARTED, CLOSING, MEMBERS_CHECKED, SEEDS_RESPONDED, SEEDS_FAILED, JOIN_REJECTED, after seedBackoff, VOTERS_OBSERVED, CONTACT_ENDED, after voterBackoff',
   'manager.divergence': 'MISMATCH, comparing:CHECKSUM_REPORTED, after poll',
   'manager.founding': 'SETTLED, UNSETTLED, SURVEYED, CONFIRMED, after retry',
   // LOCK_FAILED, UNCONFIRMED: the attempt is repeated. FENCE_CHECKED: the coordinator records a refusal.

@@ -77,3 +77,21 @@ it('records a refusal, with the attempt as its cause', async () => {
   const [attempt, refusal] = cluster.steps('discovery').slice(-2);
   expect([attempt?.effects, refusal?.cause]).toEqual([[{ type: 'joinCluster' }], attempt?.seq]);
 });
+
+it('continues the search for the seeds after a joinCluster() of the application has overlapped a retry', async () => {
+  const cluster = new SimulatedCluster('a', 'b', 'down');
+  await cluster.start('a', { voters: { expect: 3 }, join: cluster.seeds('b'), joinTimeoutMs: 8000 });
+  await cluster.until('the application to join in a pause', async () => {
+    const { code } = await cluster.outcome(cluster.at('a').joinCluster(cluster.seeds('down')));
+    return code !== 'MANAGER_JOIN_IN_PROGRESS';
+  });
+  await cluster.start('b', { voters: { expect: 3 } });
+  await cluster.world.pass(20_000);
+  expect(
+    cluster
+      .at('a')
+      .getClusterMembers()
+      .map(({ id }) => id)
+      .toSorted(),
+  ).toEqual(['a', 'b']);
+});
