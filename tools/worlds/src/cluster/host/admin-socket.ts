@@ -32,6 +32,7 @@ type AdminCommands = (manager: Manager) => Record<string, (request: Body, respon
 
 export const socketOfRunning = async (path: string): Promise<object> => ({ path });
 export const whyUnreachable = (_dataDir: string, cause: Error): string => cause.message;
+export const noNodeAdvice = 'Start the node.';
 
 export async function* createInterface({ input }: { readonly input: Body }): AsyncGenerator<string> {
   for await (const line of input) yield line.toString();
