@@ -79,6 +79,7 @@ import { raftChannel } from '../replication/raft-channel.ts';
 import { openRevocations } from '../replication/coordination/revocations.ts';
 import { Relays } from '../operations/health/relays.ts';
 import { packageLogger } from '../base/package-logger.ts';
+import { shardLogger } from '../replication/shard-logger.ts';
 import { scopedMetrics } from '../base/scoped-metrics.ts';
 import { mainGroup, raftGroups, shardsIn } from '../replication/durable-state.ts';
 import { CatalogueFile } from '../replication/catalogue/catalogue-file.ts';
@@ -335,7 +336,7 @@ async function openNode(
   closers.diskProblems = () => parts.diskProblems.stop();
   const { logs, opened, shardHost, localLogs, isolation } = await openLocalLogs(disk, catalogue, {
     ...parts,
-    logger: packageLogger(logger),
+    logger: shardLogger(packageLogger(logger), clock),
     machines,
     ports,
     folder,
