@@ -23,7 +23,7 @@ export {
   voteResult,
 } from './core/quorum.ts';
 export { type CoreCheckpoint, RaftCore } from './core/raft-core.ts';
-export { type Placed, type Rules, thesisRules } from './core/rules.ts';
+export { confirmsRead, type Placed, type Rules, thesisRules } from './core/rules.ts';
 export type { CoreConfig } from './core/state.ts';
 export { drawStart, lastStart, type StorageRecord, type Storages, withStart } from './core/storages.ts';
 export { crc32c } from './crc32c.ts';

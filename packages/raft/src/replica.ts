@@ -180,6 +180,7 @@ export class RaftReplica {
       asksForAll: true,
       restartsGracePeriod: true,
       awaitsFormerLeader: true,
+      countsReadRequests: true,
       backsOff: adaptsTimeouts,
     };
     this.core = new RaftCore(coreConfig, ports.seed, rules);

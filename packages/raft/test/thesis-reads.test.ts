@@ -10,8 +10,8 @@ function leader(past: Past = {}, config: Partial<typeof defaults> = {}): Bench {
 }
 
 /** A leader whose no-op a majority has. */
-function steady(past: Past = {}): Bench {
-  const node = leader(past);
+function steady(past: Past = {}, config: Partial<typeof defaults> = {}): Bench {
+  const node = leader(past, config);
   node.accept('b');
   node.clear();
   return node;
@@ -353,7 +353,7 @@ describe('a node that receives read messages', () => {
   });
 
   it('sends a follower the read index after a round, only for the latest request of an incarnation', () => {
-    const node = steady();
+    const node = steady({}, { countsReadRequests: false });
     const ask = (request: number, boot = 9, term = 1): void =>
       node.receive('c', { type: 'readRequest', term, boot, request });
     ask(1);
@@ -378,7 +378,7 @@ describe('a node that receives read messages', () => {
   });
 
   it('drops pending requests when it loses leadership', () => {
-    const node = steady();
+    const node = steady({}, { countsReadRequests: false });
     node.receive('c', { type: 'readRequest', term: 1, boot: 9, request: 1 });
     node.receive('c', { type: 'readRequest', term: 1, boot: 9, request: 2 });
     node.receive('b', heartbeat(2));

@@ -258,7 +258,9 @@ export class MessageHandler {
         return null;
       case 'readRequest':
         // If this node is no longer the leader, it does not respond. The sender retries when it hears of a new leader.
-        if (!isOld && shared.isLeader) readRounds.request(from, message);
+        if (isOld || !shared.isLeader) return null;
+        if (!this.#hasWholeStorage(from, label) || !readRounds.respondIfConfirmed(from, message, out))
+          readRounds.request(from, message);
         return null;
       case 'readAnswer':
         if (!isOld) following.commit(message.index);
@@ -268,6 +270,15 @@ export class MessageHandler {
         // A message with a different log ID says nothing about the members of this log.
         return shared.identity.knowsThisLog(label) ? this.#handleLeftOut(message, out) : null;
     }
+  }
+
+  /** At a leader: whether this message comes from a storage of this log that has lost nothing, so that its term counts for a quorum. */
+  #hasWholeStorage(from: string, label: Label | undefined): boolean {
+    const { shared, replication } = this.#parts;
+    const { identity } = shared;
+    const isOfThisLog =
+      label === undefined ? identity.knownStart(from) === undefined : !identity.isElsewhere(label);
+    return isOfThisLog && replication.counts(from);
   }
 
   #handleFromLeader(

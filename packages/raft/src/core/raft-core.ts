@@ -218,7 +218,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   get rejections(): number {
     return this.#parts.messageHandler.rejections;
   }
-  /** Number of rounds in which this node confirmed its leadership, for its own reads and those of its followers. */
+  /** Number of rounds in which this node confirmed its leadership, for its own reads and those of its followers that needed one. */
   get readRounds(): number {
     return this.#parts.readRounds.count;
   }

@@ -8,9 +8,22 @@
  * The first round after a heartbeat goes to all voters. Later rounds until the next heartbeat go only to those whose confirmations
  * came first and made up the majority, because the remaining responses are not awaited. If one of these voters is late, rounds go to
  * all voters until the next heartbeat.
+ *
+ * Deviation: a follower's request needs no round if that follower and the leader are a majority, as with three voters.
+ *
+ * 1. A request stands for a fixed set of reads, which all began before it was first sent (`reads.ts`, in every release). So each copy
+ *    of it, however late, shows that the follower was still in this term after they began. So is the leader when it handles the copy.
+ * 2. A node's vote counts only once its term is durable, and a durable term never decreases. So neither node had voted in a later
+ *    term when the reads began, even if the follower's own term is not durable yet. This fails for a storage that has lost data.
+ * 3. A later leader needs the vote of one of the two, so there was none when the reads began. Every write acknowledged by then is
+ *    at or below this leader's commit index, once it has committed an entry of its own term.
+ *
+ * No step uses a clock, so pauses and leadership transfers do not matter. The request proves nothing about reads that began after it was
+ * sent, so it does not count for the round in flight. Nor does it renew the lease: sending it does not make the follower refuse votes.
  */
 import { Lease, type LeaseCheckpoint } from './lease.ts';
 import { jointVoteResult } from './quorum.ts';
+import { confirmsRead } from './rules.ts';
 import type { Shared } from './state.ts';
 import type { RaftOut } from './inputs-and-effects.ts';
 
@@ -84,6 +97,23 @@ export class ReadRounds {
     return this.#round === null && this.#requesters.size === 0;
   }
 
+  /**
+   * Responds without a round if the request itself confirms this leader.
+   *
+   * @param node a follower in this term, whose storage has lost nothing.
+   * @returns whether it has responded.
+   */
+  respondIfConfirmed(node: string, { boot, request }: ReadKey, out: RaftOut): boolean {
+    const { commitIndex: index, config, log, membership, rules, term } = this.#shared;
+    if (config.countsReadRequests !== true) return false;
+    const witnesses = [config.nodeId, node];
+    const evidence = { term, commitTerm: log.termAt(index), quorum: membership.quorum, witnesses };
+    if (!(rules.confirmsRead ?? confirmsRead)(evidence)) return false;
+    this.#shared.send(out, node, { type: 'readAnswer', term, boot, request, index });
+    return true;
+  }
+
+  /** Queues a request for the next round. */
   request(node: string, { boot, request }: ReadKey): void {
     const known = this.#requesters.get(node);
     // The request is older than the one that is already known.

@@ -3,7 +3,8 @@
  * when that index is applied locally.
  *
  * All waiting reads share one request to the leader. Reads that arrive while a request is in flight share the next one. A read
- * changes nothing, so the request can be retried at any time when the leader is lost or does not respond.
+ * changes nothing, so the request can be retried at any time when the leader is lost or does not respond. A later read must never join
+ * a request that was already sent, because the leader may count any copy of it as this node's confirmation (`read-rounds.ts`).
  *
  * A read with `staleMsMax` can use the leader's last response, if it was requested recently enough: it covers everything that was
  * acknowledged before the request. So only this node's clock matters, not the clocks of other nodes or message delays.

@@ -12,13 +12,27 @@ import { readmissionMachine } from './readmission.machine.ts';
 import { repairMachine } from './repair.machine.ts';
 import { snapshotMachine } from './snapshot.machine.ts';
 import { type Configuration, jointVotersOf } from './configuration.ts';
-import type { JointVoters } from './quorum.ts';
+import { type JointVoters, jointVoteResult } from './quorum.ts';
 
 /** A configuration and its index in the log. */
 export interface Placed {
   readonly index: number;
   readonly configuration: Configuration;
 }
+
+/** What a leader knows when a follower's read request arrives. */
+interface ReadEvidence {
+  readonly term: number;
+  /** The term of the entry at the leader's commit index. */
+  readonly commitTerm: number | undefined;
+  readonly quorum: JointVoters;
+  /** The nodes that were in `term` after the reads began: the leader and the follower. */
+  readonly witnesses: readonly string[];
+}
+
+/** Whether a leader may respond to a follower's read request without a round. `read-rounds.ts` has the proof. */
+export const confirmsRead = ({ term, commitTerm, quorum, witnesses }: ReadEvidence): boolean =>
+  commitTerm === term && jointVoteResult(quorum, (voter) => witnesses.includes(voter) || undefined) === 'won';
 
 /** The rules that safety depends on, separate so that a test can break them. */
 export interface Rules {
@@ -33,6 +47,8 @@ export interface Rules {
   readonly isAgreedOn: (index: number, commitIndex: number) => boolean;
   /** Whether a leader of `term` may commit an entry of `entryTerm` that is on the disks of a majority. */
   readonly mayCommit: (entryTerm: number | undefined, term: number) => boolean;
+  /** A replacement for the rule by which a leader responds to a follower's read request without a round. */
+  readonly confirmsRead?: (evidence: ReadEvidence) => boolean;
   /** Replacements for machines, e.g. with a broken guard. */
   readonly steppers?: ReplacedSteppers;
 }

@@ -73,6 +73,8 @@ export interface CoreConfig {
   readonly backsOff?: boolean;
   /** The grace period of an empty voter restarts at a late first contact. Not in older traces either. */
   readonly restartsGracePeriod?: boolean;
+  /** A follower's read request counts as its confirmation of the leader. Not in older traces either. */
+  readonly countsReadRequests?: boolean | undefined;
 }
 
 /** A split vote is ordinary, so the backoff begins after this many terms without a leader. */
