@@ -29,6 +29,8 @@ export {
   appliedEvicted,
   backlogKept,
   damageForgotten,
+  followerReadBeforeCommit,
+  followerReadWithoutMajority,
   inForceAtCommit,
   learnerCounted,
   type Mutant,

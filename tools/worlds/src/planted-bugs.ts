@@ -32,6 +32,8 @@ import * as quorum from './quorum/mutants.ts';
 import { quorumWorldWith } from './quorum/quorum-world.ts';
 import { type SplitMutant, splitMutants, splitWorldWith } from './quorum/split-world.ts';
 import {
+  followerReadBeforeCommit,
+  followerReadWithoutMajority,
   oldTermsCounted,
   readBackUnverified,
   readWithoutQuorum,
@@ -68,6 +70,8 @@ export const plantedBugs: Readonly<Record<string, Readonly<Record<string, WorldK
   raft: worldsOf(
     {
       voteNotPersisted,
+      followerReadBeforeCommit,
+      followerReadWithoutMajority,
       oldTermsCounted,
       peersNotWoken,
       readBackUnverified,

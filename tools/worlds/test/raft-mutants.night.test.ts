@@ -10,6 +10,8 @@ const {
   appliedEvicted,
   backlogKept,
   damageForgotten,
+  followerReadBeforeCommit,
+  followerReadWithoutMajority,
   foreignMemberBelieved,
   inForceAtCommit,
   learnerCounted,
@@ -167,6 +169,15 @@ describe('planted bugs are found', () => {
       invariant: 'a read never misses what was observed before it',
     });
   });
+
+  test.each([followerReadBeforeCommit, followerReadWithoutMajority])(
+    '6.4: $name',
+    (mutant) => {
+      const invariant = 'a read never misses what was observed before it';
+      expect(find(mutant, 100, partitions, 1, invariant)).toMatchObject({ invariant });
+    },
+    120_000,
+  );
 
   test('quiescence that only one node ends', () => {
     expect(find(restUnbroken, 12, {}, 4)).toMatchObject({

@@ -6,6 +6,7 @@ export const counted: readonly string[] = [
   'acknowledged',
   'barriers',
   'reads',
+  'readsWithoutRound',
   'gets',
   'puts',
   'swaps',

@@ -11,6 +11,7 @@ import {
   type SnapshotStorage,
 } from '@cluster/raft';
 import {
+  confirmsRead,
   decodeMessage,
   encodeMessage,
   type Envelope,
@@ -237,6 +238,21 @@ export const readWithoutQuorum: Mutant = {
         clock.setTimer(0, () => deliver(to, confirmed));
       },
     };
+  },
+};
+
+/** A leader takes the read request of any follower for the confirmation of a majority. */
+export const followerReadWithoutMajority: Mutant = {
+  name: 'a follower read that a minority confirms',
+  rules: { ...thesisRules, confirmsRead: ({ commitTerm, term }) => commitTerm === term },
+};
+
+/** A new leader responds to a follower's read request before it has committed an entry of its own term (thesis 6.4). */
+export const followerReadBeforeCommit: Mutant = {
+  name: 'a follower read before the first commit of a term',
+  rules: {
+    ...thesisRules,
+    confirmsRead: (evidence) => confirmsRead({ ...evidence, commitTerm: evidence.term }),
   },
 };
 

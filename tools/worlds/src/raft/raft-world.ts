@@ -13,7 +13,7 @@ import {
   SnapshotFiles,
   WriteAheadLog,
 } from '@cluster/raft';
-import { membersOf, RaftReplica } from '@cluster/raft/internal';
+import { confirmsRead, membersOf, RaftReplica, type Rules, thesisRules } from '@cluster/raft/internal';
 import { ofNode } from '../subjects.ts';
 import { metered } from './message-meter.ts';
 import { startOtherLog } from './other-log.ts';
@@ -497,7 +497,7 @@ class RaftRun {
         ...turns,
         tracer: ports.tracer,
       },
-      mutant?.rules,
+      this.#countingReads(mutant?.rules ?? thesisRules),
     );
     replica.onEvent((event) => {
       if (event.type === 'Failed') this.#failed(ports, event.error);
@@ -520,6 +520,18 @@ class RaftRun {
     });
     this.#replicas.set(name, replica);
     return { stop: () => replica.stop() };
+  }
+
+  /** The same rules, which also count the read requests of followers that need no round. */
+  #countingReads(rules: Rules): Rules {
+    return {
+      ...rules,
+      confirmsRead: (evidence) => {
+        const isConfirmed = (rules.confirmsRead ?? confirmsRead)(evidence);
+        if (isConfirmed) this.#world.counters.add('readsWithoutRound');
+        return isConfirmed;
+      },
+    };
   }
 
   /** A replica may stop only because its disk failed. Then a supervisor restarts its machine. */
