@@ -47,12 +47,14 @@ describe('the headline ranks the problems of shards by what users lose', () => {
 
   test('no quorum comes before a missing replica and a later revoked lease', () => {
     expect(headline(missing, shards('noQuorum', { hosts: ['c', 'd'] }), hot, revoked)).toBe(
-      'shard-3 had no quorum without c, d for at least 10.0 s.',
+      'a saw no quorum in shard-3 without c, d for at least 10.0 s. The cause is unknown: there is no trace of c, d.',
     );
   });
 
   test('a missing replica comes before a revoked lease', () => {
-    expect(headline(missing, revoked)).toBe('shard-4 lacked a replica on c for at least 10.0 s.');
+    expect(headline(missing, revoked)).toBe(
+      'shard-4 lacked a replica on c for at least 10.0 s, as seen from a.',
+    );
   });
 
   test('a stuck move says why it waits', () => {
@@ -62,8 +64,10 @@ describe('the headline ranks the problems of shards by what users lose', () => {
   });
 
   test('a missing replica names what keeps it from moving', () => {
-    expect(headline(missing, shards('stuckMove', { detail: 'c has run out of disk space' }))).toBe(
-      'shard-4 lacked a replica on c for at least 10.0 s, and could not move: c has run out of disk space.',
+    expect(
+      headline(missing, shards('stuckMove', { shards: ['shard-4'], detail: 'c has run out of disk space' })),
+    ).toBe(
+      'shard-4 lacked a replica on c for at least 10.0 s, as seen from a, and could not move: c has run out of disk space.',
     );
   });
 
@@ -78,6 +82,28 @@ describe('the headline ranks the problems of shards by what users lose', () => {
       'shard-3 was hot for at least 10.0 s: 900 reads and 2 writes per second on a.',
     );
     expect(headline(hot, revoked)).toContain('node lease revoked');
+  });
+
+  test('a shard that is still hot comes before what has ended, but not before what lasts', () => {
+    const stillHot = shards('hot', { detail: '900 reads' }, 198_000);
+    const lost = (ms: number): Draft => shards('noQuorum', { shards: ['shard-4'], hosts: ['c'] }, ms);
+    expect(headline(stillHot, lost(190_000), failure({ what: 'node lease lost' }, 192_000))).toBe(
+      'shard-3 was hot for at least 10.0 s, until the trace ends: 900 reads on a.',
+    );
+    expect(headline(stillHot, lost(197_000))).toContain('no quorum in shard-4');
+  });
+
+  test('a shard that loses its quorum later is not given the duration of another', () => {
+    const report = (ms: number, ...names: readonly string[]): Draft =>
+      shards('noQuorum', { shards: names, hosts: ['c'], durationMs: ms - 10_000 }, ms);
+    const found = sentences(
+      report(60_000, 'shard-3'),
+      ...[65_000, 70_000].map((ms) => report(ms, 'shard-3', 'shard-4')),
+    );
+    expect(found.map((sentence) => /shard.* s\b/.exec(sentence)?.[0])).toEqual([
+      'shard-3 without c for at least 60.0 s',
+      'shard-4 without c for at least 5.0 s',
+    ]);
   });
 
   test('a problem that has long ended hides no later incident', () => {

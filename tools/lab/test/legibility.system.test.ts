@@ -13,6 +13,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { buildPage } from '../src/index.ts';
 import { executablePath, launch } from './chromium.ts';
 import { names, SlowCluster } from './slow-cluster.ts';
+import { StagedCluster } from './staged-cluster.ts';
 
 /** A user's machine with the ID and some names of our lock machine, and with values that JSON lacks. */
 const claimFile = `import { assign, createMachine } from 'xstate';
@@ -241,6 +242,59 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
       expect(errors).toEqual([]);
     },
   );
+
+  test('a healthy trace opens at its election, and a lost shard on its surviving replica', async () => {
+    const cluster = new StagedCluster(1, 5);
+    const open = async (name: string): Promise<void> => {
+      const files = cluster.traces().map((records, at) => ({
+        name: `${name}-${at}.cltrace`,
+        mimeType: 'text/plain',
+        buffer: Buffer.from(encodeTrace(records)),
+      }));
+      await page.setInputFiles('#files', files);
+      await page.getByRole('button', { name: files[0]?.name ?? '' }).waitFor();
+    };
+    const chosen = (label: string): Promise<string> =>
+      page.getByRole('combobox', { name: label, exact: true }).locator('option:checked').innerText();
+    await cluster.start(...cluster.names);
+    await cluster.work(35_000);
+    await open('healthy');
+    expect(await page.innerText('.details')).toContain('candidate → leader');
+    expect(await chosen('Machine')).toBe('raft.role');
+
+    const [survivor, ...dead] = (await cluster.hostsOf('shard-4')).toSorted();
+    for (const name of dead) cluster.world.crash(name);
+    await cluster.work(20_000);
+    await open('lost');
+    await page.getByRole('button', { name: 'Step through the machines' }).click();
+    await page.getByLabel('Statechart raft.role').waitFor();
+    expect([await chosen('Raft group'), await chosen('Node')]).toEqual(['shard 4', survivor]);
+    expect(await page.locator('.state.active').last().textContent()).toContain('preCandidate');
+    // The killed hosts have left no trace.
+    await page.waitForFunction(
+      (texts) =>
+        texts.every((text) =>
+          (globalThis as unknown as { canvasTexts: Map<string, number> }).canvasTexts.has(text),
+        ),
+      [...dead, 'dead'],
+    );
+    expect(await violations('lost shard')).toEqual([]);
+
+    // Each kind of message has a colour of its own.
+    const colours = new Map<string, string>();
+    for (let step = 0; step < 20; step++) {
+      await page.click('[aria-label="The whole run"]', { position: { x: 900 + 17 * step, y: 10 } });
+      const legend = await page.$$eval('.legend span', (all) =>
+        all.map(
+          (one) =>
+            [one.textContent ?? '', getComputedStyle(one.children[0] as Element).backgroundColor] as const,
+        ),
+      );
+      for (const [kind, colour] of legend) colours.set(kind, colour);
+    }
+    expect(colours.size).toBeGreaterThan(7);
+    expect(new Set(colours.values()).size).toBe(colours.size);
+  });
 
   describe('a deployed trace opens on the incident after a healed partition', () => {
     let cluster: SlowCluster;

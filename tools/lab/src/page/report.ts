@@ -2,20 +2,15 @@
 import { batch, computed, signal } from '@preact/signals';
 import type { DegradedLink } from './run/incidents/degraded-links.ts';
 import { Evidence } from './run/incidents/evidence.ts';
-import { headlineOf } from './run/incidents/headline.ts';
-import {
-  type BrokenLink,
-  type Incident,
-  instant,
-  overlap,
-  severities,
-  spanOf,
-} from './run/incidents/incident.ts';
+import { headlineOf, mostSevere } from './run/incidents/headline.ts';
+import { type BrokenLink, type Incident, instant, overlap, spanOf } from './run/incidents/incident.ts';
 import { incidentsOf } from './run/incidents/incidents.ts';
+import { firstElectionOf, placeOf } from './run/incidents/place.ts';
 import { routesOf } from './run/incidents/routing.ts';
 import type { SlowPeriod } from './run/incidents/slowness.ts';
 import { replicaChangesOf } from './run/replica-changes.ts';
-import { isStepping, reveal, run, seekTime } from './state.ts';
+import { hostsOf } from './run/suspicions.ts';
+import { isStepping, reveal, run, seekTime, selectedMachine, selectedNode, selectGroup } from './state.ts';
 
 /** Null for a simulation and for live nodes. */
 export const report = computed(() => {
@@ -28,6 +23,7 @@ export const report = computed(() => {
   return {
     log,
     incidents,
+    hosts: hostsOf(log),
     routes: routesOf(log),
     replicaChanges: replicaChangesOf(log),
     slow,
@@ -52,14 +48,7 @@ function linksOf(incidents: readonly Incident[]): readonly BrokenLink[] {
   return links;
 }
 
-/** The incidents of the highest severity that occurs, unless all are minor. */
-export const shortList = computed(() => {
-  const { incidents = [] } = report.value ?? {};
-  const highest = incidents.some(({ severity }) => severity === severities.serious)
-    ? severities.serious
-    : severities.warning;
-  return incidents.filter(({ severity }) => severity === highest);
-});
+export const shortList = computed(() => mostSevere(report.value?.incidents ?? []));
 
 /** The entry that the user has clicked last. */
 export const chosenIncident = signal<Incident | null>(null);
@@ -68,12 +57,28 @@ export const shownIncident = computed(
   () => report.value?.incidents.find((one) => one === chosenIncident.value) ?? headlineOf(shortList.value),
 );
 
-/** Goes to the middle of the incident, where the ring shows it. Without one, goes to the first step. */
+/** Goes to the Raft group, the node and the machine of an incident. */
+export function stepInto(incident: Incident): void {
+  if (report.value === null) return;
+  const { log } = report.value;
+  const { index, group, machine } = placeOf(log, incident);
+  batch(() => {
+    if (group !== undefined && log.groups.all.includes(group)) selectGroup(group);
+    reveal(index);
+    // A selected machine stays on its node. Otherwise the statechart follows the steps.
+    selectedNode.value = machine === null ? null : (log.steps[index]?.node ?? null);
+    selectedMachine.value = machine;
+  });
+}
+
+/** Goes to the middle of the incident, where the ring shows it. Without one, goes to the first election. */
 export function showIncident(): void {
   const incident = shownIncident.value;
   batch(() => {
-    reveal(incident?.index ?? 0);
-    if (incident === undefined) return;
+    if (incident === undefined) return reveal(report.value === null ? 0 : firstElectionOf(report.value.log));
+    stepInto(incident);
+    selectedNode.value = null;
+    selectedMachine.value = null;
     const { fromMs, toMs } = incident.stalls?.at(-1) ?? incident;
     if (toMs > fromMs) seekTime((fromMs + toMs) / 2);
     isStepping.value = false;

@@ -46,6 +46,12 @@ export class Groups {
     return this.#names.get(group) ?? group.replace('raft:', 'group ');
   }
 
+  /** The Raft core of a shard, by the name that users know it by. A counted shard `shard-3` has the group `shard 3`. */
+  named(shard: string | undefined): string | undefined {
+    const names = shard === undefined ? [] : [shard, `shard ${shard.replace(/^shard-/, '')}`];
+    return this.all.find((group) => names.includes(this.nameOf(group)));
+  }
+
   /** The name of a core's group, where the run has several; otherwise undefined. */
   labelOf(core: string): string | undefined {
     const group = this.areSeveral ? groupOf(core) : undefined;

@@ -1,10 +1,10 @@
 /** The sentence on which a real trace opens, and the switch between the incident and the machines. */
 import type { JSX } from 'preact';
-import { report, showIncident, shownIncident } from '../report.ts';
+import { report, showIncident, shownIncident, stepInto } from '../report.ts';
 import { sentenceOf } from '../run/incidents/headline.ts';
 import { severities } from '../run/incidents/incident.ts';
 import { dayAndTime } from '../run/times.ts';
-import { isStepping, reveal } from '../state.ts';
+import { isStepping } from '../state.ts';
 
 export function Headline(): JSX.Element | null {
   const incident = shownIncident.value;
@@ -17,7 +17,7 @@ export function Headline(): JSX.Element | null {
     >
       <time>{dayAndTime(report.value.log, incident.fromMs)}</time>
       <p title={sentence}>{sentence}</p>
-      <button onClick={() => (isStepping.value ? showIncident() : reveal(incident.index))}>
+      <button onClick={() => (isStepping.value ? showIncident() : stepInto(incident))}>
         {isStepping.value ? 'Show the incident' : 'Step through the machines'}
       </button>
     </section>

@@ -47,6 +47,7 @@ function windowOf(log: RunLog, incident: Incident): Period {
 }
 
 function rolesOf(log: RunLog, node: string): readonly Bar[] {
+  if (!log.nodes.includes(node)) return [{ fromMs: 0, toMs: log.endMs, text: 'no trace', paint: '--faint' }];
   return log.statusesOf(node).map(({ index, status, stallMs }, at, all) => ({
     fromMs: log.timeAt(index),
     toMs: log.timeAt(all[at + 1]?.index ?? log.length - 1),
@@ -118,9 +119,10 @@ const layout = computed(() => {
   if (log === undefined || incident === undefined) return null;
   const shown = windowOf(log, incident);
   const visible = (bars: readonly Bar[]): readonly Bar[] => bars.filter((bar) => overlap(bar, shown));
-  const rows = log.nodes
+  const hosts = report.value?.hosts ?? [];
+  const rows = hosts
     .map((node) => ({ node, roles: visible(rolesOf(log, node)), lanes: lanesOf(visible(troublesOf(node))) }))
-    .filter(({ lanes }) => log.nodes.length <= rowsMax || lanes.length > 0);
+    .filter(({ lanes }) => hosts.length <= rowsMax || lanes.length > 0);
   const lengthMs = shown.toMs - shown.fromMs;
   const stepMs = tickStepsMs.find((ms) => lengthMs / ms <= ticksMax) ?? lengthMs / ticksMax;
   const firstMs = Math.ceil((log.originMs + shown.fromMs) / stepMs) * stepMs - log.originMs;
@@ -128,12 +130,12 @@ const layout = computed(() => {
     { length: Math.ceil((shown.toMs - firstMs) / stepMs) },
     (_, at) => firstMs + at * stepMs,
   );
-  return { log, shown, rows, ticks };
+  return { log, hosts, shown, rows, ticks };
 });
 
 export function IncidentTimeline(): JSX.Element | null {
   if (layout.value === null) return null;
-  const { log, shown, rows, ticks } = layout.value;
+  const { log, hosts, shown, rows, ticks } = layout.value;
   const lengthMs = shown.toMs - shown.fromMs;
   const percent = (ms: number): number => Math.max(0, Math.min(100, (100 * (ms - shown.fromMs)) / lengthMs));
   const lane = (bars: readonly Bar[], kind: string): JSX.Element => (
@@ -174,7 +176,7 @@ export function IncidentTimeline(): JSX.Element | null {
         </div>
         {rows.map(({ node, roles, lanes }) => (
           <div key={node} class="node">
-            <b title={node}>{shortNames(log.nodes).get(node) ?? node}</b>
+            <b title={node}>{shortNames(hosts).get(node) ?? node}</b>
             {lane(roles, 'roles')}
             {lanes.map((bars) => lane(bars, 'troubles'))}
           </div>

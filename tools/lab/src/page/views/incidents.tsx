@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { chosenIncident, report, shortList, shownIncident } from '../report.ts';
+import { chosenIncident, report, shortList, shownIncident, stepInto } from '../report.ts';
 import { type Cause, type Finding, type Incident, severities } from '../run/incidents/incident.ts';
 import { listedMs } from '../run/incidents/incidents.ts';
 import type { RunLog } from '../run/run-log.ts';
@@ -115,13 +115,19 @@ const Entry = ({ log, incident }: { log: RunLog; incident: Incident }): JSX.Elem
   >
     <time>{dayAndTime(log, listedMs(incident))}</time>
     <div>
-      <Link to={incident} />
+      <Link to={incident} onClick={incident.group === undefined ? undefined : () => stepInto(incident)} />
       {incident.cause === undefined ? null : <Link to={incident.cause} prefix={prefixOf(incident.cause)} />}
     </div>
   </li>
 );
 
-function Link({ to, prefix = '' }: { to: Finding; prefix?: string }): JSX.Element {
+interface LinkProps {
+  readonly to: Finding;
+  readonly prefix?: string;
+  readonly onClick?: (() => void) | undefined;
+}
+
+function Link({ to, prefix = '', onClick }: LinkProps): JSX.Element {
   const show = (): void => {
     // The statechart follows the step.
     selectedNode.value = null;
@@ -132,7 +138,7 @@ function Link({ to, prefix = '' }: { to: Finding; prefix?: string }): JSX.Elemen
     <button
       class={prefix === '' ? 'link' : 'link cause'}
       aria-current={isStepping.value && index.value === to.index}
-      onClick={show}
+      onClick={onClick ?? show}
     >
       {prefix}
       {to.text}

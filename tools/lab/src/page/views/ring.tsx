@@ -1,4 +1,5 @@
 /** Draws the nodes on a ring, with their status, the cut links between them, and the messages in flight. */
+import { computed } from '@preact/signals';
 import type { JSX } from 'preact';
 import { type Moment, reaches } from '../run/moments.ts';
 import type { RunLog, Sent } from '../run/run-log.ts';
@@ -14,11 +15,13 @@ import {
   textMs,
   timeMs,
 } from '../state.ts';
-import { brokenLinksAt, degradedLinksAt, slowAt } from '../report.ts';
+import { brokenLinksAt, degradedLinksAt, report, slowAt } from '../report.ts';
 import { linkLabel } from '../run/incidents/degraded-links.ts';
+import { listed } from '../run/incidents/incident.ts';
+import { type Suspicion, suspicionsAt } from '../run/suspicions.ts';
 import { slowLabel } from '../run/incidents/slowness.ts';
 import { Canvas, colour, type Surface } from './canvas.tsx';
-import { messageColour, messageVariable } from './message-colours.ts';
+import { messageColour, messagePaint } from './message-colours.ts';
 import { shortNames } from './short-names.ts';
 
 interface Point {
@@ -34,6 +37,16 @@ interface Ring {
 
 const font = (size: number, weight = 400): string =>
   `${weight} ${size}px system-ui, 'DejaVu Sans', sans-serif`;
+
+const hostsOn = (log: RunLog): readonly string[] => report.value?.hosts ?? log.nodes;
+const suspicions = computed(() => suspicionsAt(moment.value));
+
+/** A node that is cut off declares all others dead, so the label says whose view it is, unless many share it. */
+function suspicionLabel({ state, observers, isShared }: Suspicion, hosts: readonly string[]): string {
+  if (isShared && observers.length > 2) return state;
+  const names = observers.toSorted().map((name) => shortNames(hosts).get(name) ?? name);
+  return `${state === 'dead' ? 'dead to' : 'suspected by'} ${names.length > 2 ? `${names.length} nodes` : names.join(', ')}`;
+}
 
 function layOut(nodes: readonly string[], { width, height }: Surface): Ring {
   const centre = { x: width / 2, y: height / 2 };
@@ -156,7 +169,8 @@ function cross(pen: CanvasRenderingContext2D, { x, y }: Point, size: number): vo
   line(pen, { x: x - size, y: y + size }, { x: x + size, y: y - size });
 }
 
-function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog, now: Moment): void {
+function drawNode(surface: Surface, ring: Ring, name: string, log: RunLog, now: Moment): void {
+  const { pen } = surface;
   const { x, y } = ring.places.get(name) as Point;
   const { nodeRadius } = ring;
   const node = now.nodes.get(name);
@@ -179,6 +193,14 @@ function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog
     pen.fill();
     pen.stroke();
   }
+  const suspicion = suspicions.value.get(name);
+  if (suspicion !== undefined) {
+    pen.strokeStyle = colour(suspicion.isShared ? '--bad' : '--faint');
+    pen.lineWidth = nodeRadius > 12 && suspicion.isShared ? 2 : 1;
+    pen.setLineDash(suspicion.state === 'dead' ? [] : [2, 4]);
+    circle(pen, x, y, nodeRadius + Math.min(6, nodeRadius / 3));
+    pen.stroke();
+  }
   const isFirst = status === 'leader' || status === 'steward';
   pen.fillStyle = isFirst ? paint : colour('--panel');
   pen.strokeStyle = paint;
@@ -191,7 +213,7 @@ function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog
   if (!isDown && nodeRadius > 12) drawTimer(pen, { x, y }, nodeRadius + 4, node, paint);
   pen.textAlign = 'center';
   pen.textBaseline = 'middle';
-  const label = shortNames(log.nodes).get(name) ?? name;
+  const label = shortNames(hostsOn(log)).get(name) ?? name;
   if (nodeRadius < 9) {
     if (ring.places.size > 12) return;
     // The name has no room inside.
@@ -207,26 +229,46 @@ function drawNode({ pen, width }: Surface, ring: Ring, name: string, log: RunLog
   pen.fillText(label.replace(/^…/, ''), x, subtitle === '' ? y : y - 6);
   pen.font = font(11);
   if (subtitle !== '') pen.fillText(subtitle, x, y + 8);
-  if (slow === undefined && ((nodeRadius <= 12 && !isSilent) || status === 'up')) return;
-  // The status is written outside of the ring, where there is room.
-  const across = (x - ring.centre.x) / Math.max(1, Math.hypot(x - ring.centre.x, y - ring.centre.y));
-  const above = y < ring.centre.y - 1 ? -1 : 1;
-  pen.font = font(11, 600);
-  pen.fillStyle = isSilent ? colour('--soft') : slow === undefined ? paint : colour('--warm');
-  const word = isSilent ? noDataSince(since) : slow === undefined ? wordFor(status) : slowLabel(slow);
-  const half = pen.measureText(word).width / 2;
-  const isInside = (at: number): boolean => at > half + 2 && at < width - half - 2;
-  const beside = x + Math.sign(across) * (nodeRadius + 10 + half);
-  // Long labels of two neighbours would overlap.
-  const outward = Math.abs(across) > 0.2 ? Math.sign(across) * Math.max(0, half - nodeRadius) : 0;
-  if (Math.abs(across) > 0.2 && isInside(beside)) pen.fillText(word, beside, y + above * 6);
-  else
-    pen.fillText(
-      word,
-      Math.max(half, Math.min(width - half, x + outward)),
-      y + above * (nodeRadius + (slow === undefined ? 14 : 17)),
-    );
+  const lines: (readonly [text: string, paint: string])[] = [];
+  if (isSilent && (suspicion === undefined || log.nodes.includes(name)))
+    lines.push([log.nodes.includes(name) ? noDataSince(since) : 'no trace', colour('--soft')]);
+  else if (slow !== undefined) lines.push([slowLabel(slow), colour('--warm')]);
+  else if (!isSilent && nodeRadius > 12 && status !== 'up') lines.push([wordFor(status), paint]);
+  if (suspicion !== undefined && ring.places.size <= 12)
+    lines.push([suspicionLabel(suspicion, hostsOn(log)), colour(suspicion.isShared ? '--bad' : '--soft')]);
+  drawLabel(surface, ring, { x, y }, lines, slow === undefined && suspicion === undefined ? 14 : 17);
 }
+
+/** Writes outside of the ring, where there is room. @param distance from the edge of the node, above or below it. */
+function drawLabel(
+  { pen, width }: Surface,
+  { centre, nodeRadius }: Ring,
+  { x, y }: Point,
+  lines: readonly (readonly [text: string, paint: string])[],
+  distance: number,
+): void {
+  const across = (x - centre.x) / Math.max(1, Math.hypot(x - centre.x, y - centre.y));
+  const side = Math.abs(across) > 0.2 ? Math.sign(across) : 0;
+  const above = y < centre.y - 1 ? -1 : 1;
+  pen.font = font(11, 600);
+  const widths = lines.map(([text]) => pen.measureText(text).width);
+  const widest = Math.max(0, ...widths);
+  const edge = x + side * (nodeRadius + 10);
+  const isBeside = side !== 0 && edge + side * widest > 2 && edge + side * widest < width - 2;
+  // Above and below a node there is room for only one line. Long labels of two neighbours would overlap, so they move outwards.
+  const whole = widths.reduce((sum, one) => sum + one + wordGap, -wordGap);
+  const middle = x + side * Math.max(0, whole / 2 - nodeRadius);
+  let left = Math.max(2, Math.min(width - 2 - whole, middle - whole / 2));
+  for (const [at, [text, paint]] of lines.entries()) {
+    const half = (widths[at] as number) / 2;
+    pen.fillStyle = paint;
+    if (isBeside) pen.fillText(text, edge + side * half, y + (lines.length === 1 ? above * 6 : 14 * at - 7));
+    else pen.fillText(text, left + half, y + above * (nodeRadius + distance));
+    left += 2 * half + wordGap;
+  }
+}
+
+const wordGap = 6;
 
 function wordFor(status: string): string {
   if (status.startsWith('frozen')) return 'frozen';
@@ -266,7 +308,7 @@ function draw(surface: Surface): void {
   void growth.value;
   const log = run.value?.log;
   if (log === undefined) return;
-  const ring = layOut(log.nodes, surface);
+  const ring = layOut(hostsOn(log), surface);
   const now = moment.value;
   const nowMs = timeMs.value;
   pen.strokeStyle = colour('--line');
@@ -316,7 +358,7 @@ function drawMessage(
 function find(x: number, y: number, surface: Surface): { message?: Sent; node?: string } {
   const log = run.value?.log;
   if (log === undefined) return {};
-  const ring = layOut(log.nodes, surface);
+  const ring = layOut(hostsOn(log), surface);
   const nowMs = timeMs.value;
   for (const message of log.around(nowMs, nowMs)) {
     const at = positionOf(message, nowMs, log, ring);
@@ -336,11 +378,16 @@ export function Ring(): JSX.Element {
         const { message, node } = find(x, y, surface);
         if (message !== undefined)
           return `${spaced(message.about)}, ${message.from} → ${message.to}, sent at ${milliseconds(message.sentAt)}`;
-        return node ?? '';
+        const { state, observers } = suspicions.value.get(node ?? '') ?? {};
+        return observers === undefined
+          ? (node ?? '')
+          : `${node}: ${state} in the view of ${listed(observers)}`;
       }}
       onPick={(x, y, surface) => {
         const { message, node } = find(x, y, surface);
         selectedMessage.value = message?.id ?? null;
+        // A host without a trace has no machines to show.
+        if (node !== undefined && run.value?.log.nodes.includes(node) !== true) return;
         if (message === undefined) selectedNode.value = node === selectedNode.value ? null : (node ?? null);
       }}
     />
@@ -362,7 +409,7 @@ export function Legend(): JSX.Element {
     <div class="legend">
       {[...kinds].toSorted().map((about) => (
         <span key={about}>
-          <i style={{ background: `var(${messageVariable(about)})` }} />
+          <i style={{ background: messagePaint(about) }} />
           {spaced(about)}
         </span>
       ))}

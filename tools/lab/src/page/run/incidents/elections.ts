@@ -2,6 +2,7 @@
  * Finds changes of leader, and replicas that were left without one. It follows the views and not the steps of the winner, so that the
  * trace of any one member is enough. The first election of a group is ordinary.
  */
+import type { TraceStep } from '@cluster/core';
 import { messageKindOf } from '../message-kind.ts';
 import { duration } from '../times.ts';
 import type { Evidence } from './evidence.ts';
@@ -73,6 +74,10 @@ export function electionIncidents(evidence: Evidence): readonly Incident[] {
 const inGroup = ({ log }: Evidence, core: string): string =>
   log.groups.areSeveral ? ` (Raft group: ${log.groups.nameOf(core)})` : '';
 
+/** Whether a step receives the vote request of a transfer, which shows one without the traces of its two parties. */
+const isInvited = ({ input }: TraceStep): boolean =>
+  (input as { readonly message?: { readonly invited?: unknown } }).message?.invited === true;
+
 function election(
   evidence: Evidence,
   replica: Replica,
@@ -82,16 +87,24 @@ function election(
 ): Incident {
   const { core, term, lostAt = index } = replica;
   const { log, rare } = evidence;
-  const outageMs = log.timeAt(index) - log.timeAt(lostAt);
+  const period = { fromMs: log.timeAt(lostAt), toMs: log.timeAt(index) };
+  // The other voters may have had a leader for longer, or all the time.
+  const gap = evidence.leaders.leaderless(core, period).at(-1);
+  const ownMs = period.toMs - period.fromMs;
+  const isOwnView =
+    ownMs >= leaderlessMsMin && !(gap?.toMs === period.toMs && evidence.hadNoLeader(core, gap));
+  const outageMs = isOwnView || ownMs < leaderlessMsMin ? ownMs : period.toMs - (gap ?? period).fromMs;
+  const without = (what: string): string =>
+    `after ${duration(outageMs)} ${isOwnView ? `in which ${replica.node} knew no leader` : `without ${what}`}`;
   const succession = leader === former ? 'again' : `replacing ${former}`;
-  const outage = outageMs < leaderlessMsMin ? '' : `, after ${duration(outageMs)} without a leader`;
+  const outage = outageMs < leaderlessMsMin ? '' : `, ${without('a leader')}`;
   const text = `${leader} became leader in term ${term}, ${succession}${outage}${inGroup(evidence, core)}`;
   const transfer = rare.findLast(
     ({ what, step, index: at, atMs }) =>
       step.core === core &&
       at <= index &&
       atMs >= log.timeAt(index) - windowMs &&
-      (what === 'leadership transfer' || messageKindOf(step.input) === 'timeoutNow'),
+      (what === 'leadership transfer' || messageKindOf(step.input) === 'timeoutNow' || isInvited(step)),
   );
   const cause: Cause =
     transfer === undefined
@@ -100,9 +113,8 @@ function election(
   return {
     kind: 'election',
     nodes: [...new Set([former, leader])],
-    fromMs: log.timeAt(lostAt),
-    toMs: log.timeAt(index),
-    summary: `${leader} became leader, ${succession}, after ${duration(outageMs)} without one${inGroup(evidence, core)}`,
+    ...period,
+    summary: `${leader} became leader, ${succession}, ${without('one')}${inGroup(evidence, core)}`,
     index,
     text,
     severity: transfer === undefined ? severities.serious : severities.minor,

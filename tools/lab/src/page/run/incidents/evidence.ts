@@ -7,7 +7,17 @@ import { groupOf } from '../groups.ts';
 import type { RunLog } from '../run-log.ts';
 import { timeIn } from '../times.ts';
 import { type DegradedLink, degradedLinksOf, linkCause } from './degraded-links.ts';
-import { type BrokenLink, type Cause, instant, overlap, unknownCause } from './incident.ts';
+import {
+  type BrokenLink,
+  type Cause,
+  type Finding,
+  instant,
+  listed,
+  overlap,
+  type Period,
+  unknownCause,
+} from './incident.ts';
+import { Leaders } from './leaders.ts';
 import { type Outage, Outages } from './outages.ts';
 import { reasonInWords, reasonOf } from './reasons.ts';
 import { type Resource, slowCause, type SlowPeriod, slowPeriodsOf } from './slowness.ts';
@@ -39,6 +49,11 @@ const silentMsDefault = 1000;
 const partitionMsMin = 2000;
 /** Within one process, the monotonic clock and the wall clock do not move apart by this much between two steps. */
 export const clockJumpMsMin = 1000;
+
+/** A node reports an unavailable host within this time. */
+const reportLagMs = 10_000;
+/** A sentence names the causes of at most this many hosts. */
+const causesMax = 3;
 
 /** The states in which a node, or its replica of one group, has stopped answering. */
 const endStates = new Set([
@@ -94,10 +109,13 @@ export class Evidence {
   readonly stalls: Stall[] = [];
   readonly slow: readonly SlowPeriod[];
   readonly degraded: readonly DegradedLink[];
+  readonly leaders: Leaders;
   /** What the nodes have concluded themselves, by the rule of `cluster status`. */
   readonly #oneWay: { readonly index: number; readonly link: BrokenLink }[] = [];
   readonly #boundaries: Boundary[] = [];
   readonly #outages: Outages;
+  /** By node and member: the step in which it first knew that member. */
+  readonly #met = new Map<string, Map<string, number>>();
 
   constructor(log: RunLog) {
     this.log = log;
@@ -116,13 +134,30 @@ export class Evidence {
         this.#boundaries.push({ index, node, group: undefined });
       }
       this.#addBoundary(step, index, notable);
+      if (core === 'swim') this.#addMembers(step, index);
       this.#outages.add(step, index, notable);
       if (notable !== null)
         this.rare.push({ ...notable, subject: notable.subject ?? this.#dialled(index), index, step, atMs });
     }
+    this.leaders = new Leaders(log, this.stalls);
     this.slow = slowPeriodsOf(log);
     this.degraded = degradedLinksOf(log, this.stalls, this.slow);
     for (const rare of this.rare) if (rare.what === 'one-way partition') this.#addOneWay(rare);
+  }
+
+  #addMembers({ node, view = {} }: TraceStep, index: number): void {
+    const met = this.#met.get(node) ?? new Map<string, number>();
+    this.#met.set(node, met);
+    for (const key of Object.keys(view)) {
+      const [, member = node] = /^member (.*)/s.exec(key) ?? [];
+      if (member !== node && !met.has(member)) met.set(member, index);
+    }
+  }
+
+  /** The step in which a node first knew a member. @param member default: any other. */
+  firstMet(node: string, member?: string): number | undefined {
+    const met = this.#met.get(node);
+    return member === undefined ? met?.values().next().value : met?.get(member);
   }
 
   #addOneWay({ index, atMs, step: { node: from }, subject: to = '' }: Rare): void {
@@ -205,6 +240,69 @@ export class Evidence {
       };
     const summary = [...new Set(absent.map(({ cause }) => cause.summary ?? cause.text))].join('; ');
     return { ...first.cause, links, text: textOf(absent), summary };
+  }
+
+  /** Why a node could not count on these hosts during a period. Undefined if there are none. */
+  explainUnavailable(observer: string, hosts: readonly string[], period: Period): Cause | undefined {
+    const index = this.log.indexAt((period.fromMs + period.toMs) / 2);
+    const causes = hosts.map((node) => {
+      const absence = { node, observer, core: 'transport', index };
+      const cause = node === observer ? unknownCause(index) : this.explain(absence);
+      return { node, cause, sign: cause.kind === 'unknown' ? this.#signOf(node, period) : undefined };
+    });
+    const known = causes.filter(({ cause, sign }) => cause.kind !== 'unknown' || sign !== undefined);
+    const told = known.length > 0 ? known : causes;
+    const [first] = told;
+    if (first === undefined) return undefined;
+    const untraced = hosts.filter((node) => !this.log.nodes.includes(node));
+    if (known.length === 0 && untraced.length > 0)
+      return unknownCause(index, `there is no trace of ${listed(untraced)}`);
+    const links = told.flatMap(({ cause }) => cause.links ?? []);
+    if (links.length === told.length && !links.some(({ isOneWay }) => isOneWay))
+      return {
+        ...first.cause,
+        links,
+        text: partitionText(
+          observer,
+          told.map(({ node }) => node),
+        ),
+      };
+    const alike = (what: string): string =>
+      listed(told.flatMap(({ node, sign }) => (sign?.text === what ? node : [])));
+    const textOf = (words: (cause: Cause) => string): string =>
+      [...new Set(told.map(({ cause, sign }) => (sign ? `${alike(sign.text)} ${sign.text}` : words(cause))))]
+        .filter(Boolean)
+        .slice(0, causesMax)
+        .join('; ');
+    return {
+      ...(first.sign ? { kind: 'recorded', index: first.sign.index } : first.cause),
+      links,
+      text: textOf(({ text }) => text),
+      summary: textOf(({ text, summary = text }) => summary),
+    };
+  }
+
+  /** What a host was seen to do during a period, as a predicate. */
+  #signOf(node: string, period: Period): Finding | undefined {
+    const during = this.rare.filter(({ atMs }) => overlap(instant(atMs), period, reportLagMs));
+    const full = during.find(({ step, code }) => step.node === node && code?.endsWith('DISK_FULL') === true);
+    if (full !== undefined) return { index: full.index, text: 'ran out of disk space' };
+    const refusal = during.find(
+      ({ what, subject, reason = '', atMs }) =>
+        what === 'connection failed' && subject === node && atMs <= period.toMs && /refused/i.test(reason),
+    );
+    return refusal && { index: refusal.index, text: 'refused connections' };
+  }
+
+  /** Whether so many voters of a Raft group were down, or knew no leader, that the others cannot have had one. */
+  hadNoLeader(core: string, period: Period): boolean {
+    const { leaders, log } = this;
+    const [part] = leaders.leaderless(core, period);
+    if (part?.fromMs !== period.fromMs || part.toMs !== period.toMs) return false;
+    const index = log.indexAt((period.fromMs + period.toMs) / 2);
+    const unknown = leaders.untraced(core, period).filter((node) => !this.endOf({ node, core, index }));
+    const { length } = leaders.votersAt(core, period.fromMs);
+    return length > 0 && 2 * unknown.length <= length;
   }
 
   /** The failure or shutdown after which a node was still down at a step. */

@@ -22,7 +22,7 @@ import {
 } from './incident.ts';
 import { isHearsay } from './outages.ts';
 import { reasonInWords, reasonOf } from './reasons.ts';
-import { followsMembershipChange } from './membership-changes.ts';
+import { followsMembershipChange, precedesJoin } from './membership-changes.ts';
 import { slowCause } from './slowness.ts';
 
 /** After a longer pause, the same failure is another incident. */
@@ -212,11 +212,12 @@ function failure(evidence: Evidence, episode: Episode): Incident {
     summary: reportOf(first, reasonInWords(telling), isRecord(first) ? episode : [first], forPeriod(period)),
     index,
     text: `${reportOf(first, reason, isRecord(first) ? episode : [first])}${group === undefined ? '' : ` (Raft group: ${group})`}${other === undefined || reasonOf(other) === reason ? '' : `; ${reportOf(other)}`}${repeats}`,
-    severity: followsMembershipChange(evidence.rare, episode[0], period)
-      ? severities.minor
-      : isRoutine
-        ? severities.warning
-        : severities.serious,
+    severity:
+      followsMembershipChange(evidence.rare, episode[0], period) || precedesJoin(evidence, episode)
+        ? severities.minor
+        : isRoutine
+          ? severities.warning
+          : severities.serious,
     cause: cause ?? (reason === '' ? unknownCause(index) : undefined),
   };
 }
@@ -286,7 +287,8 @@ function verdict(evidence: Evidence, episode: Episode): Incident {
   const witness = witnesses.find(({ what }) => !mildVerdicts.has(what)) ?? witnesses[0];
   const seriousFirst = [...episode.filter(({ what }) => !mildVerdicts.has(what)), ...episode];
   const whats = listed(seriousFirst.map(({ what }) => (what === 'logged' ? 'warning logged' : what)));
-  const observers = listed(episode.map((rare) => rare.step.node));
+  // A node that only repeats gossip has checked nothing.
+  const observers = listed((witness === undefined ? episode : witnesses).map((rare) => rare.step.node));
   const period = periodOf(episode);
   return {
     kind: (witness ?? episode[0]).step.core === 'balancer' ? 'routing' : 'verdict',
@@ -295,7 +297,12 @@ function verdict(evidence: Evidence, episode: Episode): Incident {
     summary: `${brief(subject)} failed the checks of ${observers}${forPeriod(period)} (${whats})`,
     index,
     text: `${brief(subject)}: ${whats} (on ${observers})`,
-    severity: serious === undefined ? severities.warning : severities.serious,
+    severity:
+      serious !== undefined
+        ? severities.serious
+        : precedesJoin(evidence, episode)
+          ? severities.minor
+          : severities.warning,
     cause: witness === undefined ? unknownCause(index) : whyJudged(evidence, witness, subject),
   };
 }
@@ -306,7 +313,7 @@ function whyJudged(evidence: Evidence, rare: Rare, node: string): Cause {
   if (cause.kind !== 'unknown') return cause;
   const [reason, words] = [reasonOf(rare), reasonInWords(rare)];
   const observed = (text: string): string =>
-    [text || probesInWords(step), cause.text].filter(Boolean).join('; ');
+    [text.replace(/\.$/, '') || probesInWords(step), cause.text].filter(Boolean).join('; ');
   const unknown = { ...cause, text: observed(reason), summary: observed(words) };
   if (step.core !== 'balancer' && step.core !== 'health') return unknown;
   const slow = whyFailing(evidence, index, node);

@@ -1,5 +1,6 @@
 /** Chooses the incident on which a trace opens, and says in one sentence what happened. */
-import { type Incident, incidentKinds, overlap, shardKinds } from './incident.ts';
+import { type Incident, incidentKinds, overlap, severities, shardKinds } from './incident.ts';
+import { sampledEveryMs } from './shard-reports.ts';
 import { isResource } from './slowness.ts';
 
 /** The effects of a fault begin and end within this time of each other. */
@@ -38,14 +39,43 @@ const lengthOf = ({ fromMs, toMs }: Incident): number => toMs - fromMs;
 /** Whether users lose more by the problem of a shard than by the other incident, or that one is only its symptom. */
 function outranks({ kind }: Incident, other: Incident): boolean {
   if (kind === 'noQuorum') return true;
+  if (kind === 'cutOff') return !isResource(other.kind);
   if (kind === 'hot') return ['apply', 'lock', 'queue', 'eventLoop', 'routing'].includes(other.kind);
   return other.kind !== 'leaderless' && !isResource(other.kind);
 }
 
+const isOfShards = ({ kind }: Incident): boolean => shardKinds.some((one) => one === kind);
+
+/** The incidents of the highest severity that occurs, unless all are minor. */
+export function mostSevere(incidents: readonly Incident[]): readonly Incident[] {
+  const highest = incidents.some(({ severity }) => severity === severities.serious)
+    ? severities.serious
+    : severities.warning;
+  return incidents.filter(({ severity }) => severity === highest);
+}
+
+/** A shard that is still hot matters more than whatever has ended. */
+function current(incidents: readonly Incident[]): readonly Incident[] {
+  const hot = incidents.findLast(({ kind, isOngoing }) => kind === 'hot' && isOngoing);
+  return incidents.filter((one) => hot === undefined || (one.isOngoing ?? one.toMs + slackMs >= hot.toMs));
+}
+
+/** The one that has lasted until last, and of those the longest. */
+function latestOf(incidents: readonly Incident[]): Incident | undefined {
+  const endMs = Math.max(...incidents.map(({ toMs }) => toMs));
+  return incidents
+    .filter(({ toMs }) => toMs + sampledEveryMs > endMs)
+    .toSorted((a, b) => lengthOf(b) - lengthOf(a))[0];
+}
+
 /** Ranks the latest incidents by what users lose. */
-export function headlineOf(incidents: readonly Incident[]): Incident | undefined {
-  const ofShards = shardKinds.flatMap((kind) => incidents.findLast((one) => one.kind === kind) ?? []);
-  const other = mostTelling(incidents.filter((one) => !shardKinds.some((kind) => kind === one.kind)));
+export function headlineOf(all: readonly Incident[]): Incident | undefined {
+  const incidents = current(all);
+  const latest = shardKinds.flatMap((kind) => latestOf(incidents.filter((one) => one.kind === kind)) ?? []);
+  // While a node is cut off, the others miss its replicas. A replica that goes missing afterwards is another matter.
+  const missingMs = latest.find(({ kind }) => kind === 'missingReplica')?.fromMs ?? 0;
+  const ofShards = latest.filter(({ kind, toMs }) => kind !== 'cutOff' || toMs >= missingMs);
+  const other = mostTelling(incidents.filter((one) => !isOfShards(one)));
   const lastMs = Math.max(other?.fromMs ?? 0, ...ofShards.map(({ fromMs }) => fromMs));
   const recent = ofShards.filter(({ toMs }) => toMs + shardSlackMs >= lastMs);
   return (

@@ -21,6 +21,25 @@ export const spanOf = (periods: readonly Period[]): Period => ({
   toMs: Math.max(...periods.map(({ toMs }) => toMs)),
 });
 
+/** The same times as periods that are sorted, and do not overlap. */
+function unite(periods: readonly Period[]): readonly Period[] {
+  const united: Period[] = [];
+  for (const period of periods.toSorted((a, b) => a.fromMs - b.fromMs)) {
+    const last = united.at(-1);
+    if (last !== undefined && overlap(last, period)) united[united.length - 1] = spanOf([last, period]);
+    else united.push(period);
+  }
+  return united;
+}
+
+/** The parts of a period that none of the others covers. */
+export function subtract({ fromMs, toMs }: Period, others: readonly Period[]): readonly Period[] {
+  const covered = unite(others.filter((other) => overlap(other, { fromMs, toMs })));
+  return [fromMs, ...covered.map((one) => one.toMs)]
+    .map((startMs, at) => ({ fromMs: startMs, toMs: covered[at]?.fromMs ?? toMs }))
+    .filter((part) => part.toMs > part.fromMs);
+}
+
 export interface NodePeriod extends Period {
   readonly node: string;
 }
@@ -47,7 +66,7 @@ export interface Cause extends Finding {
 export const unknownCause = (index: number, text = ''): Cause => ({ kind: 'unknown', index, text });
 
 /** The problems of placed shards, by what their users lose. */
-export const shardKinds = ['noQuorum', 'missingReplica', 'stuckMove', 'hot'] as const;
+export const shardKinds = ['noQuorum', 'cutOff', 'missingReplica', 'stuckMove', 'hot', 'founding'] as const;
 
 /** Of several incidents with one cause, the kind that comes first describes best what happened. */
 export const incidentKinds = [
@@ -71,6 +90,10 @@ export interface Incident extends Finding, Period {
   readonly kind: (typeof incidentKinds)[number];
   /** The nodes that it happened to. */
   readonly nodes: readonly string[];
+  /** The Raft core of its group, where its step does not show that. */
+  readonly group?: string | undefined;
+  /** Whether a problem of shards lasts until the trace ends. */
+  readonly isOngoing?: boolean;
   /** What happened to whom and for how long. Default: `text`. */
   readonly summary?: string;
   /** The error code of a failure. */

@@ -22,7 +22,7 @@ export function incidentsOf(log: RunLog, evidence = new Evidence(log)): readonly
     ...shardIncidents(evidence),
     ...unfinishedRemovals(evidence),
     ...sessionMoves(evidence),
-    ...slowIncidents(evidence.slow),
+    ...slowIncidents(log, evidence.slow),
     ...linkIncidents(evidence.degraded),
     ...stallIncidents(evidence.stalls),
   ].toSorted((a, b) => listedMs(a) - listedMs(b) || a.index - b.index);

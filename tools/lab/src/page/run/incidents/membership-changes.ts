@@ -1,6 +1,6 @@
-/** The failures that accompany a successful change of the main group's members. They are no faults. */
+/** The failures that accompany a successful join, or change of the main group's members. They are no faults. */
 import { mainGroup } from '../groups.ts';
-import type { Rare } from './evidence.ts';
+import type { Evidence, Rare } from './evidence.ts';
 import type { Period } from './incident.ts';
 import { isRemovedAfter } from './removals.ts';
 
@@ -66,4 +66,20 @@ export function followsMembershipChange(all: readonly Rare[], first: Rare, perio
   if (what === 'removal attempt failed') return isRemovedAfter(all, subject ?? first.step.node, period.toMs);
   if (what === 'voter change failed') return isHarmlessVoterChange(all, first, period);
   return code === 'TRANSPORT_PEER_UNKNOWN' && subject !== undefined && wasRemoved(all, subject, period);
+}
+
+/** Nodes that are started together may be this far apart. */
+const startMs = 60_000;
+
+/** Whether nodes only dialled seeds that had not started yet, and soon met them. */
+export function precedesJoin(evidence: Evidence, episode: readonly Rare[]): boolean {
+  return episode.every(({ what, code = '', reason = '', subject, index, step, atMs }) => {
+    const isUnanswered =
+      (what === 'push/pull failed' || what === 'join failed') &&
+      /refused|unreachable|timeout|timed out|no answer/i.test(`${code} ${reason}`);
+    // The step of `manager.discovery` has no reason: that is in the steps of its attempts.
+    if (!isUnanswered && what !== 'seeds failed') return false;
+    const met = evidence.firstMet(step.node, subject) ?? -1;
+    return met > index && evidence.log.timeAt(met) - atMs <= startMs;
+  });
 }

@@ -1,86 +1,233 @@
-/** The periods in which nodes have reported a problem of placed shards, from their `SHARDS` steps. */
-import { brief } from '../brief.ts';
+/**
+ * Turns what nodes have reported about placed shards into incidents. A node that is cut off reports that no shard has a quorum, so each
+ * report is checked against the Raft views of all traces. What they do not confirm is attributed to the nodes that have reported it.
+ */
+import { mainGroup } from '../groups.ts';
 import { duration } from '../times.ts';
 import type { Evidence } from './evidence.ts';
-import { type Incident, listed, overlap, type Period, severities, shardKinds, spanOf } from './incident.ts';
+import {
+  type Cause,
+  type Incident,
+  listed,
+  overlap,
+  type Period,
+  type Severity,
+  severities,
+  type shardKinds,
+  subtract,
+} from './incident.ts';
+import { type Report, type ReportedProblem, reportedProblems, sampledEveryMs } from './shard-reports.ts';
 
-interface Report extends Period {
+/** A part of a reported problem, and what the traces show of it. */
+interface Claim extends Period {
   readonly kind: (typeof shardKinds)[number];
-  readonly index: number;
-  readonly node: string;
   readonly shards: readonly string[];
   readonly hosts: readonly string[];
-  readonly detail: string;
+  /** In order of time. */
+  readonly reports: readonly Report[];
+  /** Whether it holds for the cluster, and not only for the nodes that have reported it. */
+  readonly isConfirmed: boolean;
 }
 
-const namesIn = (value: unknown): readonly string[] =>
-  Array.isArray(value) ? value.map((name) => brief(name)) : [];
+/** A shorter part of a report is an election, or the time that a node takes to notice one. */
+const partMsMin = 3000;
+/** A sample may be late, and the traces of a cluster are collected one after another. */
+const slackMs = 1.5 * sampledEveryMs;
+/** The shards are founded, and get their replicas, within this time after the main group. */
+const foundingMs = 15_000;
 
-function describe(reports: readonly Report[], howLong: string): string {
-  const { detail, kind, node } = reports.at(-1) as Report;
-  const names = [...new Set(reports.flatMap(({ shards }) => shards))];
-  const shards = listed(names.map((name) => (name === 'main' ? 'the main group' : name)));
-  const hosts = [...new Set(reports.flatMap((one) => one.hosts))];
-  const without = hosts.length === 0 ? '' : ` without ${listed(hosts)}`;
+const coreOf = (shard: string): string => (shard === 'main' ? mainGroup : shard.replace(/^shard-/, 'raft:'));
+const distinct = (names: readonly string[]): readonly string[] =>
+  [...new Set(names)].toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+const reportersOf = ({ reports }: Pick<Claim, 'reports'>): readonly string[] =>
+  distinct(reports.map(({ node }) => node));
+
+function isMajority({ leaders }: Evidence, claim: Pick<Claim, 'reports' | 'toMs'>): boolean {
+  const voters = leaders.votersAt(mainGroup, claim.toMs);
+  return 2 * reportersOf(claim).filter((node) => voters.includes(node)).length > voters.length;
+}
+
+/** Whether a shard had never had a leader when a period began. */
+function isBeingFounded({ leaders }: Evidence, shard: string, { fromMs }: Period): boolean {
+  const [first, main] = [leaders.firstLeader(coreOf(shard)), leaders.firstLeader(mainGroup)];
+  if (first !== undefined) return first.isFounder && fromMs < first.atMs;
+  return main?.isFounder === true && fromMs < main.atMs + foundingMs;
+}
+
+/** The reports about a new shard lag behind its first election. */
+const followsFounding = (evidence: Evidence, shard: string, { fromMs, toMs }: Period): boolean =>
+  toMs - fromMs <= foundingMs && isBeingFounded(evidence, shard, { fromMs: fromMs - sampledEveryMs, toMs });
+
+function quorumClaims(evidence: Evidence, reported: ReportedProblem): readonly Claim[] {
+  const { leaders } = evidence;
+  const { subject: shard } = reported;
+  const core = coreOf(shard);
+  const claim = (kind: Claim['kind'], period: Period): readonly Claim[] => {
+    const reports = reported.reports.filter((one) => overlap(one, period, -1));
+    if (period.toMs - period.fromMs < partMsMin || reports.length === 0) return [];
+    // A report has the unavailable hosts of all its shards.
+    const voters = leaders.votersAt(core, period.fromMs);
+    const hosts = distinct(reports.flatMap((one) => one.hosts)).filter(
+      (host) => voters.length === 0 || voters.includes(host),
+    );
+    return [
+      { ...period, kind, shards: [shard], hosts, reports, isConfirmed: evidence.hadNoLeader(core, period) },
+    ];
+  };
+  const leaderless = leaders.leaderless(core, reported);
+  const lost = leaderless.flatMap((one) =>
+    claim(isBeingFounded(evidence, shard, one) ? 'founding' : 'noQuorum', one),
+  );
+  const led = subtract(reported, lost)
+    .filter((one) => !followsFounding(evidence, shard, one))
+    .flatMap((one) => claim('cutOff', one));
+  // Two nodes may be cut off one after the other.
+  const cutOff = reportersOf(reported).flatMap((node) =>
+    led.flatMap((whole) => {
+      const reports = whole.reports.filter((one) => one.node === node);
+      const [first, last] = [reports[0], reports.at(-1)];
+      if (first === undefined || last === undefined) return [];
+      const hosts = whole.hosts.filter(
+        (host) => host !== node && reports.some((one) => one.hosts.includes(host)),
+      );
+      const period = { fromMs: Math.max(whole.fromMs, first.fromMs), toMs: Math.min(whole.toMs, last.toMs) };
+      return period.toMs - period.fromMs < partMsMin ? [] : { ...whole, ...period, hosts, reports };
+    }),
+  );
+  return [...lost, ...cutOff];
+}
+
+function claimsOf(evidence: Evidence, reported: ReportedProblem): readonly Claim[] {
+  const { problem: kind, subject, reports, fromMs, toMs } = reported;
+  if (kind === 'noQuorum') return quorumClaims(evidence, reported);
+  const kindFor = (shards: readonly string[]): Claim['kind'] =>
+    kind !== 'hot' && shards.every((shard) => followsFounding(evidence, shard, reported)) ? 'founding' : kind;
+  if (kind !== 'missingReplica')
+    return [
+      { kind: kindFor([subject]), fromMs, toMs, shards: [subject], hosts: [], reports, isConfirmed: true },
+    ];
+  const all = distinct(reports.flatMap((one) => one.shards));
+  const hosted = all.filter((shard) => {
+    const voters = evidence.leaders.votersAt(coreOf(shard), fromMs);
+    return voters.length === 0 || voters.includes(subject);
+  });
+  const shards = hosted.length > 0 ? hosted : all;
+  const hosts = subject === '' ? [] : [subject];
+  const isConfirmed = isMajority(evidence, reported);
+  return [{ kind: kindFor(shards), fromMs, toMs, shards, hosts, reports, isConfirmed }];
+}
+
+/** Joins the claims that say the same about the same time. The result has only the time that they share. */
+function joined(claims: readonly Claim[]): readonly Claim[] {
+  const all: Claim[] = [];
+  for (const claim of claims) {
+    const at = all.findIndex(
+      (one) =>
+        one.kind === claim.kind &&
+        one.isConfirmed === claim.isConfirmed &&
+        overlap(one, claim, -partMsMin) &&
+        Math.abs(one.fromMs - claim.fromMs) <= slackMs &&
+        Math.abs(one.toMs - claim.toMs) <= slackMs &&
+        ((claim.isConfirmed && claim.kind !== 'cutOff') ||
+          reportersOf(one).join() === reportersOf(claim).join()),
+    );
+    const known = all[at];
+    if (known === undefined) all.push(claim);
+    else
+      all[at] = {
+        ...known,
+        fromMs: Math.max(known.fromMs, claim.fromMs),
+        toMs: Math.min(known.toMs, claim.toMs),
+        shards: distinct([...known.shards, ...claim.shards]),
+        hosts: distinct([...known.hosts, ...claim.hosts]),
+        reports: [
+          ...new Map([...known.reports, ...claim.reports].map((one) => [one.index, one])).values(),
+        ].toSorted((a, b) => a.index - b.index),
+      };
+  }
+  return all;
+}
+
+function describe(evidence: Evidence, claim: Claim, isOngoing: boolean): string {
+  const { kind, isConfirmed } = claim;
+  const { detail, node } = claim.reports.at(-1) as Report;
+  const howLong = `for at least ${duration(claim.toMs - claim.fromMs)}`;
+  const shards = listed(claim.shards.map((name) => (name === 'main' ? 'the main group' : name)));
+  const were = claim.shards.length === 1 ? 'was' : 'were';
+  const reporters = reportersOf(claim);
+  const hosts = listed(claim.hosts);
+  // Where nodes report each other, none of them is the one that is missing.
+  const missing = listed(claim.hosts.filter((host) => !reporters.includes(host)));
+  const without = missing === '' ? '' : ` without ${missing}`;
+  const seenFrom = isConfirmed ? '' : `, as seen from ${listed(reporters)}`;
   switch (kind) {
     case 'noQuorum':
-      return `${shards} had no quorum${without} for ${howLong}`;
+      return isConfirmed || isMajority(evidence, claim)
+        ? `${shards} had no quorum${without} ${howLong}${seenFrom}`
+        : `${listed(reporters)} saw no quorum in ${shards}${without} ${howLong}`;
+    case 'cutOff':
+      return `${node} was cut off from ${hosts || 'the hosts'} ${howLong} (${shards} kept a leader)`;
     case 'missingReplica':
-      return `${shards} lacked a replica${hosts.length === 0 ? '' : ` on ${listed(hosts)}`} for ${howLong}`;
+      return `${shards} lacked a replica${hosts === '' ? '' : ` on ${hosts}`} ${howLong}${seenFrom}`;
     case 'stuckMove':
-      return `${shards} could not move for ${howLong}: ${detail}`;
+      return `${shards} could not move ${howLong}: ${detail}`;
     case 'hot':
-      return `${shards} ${names.length === 1 ? 'was' : 'were'} hot for ${howLong}: ${detail} on ${node}`;
+      return `${shards} ${were} hot ${howLong}${isOngoing ? ', until the trace ends' : ''}: ${detail} on ${node}`;
+    case 'founding':
+      return `${shards} ${were} being founded ${howLong}`;
   }
 }
 
-/** One incident for the nodes that have reported the same problem at the same time. */
+function severityOf({ slow }: Evidence, claim: Claim, isOngoing: boolean): Severity {
+  if (claim.kind === 'founding')
+    return isOngoing && claim.toMs - claim.fromMs > foundingMs ? severities.warning : severities.minor;
+  const isHarmless = claim.kind === 'hot' && !isOngoing && !slow.some((one) => overlap(one, claim));
+  return isHarmless ? severities.warning : severities.serious;
+}
+
+function causeOf(evidence: Evidence, claim: Claim): Cause | undefined {
+  const { kind, hosts, reports } = claim;
+  const { index, node } = reports[0] as Report;
+  if (kind === 'founding') return undefined;
+  if (kind === 'noQuorum' && hosts.length === 0)
+    return { kind: 'recorded', index, text: `${node} reached no host with a replica` };
+  const cause = evidence.explainUnavailable(node, hosts, claim);
+  return cause?.kind === 'unknown' && kind === 'missingReplica' ? undefined : cause;
+}
+
 export function shardIncidents(evidence: Evidence): readonly Incident[] {
   const { log } = evidence;
-  const groups: [Report, ...Report[]][] = [];
-  for (const index of log.happenings) {
-    const { node = '', input } = log.steps[index] ?? {};
-    const { type, problem, ...fields } = input as Readonly<Record<string, unknown>>;
-    const kind = shardKinds.find((one) => one === problem);
-    if (type !== 'SHARDS' || kind === undefined) continue;
-    const toMs = log.timeAt(index);
-    const report = {
-      kind,
-      index,
-      node,
-      fromMs: Math.max(0, toMs - (Number(fields['durationMs']) || 0)),
-      toMs,
-      shards: namesIn(fields['shards']),
-      hosts: namesIn(fields['hosts']),
-      detail: brief(fields['detail'], 300),
-    };
-    const group = groups.findLast((all) => all[0].kind === kind && overlap(all.at(-1) as Report, report));
-    if (group === undefined) groups.push([report]);
-    else group.push(report);
-  }
-  return groups.map((group) => {
-    const [{ hosts, index, kind, node }] = group;
-    const span = spanOf(group);
+  const claims = joined(reportedProblems(log).flatMap((reported) => claimsOf(evidence, reported)));
+  return claims.map((claim) => {
+    const { kind, fromMs, toMs, hosts, reports, shards } = claim;
+    const { index } = reports.at(kind === 'hot' ? -1 : 0) as Report;
+    const isOngoing = toMs + slackMs >= log.endMs;
+    const text = describe(evidence, claim, isOngoing);
+    const cause = causeOf(evidence, claim);
     // A missing replica outranks the move that would replace it, which alone knows the obstacle.
-    const stuck =
-      kind === 'missingReplica'
-        ? groups.findLast((all) => all[0].kind === 'stuckMove' && overlap(spanOf(all), span))
-        : undefined;
-    const obstacle = stuck === undefined ? '' : `, and could not move: ${stuck.at(-1)?.detail}`;
-    const causes = hosts.map((host) =>
-      evidence.explain({ node: host, observer: node, core: 'transport', index }),
+    const stuck = claims.findLast(
+      (one) =>
+        kind === 'missingReplica' &&
+        one.kind === 'stuckMove' &&
+        overlap(one, claim) &&
+        one.shards.some((shard) => shards.includes(shard)),
     );
+    const obstacle = stuck?.reports.at(-1)?.detail;
+    // An obstacle that begins with the missing host only repeats the cause.
+    const isTold =
+      obstacle === undefined ||
+      (cause !== undefined && hosts.some((host) => obstacle.startsWith(`${host} `)));
     return {
-      ...span,
       kind,
-      nodes: hosts.length > 0 ? hosts : [node],
+      fromMs,
+      toMs,
+      isOngoing,
       index,
-      text: describe(group, `at least ${duration(span.toMs - span.fromMs)}`) + obstacle,
-      severity:
-        kind === 'hot' && !evidence.slow.some((slow) => overlap(slow, span))
-          ? severities.warning
-          : severities.serious,
-      cause: stuck !== undefined ? undefined : causes.find((cause) => cause.kind !== 'unknown'),
+      nodes: kind === 'cutOff' || hosts.length === 0 ? reportersOf(claim) : hosts,
+      group: coreOf(shards[0] ?? 'main'),
+      text: obstacle === undefined ? text : `${text}, and could not move: ${obstacle}`,
+      ...(isTold && { summary: text, cause }),
+      severity: severityOf(evidence, claim, isOngoing),
     };
   });
 }

@@ -105,7 +105,7 @@ export function slowCause(periods: readonly SlowPeriod[]): Cause | undefined {
 }
 
 /** One incident for the nodes at which the same resource was slow at the same time. */
-export function slowIncidents(periods: readonly SlowPeriod[]): readonly Incident[] {
+export function slowIncidents(log: RunLog, periods: readonly SlowPeriod[]): readonly Incident[] {
   const groups: [SlowPeriod, ...SlowPeriod[]][] = [];
   for (const period of periods) {
     const group = groups.findLast(
@@ -122,6 +122,7 @@ export function slowIncidents(periods: readonly SlowPeriod[]): readonly Incident
       kind: group[0].resource,
       nodes: [...new Set(group.map(({ node }) => node))],
       index: group[0].index,
+      group: log.groups.named(group[0].database),
       text: describe(group, ` for ${atLeast}${duration(span.toMs - span.fromMs)}`),
       severity: severities.serious,
     };
