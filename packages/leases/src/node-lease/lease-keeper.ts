@@ -84,6 +84,7 @@ export class LeaseKeeper implements NodeLease {
   #takeTimer: TimerHandle | null = null;
   #heartbeatTimer: TimerHandle | null = null;
   #expiryTimer: TimerHandle | null = null;
+  #declareTimer: TimerHandle | null = null;
   #controller: string | null = null;
   #nextLeaseFromMs = -Infinity;
   #lossReason: string | null | undefined;
@@ -220,6 +221,7 @@ export class LeaseKeeper implements NodeLease {
     this.#takeTimer?.cancel();
     this.#heartbeatTimer?.cancel();
     this.#expiryTimer?.cancel();
+    this.#declareTimer?.cancel();
     this.#record?.stop();
     this.#heldUntilMs = -Infinity;
   }
@@ -361,13 +363,13 @@ export class LeaseKeeper implements NodeLease {
     if (JSON.stringify({ sessions, participants }) === JSON.stringify(declared)) return;
     const rewrite = (value: string): string =>
       JSON.stringify({ ...(JSON.parse(value) as object), ...this.#declaredNeeds() });
-    const declareAgain = (): void => {
-      if (!this.#stopped) this.#declareNeeds();
-    };
     this.commit(
       { if: [], put: [], remove: [] },
       (outcome) => {
-        if (!outcome.ok) this.#options.clock.setTimer(this.#options.timings.heartbeatMs, declareAgain);
+        if (outcome.ok || this.#stopped) return;
+        const { clock, timings } = this.#options;
+        this.#declareTimer?.cancel();
+        this.#declareTimer = clock.setTimer(timings.heartbeatMs, () => this.#declareNeeds());
       },
       { rewrite },
     );

@@ -11,6 +11,7 @@ import {
   type Tracer,
   type WallClock,
 } from '@cluster/core';
+import { CancellableClock } from '@cluster/core/support';
 import {
   type Cancellable,
   type ControlStore,
@@ -101,6 +102,8 @@ export class NodeTransactions {
   readonly #participations: ParticipationEngine;
   readonly #remote: TransportParticipants;
   readonly #shards = new Map<string, ShardParticipant>();
+  /** Times the calls of the replicated databases, which close with the node. A call of the application's participant keeps its timeout. */
+  readonly #shardClock: CancellableClock;
   #need: Cancellable | null = null;
   #declared: { readonly names: string; readonly need: Cancellable | null } = { names: '', need: null };
   /** When another node was last connected, in ms. */
@@ -128,13 +131,15 @@ export class NodeTransactions {
       const format = coordination.records.get(formatRecord);
       return format === undefined ? null : recordsNameOf(format.value);
     };
+    this.#shardClock = new CancellableClock(clock);
     const check = (
       name: string,
       participant: Participant,
+      callClock: Clock,
       onAbandoned?: (id: string) => void,
     ): readonly [string, Participant] => [
       name,
-      new CheckedParticipant({ name, participant, clock, callTimeoutMs: timeoutMs, onAbandoned }),
+      new CheckedParticipant({ name, participant, clock: callClock, callTimeoutMs: timeoutMs, onAbandoned }),
     ];
     const timeouts = { callTimeoutMs: Math.min(timeoutMs, shardCallMs), decisionTimeoutMs };
     for (const shard of shards) {
@@ -159,9 +164,9 @@ export class NodeTransactions {
       records,
       participants: new Map([
         ...Object.entries(options.participants).map(([name, participant]) =>
-          check(name, participant, (id) => this.#participations.rollBack({ id, participant: name })),
+          check(name, participant, clock, (id) => this.#participations.rollBack({ id, participant: name })),
         ),
-        ...Array.from(this.#shards, ([name, participant]) => check(name, participant)),
+        ...Array.from(this.#shards, ([name, participant]) => check(name, participant, this.#shardClock)),
       ]),
       // Replicated databases are not asked, because `HolderSettling` watches them.
       lookFor: Object.keys(options.participants),
@@ -258,6 +263,7 @@ export class NodeTransactions {
   stop(): void {
     this.#engine.stop();
     this.#participations.stop();
+    this.#shardClock.stop();
   }
 
   /** To be called when the log of one of this node's databases has changed. */
