@@ -61,8 +61,13 @@ function locate(name: string, files: readonly SourceFile[]): SourceRange | undef
     ...machine,
     text: machine.text.replace(/^[^]*?\bsetup\(/, (head) => head.replaceAll(/.+/g, '')),
   };
+  // An earlier guard may destructure a field of the same name, so the entry of `guards` or `actions` takes precedence.
+  const entries = { ...machine, text: inSetup.text.replace(/\.createMachine\([^]*/, '') };
   const declared =
-    find([inSetup], property) ?? find(files, property) ?? find(files, new RegExp(`\\b${name}\\b`));
+    find([entries], new RegExp(`^ {4}${name}[:(,]`)) ??
+    find([inSetup], property) ??
+    find(files, property) ??
+    find(files, new RegExp(`\\b${name}\\b`));
   if (declared === undefined || !declared.line.includes(`${name}: effect`)) return declared?.range;
   const implemented = find(files.slice(1), new RegExp(`(case|===) '${name}'`));
   return (implemented ?? declared).range;

@@ -29,3 +29,7 @@ test('a guard links to its definition, and an effect to the core that performs i
   expect(codeOf('swim.member', 'claimIsNewer')).toMatch(/^ +claimIsNewer: \(\{ event \}\) =>/);
   expect(codeOf('manager.participation', 'resolveOutcome')).toMatch(/^ +case 'settle':\n.*out\.emit/);
 });
+
+test('a guard links to its own definition, although an earlier guard reads a field of the same name', () => {
+  expect(codeOf('manager.removal', 'revokes')).toMatch(/^ +revokes: \(\{ context \}\) =>/);
+});
