@@ -112,8 +112,8 @@ describe('the installed code', () => {
   });
 
   it('is in files without a hash in their name, and without what would waste heap', () => {
-    const files = readdirSync(installed('.'), { recursive: true, encoding: 'utf8' }).filter(
-      (path) => path.endsWith('.js') && !path.startsWith('sql/'),
+    const files = readdirSync(installed('.'), { recursive: true, encoding: 'utf8' }).filter((path) =>
+      path.endsWith('.js'),
     );
     // A trailing digit would mean that two chunks have one name, and that the bundler has numbered them.
     expect(files.filter((path) => !/^[a-z/.-]+\.js$/.test(path))).toEqual([]);

@@ -21,8 +21,10 @@ import { build, type Plugin } from 'rolldown';
 import { chunkName } from './chunk-names.ts';
 import { type Manifest, sharedZod } from './manifest.ts';
 
-/** The database finds the program of its threads beside itself, so it keeps a file for each module. */
-export const unbundled = 'sql';
+/** These modules find the worker script and the SQLite addon relative to `import.meta.url`. As entries, they keep their paths. */
+const modulesInPlace: Readonly<Record<string, readonly string[]>> = {
+  '@cluster/sql': ['./dist/node/default-program.js', './dist/node/sqlite/binding.js'],
+};
 
 /** The compiled files of a folder, with their types. */
 export const compiledFiles = (folder: string): string[] =>
@@ -88,7 +90,7 @@ async function replaceModules(folder: string, { name, bin = {}, exports }: Manif
   const nameOf = (path: string): string => relative(dist, path).replaceAll(sep, '/').replace(/\.js$/, '');
   const entries = Object.values(exports)
     .flatMap((entry) => (typeof entry === 'string' ? [] : [entry['default'] as string]))
-    .concat(Object.values(bin))
+    .concat(Object.values(bin), modulesInPlace[name] ?? [])
     .map((path) => join(folder, path));
   const modules = compiledFiles(folder)
     .filter(isOurs)

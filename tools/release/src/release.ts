@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { basename, join, relative } from 'node:path';
-import { bundle, unbundled, zodNamesIn } from './bundle.ts';
+import { bundle, zodNamesIn } from './bundle.ts';
 import { type Manifest, withPeers } from './manifest.ts';
 import { unpackedFolder, writeEntryFiles } from './repository-manifest.ts';
 import { readManifest, writeWholePackage } from './whole-package.ts';
@@ -149,8 +149,8 @@ async function stagePackages(root: string, work: string): Promise<Map<string, st
     staged.set(manifest.name.replace(/^@[^/]+\//, ''), folder);
   }
   const zodNames = await zodNamesIn([...staged.values()]);
-  for (const [name, folder] of staged)
-    if (name !== unbundled) writeManifest(folder, await bundle(folder, readManifest(folder), zodNames));
+  for (const folder of staged.values())
+    writeManifest(folder, await bundle(folder, readManifest(folder), zodNames));
   return staged;
 }
 

@@ -1,5 +1,4 @@
 /** The ports of a database on Node. */
-import { existsSync } from 'node:fs';
 import { open, rm, writeFile } from 'node:fs/promises';
 import {
   keepOpenFilesLimitReadable,
@@ -9,18 +8,10 @@ import {
   systemClock,
   systemRandom,
 } from '@cluster/core/node';
+import { defaultProgram } from './default-program.ts';
 import type { Files, SqlPorts } from './ports.ts';
 import { sharedWriters, startProcess, startThread } from './threads/system-threads.ts';
 import { systemWorkerPorts } from './threads/worker/system-worker-ports.ts';
-
-/** The worker script; null if it is not beside this module, i.e. in a bundle and in sources. */
-function defaultProgram(): URL | null {
-  // A bundler that writes CommonJS may leave it out.
-  const here = import.meta.url as string | undefined;
-  if (here === undefined) return null;
-  const program = new URL('./worker.js', here);
-  return existsSync(program) ? program : null;
-}
 
 /** While a database has its directory, its errors can name the limit of open files. */
 const lockAndWatchLimit: Files['lockFolder'] = async (path, options) => {
