@@ -312,23 +312,28 @@ export class PortableManager implements AsyncDisposable {
   // oxlint-disable-next-line no-unused-vars -- only with equal type parameters can a wrapper of the overloads infer its own parameters
   query<_Row = unknown>(sql: string, options?: QueryOptions): Promise<QueryResult>;
   async query(sql: string, options: QueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
+    let isPlain = false;
     try {
       calls.check('query', { sql }, options);
       this.#siblingOptions.check('query', options);
       const { queries } = this.#runtime.running('query');
+      isPlain = this.#isPlain(options);
       const result = await this.#traced(
         ({ queryText }) => statementSpan(sql, queryText),
         (span) => {
           const call = this.#runtime.inFlight.during(() =>
-            this.#shards.inGroup('query', options, (resolved) => queries.query(sql, resolved)),
+            isPlain
+              ? queries.query(sql, options)
+              : this.#shards.inGroup('query', options, (resolved) => queries.query(sql, resolved)),
           );
           return span === undefined ? call : withNodeId(span, call);
         },
       );
       return withRowsAs(options, result);
     } catch (error) {
-      this.#rejected?.record('query', error);
-      throw error;
+      const explained = isPlain ? this.#shards.explain(error, [mainGroup]) : error;
+      this.#rejected?.record('query', explained);
+      throw explained;
     }
   }
 
@@ -523,8 +528,7 @@ export class PortableManager implements AsyncDisposable {
       const { groupHealth, queries } = this.#runtime.running('propose');
       const { writes } = queries;
       // The fast path adds no promise, so it cannot explain an error.
-      const isPlain = this.#environment.tracing === undefined && !groupHealth.wasMainLost;
-      if (isPlain && shardOptionIn(options) === null && !options.group)
+      if (this.#isPlain(options) && !groupHealth.wasMainLost)
         return writes.propose(command, options, this.#proposeRejected);
       return this.#traced(
         () => callSpan('propose'),
@@ -589,21 +593,26 @@ export class PortableManager implements AsyncDisposable {
    * `MANAGER_REPLICA_BEHIND`, `MANAGER_QUERY_TIMEOUT`, or the database's own.
    */
   async read(text: string, options: ReadOptions = {}): Promise<QueryRows> {
+    let isPlain = false;
     try {
       calls.check('read', { sql: text }, options);
       this.#siblingOptions.check('read', options);
       const { sql, params } = withNumbers(text, options.params, 'read(options.params)');
       const { reads } = this.#runtime.running('read').queries;
+      isPlain = this.#isPlain(options);
       return await this.#traced(
         ({ queryText }) => statementSpan(text, queryText),
         () =>
           this.#runtime.inFlight.during(() =>
-            this.#shards.inGroup('read', options, (call) => reads.read(sql, params, call)),
+            isPlain
+              ? reads.read(sql, params, options)
+              : this.#shards.inGroup('read', options, (call) => reads.read(sql, params, call)),
           ),
       );
     } catch (error) {
-      this.#rejected?.record('read', error);
-      throw error;
+      const explained = isPlain ? this.#shards.explain(error, [mainGroup]) : error;
+      this.#rejected?.record('read', explained);
+      throw explained;
     }
   }
 
@@ -932,6 +941,11 @@ export class PortableManager implements AsyncDisposable {
     work: (span?: Span) => Promise<T>,
   ): Promise<T> {
     return this.#spans === undefined ? work() : this.#spans.call(describe, work);
+  }
+
+  /** Whether a call is untraced and for the main database. It then skips `inGroup`, which adds a promise to explain an error. */
+  #isPlain(options: { readonly group?: number | undefined }): boolean {
+    return this.#environment.tracing === undefined && shardOptionIn(options) === null && !options.group;
   }
 
   /** For calls that need only local state. Unlike the others, they work until `leave()` has finished. */

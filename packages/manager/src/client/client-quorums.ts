@@ -16,10 +16,11 @@ export interface ClientQuorumsOptions {
 }
 
 interface Calls {
+  readonly group: number | undefined;
   inFlight: number;
   /** When a call last succeeded, or began while there was no other. */
   progressMs: number;
-  request: Promise<unknown> | null;
+  isAsking: boolean;
   askedMs: number;
   loss: QuorumLoss | null;
 }
@@ -42,23 +43,22 @@ export class ClientQuorums {
 
   /** The result of a call that has just started, or its explained error. */
   async during<T>(group: number | undefined, call: Promise<T>): Promise<T> {
-    const calls = this.#began(group);
+    const calls = this.began(group);
     try {
       const result = await call;
-      calls.progressMs = this.#options.clock.nowMs();
+      this.succeeded(calls);
       return result;
     } catch (error) {
-      throw await this.#explain(error, group, calls);
-    } finally {
-      calls.inFlight--;
+      throw this.failed(calls, error);
     }
   }
 
-  #began(group: number | undefined): Calls {
+  /** Like `during`, without its promise. Follow it with either `succeeded` or `failed`. */
+  began(group: number | undefined): Calls {
     const { clock } = this.#options;
     let calls = this.#calls.get(group);
     if (calls === undefined) {
-      calls = { inFlight: 0, progressMs: 0, request: null, askedMs: -Infinity, loss: null };
+      calls = { group, inFlight: 0, progressMs: 0, isAsking: false, askedMs: -Infinity, loss: null };
       this.#calls.set(group, calls);
     }
     if (calls.inFlight++ === 0) calls.progressMs = clock.nowMs();
@@ -66,14 +66,17 @@ export class ClientQuorums {
     return calls;
   }
 
-  /** The error, with the missing nodes if the database has no quorum. */
-  async #explain(error: unknown, group: number | undefined, calls: Calls): Promise<unknown> {
+  succeeded(calls: Calls): void {
+    calls.inFlight--;
+    calls.progressMs = this.#options.clock.nowMs();
+  }
+
+  /** @returns the error, with the missing nodes if the database has no quorum. The request that it starts serves later calls. */
+  failed(calls: Calls, error: unknown): unknown {
+    calls.inFlight--;
     if (!mayBeQuorumLoss(error)) return error;
-    const isFresh = this.#options.clock.nowMs() - calls.askedMs < freshMs;
-    if (!isFresh) calls.loss = null;
-    const request = this.#ask(group, calls);
-    // A call that has found no connection fails before its timeout.
-    if (!isFresh && /^TRANSPORT_(?!TIMEOUT)/.test(error.code)) await request;
+    if (this.#options.clock.nowMs() - calls.askedMs >= freshMs) calls.loss = null;
+    this.#ask(calls);
     return calls.loss === null ? error : withQuorumLoss(error, calls.loss);
   }
 
@@ -84,16 +87,14 @@ export class ClientQuorums {
 
   #poll(): void {
     const { clock } = this.#options;
-    const busy = [...this.#calls].filter(([, { inFlight }]) => inFlight > 0);
+    const busy = [...this.#calls.values()].filter(({ inFlight }) => inFlight > 0);
     this.#timer = busy.length === 0 ? null : clock.setTimer(stallMs, () => this.#poll());
-    for (const [group, calls] of busy)
-      if (clock.nowMs() - calls.progressMs >= stallMs) void this.#ask(group, calls);
+    for (const calls of busy) if (clock.nowMs() - calls.progressMs >= stallMs) this.#ask(calls);
   }
 
-  #ask(group: number | undefined, calls: Calls): Promise<unknown> | null {
+  #ask(calls: Calls): void {
     const { clock, messenger, nodes } = this.#options;
-    if (this.#isStopped || calls.request !== null || clock.nowMs() - calls.askedMs < stallMs)
-      return calls.request;
+    if (this.#isStopped || calls.isAsking || clock.nowMs() - calls.askedMs < stallMs) return;
     const views: (QuorumLoss | null)[] = [];
     const ask = async (to: string): Promise<void> => {
       const call = { timeoutMs: stallMs, failFast: true };
@@ -101,7 +102,7 @@ export class ClientQuorums {
         messenger,
         to,
         controlMessages.quorumLoss,
-        { group: group ?? null },
+        { group: calls.group ?? null },
         call,
       );
       // A node before 0.10 cannot tell.
@@ -111,10 +112,11 @@ export class ClientQuorums {
       calls.loss = views.includes(null) ? null : (views.find((one) => one?.isConfirmed) ?? reply.value);
       calls.askedMs = clock.nowMs();
     };
-    return (calls.request = Promise.all(nodes().slice(0, askedMax).map(ask)).finally(() => {
+    calls.isAsking = true;
+    void Promise.all(nodes().slice(0, askedMax).map(ask)).finally(() => {
       if (views.length === 0) calls.loss = null;
       calls.askedMs = clock.nowMs();
-      calls.request = null;
-    }));
+      calls.isAsking = false;
+    });
   }
 }

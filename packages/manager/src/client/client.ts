@@ -183,8 +183,13 @@ export class PortableClient implements AsyncDisposable {
 
   async #query(text: string, options: ClientQueryOptions & Partial<AsObjects>): Promise<unknown> {
     const ticket = new Ticket(this.#parts.clock, options.priority, options.signal);
+    const inFlight = this.#quorums.began(options.group);
     try {
-      return await this.#quorums.during(options.group, this.#execute(text, options, ticket));
+      const result = await this.#execute(text, options, ticket);
+      this.#quorums.succeeded(inFlight);
+      return result;
+    } catch (error) {
+      throw this.#quorums.failed(inFlight, error);
     } finally {
       this.#reads.counters.queryEnded(ticket);
     }

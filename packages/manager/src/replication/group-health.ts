@@ -1,7 +1,8 @@
 /**
  * Which databases have no quorum or lack a replica, and why, according to the voter reports. The log output and the errors of calls both
  * use this verdict, so it claims less than `failureMargin` counts: a voter is missing only if no reachable node is connected to it, or it
- * reports that it has no usable replica. One that is catching up can vote. A node on the minority side says that the view is its own.
+ * reports that it has no usable replica. One that is catching up can vote. A node says that the view is its own if it is on
+ * the minority side, or if the group may be serving beyond a network partition.
  */
 import {
   hasData,
@@ -24,6 +25,8 @@ export interface GroupHealth {
   readonly missing: readonly MissingVoter[];
   /** The cause if no voter is missing. */
   readonly detail?: string;
+  /** This node, if the voters that it cannot reach may have a quorum among themselves. */
+  readonly viewOf?: string;
 }
 
 export interface ClusterHealth {
@@ -84,6 +87,8 @@ export function clusterHealthOf(input: GroupHealthInput): ClusterHealth {
     const able = voters.filter((voter) => !missing.some(({ id }) => id === voter));
     const reachesMajority = (id: string): boolean =>
       able.filter((other) => !misses(id, other) && !misses(other, id)).length >= majorityOf({ voters });
+    if (missing.filter(({ reason }) => reason === 'unreachable').length >= majorityOf({ voters }))
+      return { state: 'noQuorum', missing, viewOf: nodeId };
     if (!able.some(reachesMajority))
       return { state: 'noQuorum', missing, detail: 'the voters are not connected to each other' };
     const isShort = placement !== null && placed !== undefined && voters.length < placement.replicas;
@@ -101,7 +106,9 @@ export function clusterHealthOf(input: GroupHealthInput): ClusterHealth {
         .filter(({ state }) => state === 'failed')
         .map(({ nodeId: id }) => ({ id, reason: 'failed' as const })),
     ];
-    return missing.length === 0 ? null : { state: 'noQuorum', missing };
+    if (missing.length === 0) return null;
+    const mayServe = missing.some(({ reason }) => reason === 'unreachable');
+    return { state: 'noQuorum', missing, ...(mayServe && { viewOf: nodeId }) };
   };
 
   const groups = new Map<string, GroupHealth>();
@@ -145,5 +152,7 @@ export function causeText(problems: readonly GroupHealth[], viewOf: string | nul
   });
   const details = problems.flatMap((one) => (one.missing.length === 0 ? (one.detail ?? []) : []));
   const cause = [...causes, ...new Set(details)].join(', and ');
-  return viewOf === null ? cause : `${cause} (the view of ${viewOf}, which may itself be cut off)`;
+  if (viewOf !== null) return `${cause} (the view of ${viewOf}, which may itself be cut off)`;
+  const observer = problems.find((one) => one.viewOf !== undefined)?.viewOf;
+  return observer === undefined ? cause : `${cause} (the view of ${observer}: they may be down or cut off)`;
 }

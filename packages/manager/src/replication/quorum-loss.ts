@@ -20,12 +20,14 @@ export const mayBeQuorumLoss = (error: unknown): error is ClusterError =>
   ClusterError.is(error) && consequences.test(String(codeOf(error))) && !explained.has(error);
 
 function outcomeOf({ code, message }: ClusterError): string {
-  if (code === 'MANAGER_TRANSACTION_UNKNOWN') return message;
+  // An error of the transport names its peer, which may be down for another reason.
+  if (code === 'MANAGER_TRANSACTION_UNKNOWN' || /^TRANSPORT_(?!TIMEOUT|REMOTE_ERROR)/.test(code))
+    return message;
   if (code === 'MANAGER_TRANSACTION_REFUSED') return 'The transaction was aborted.';
   return code.endsWith('_TIMEOUT') ? 'The call timed out.' : 'The call failed.';
 }
 
-/** The original error becomes the cause. */
+/** Programs read `cause` too, so the original error becomes the cause only if it has none. */
 export function withQuorumLoss(error: ClusterError, { cause, name }: QuorumLoss): ClusterError {
   const { code, fault, retry, stateChanged } = error;
   const inDoubt = retry === 'unsafe' || stateChanged;
@@ -34,7 +36,7 @@ export function withQuorumLoss(error: ClusterError, { cause, name }: QuorumLoss)
     fault,
     retry,
     stateChanged,
-    cause: error,
+    cause: error.cause ?? error,
     message: `${outcomeOf(error)} ${name.replace(/^the /, 'The ')} has no quorum: ${cause}.`,
     advice: `${inDoubt ? error.advice : 'The call changed nothing.'} Restart or reconnect the missing nodes: \`cluster status\` shows how to recover if they are lost.`,
   });

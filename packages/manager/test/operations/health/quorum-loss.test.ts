@@ -18,6 +18,7 @@ const clientCalls = (caller: Manager | PortableClient, group: number): Calls => 
 
 const nodeCalls = (node: Manager, group: number, participant: string): Calls => ({
   ...clientCalls(node, group),
+  'read()': () => node.read('COUNT', { group, timeoutMs }),
   barrier: () => node.barrier({ group, timeoutMs }),
   transaction: () => node.transactions.run((tx) => tx.query('SET a 1', { participant }), { timeoutMs }),
 });
@@ -28,8 +29,6 @@ async function expectCause({ world }: SimulatedCluster, calls: Calls, text: stri
     const error = (await world.settle(call().catch((thrown: unknown) => thrown))) as ClusterError;
     expect(`${name}: ${error.message}`).toContain(text);
     expect(`${name}: ${error.line}`).not.toMatch(/maxStalenessMs|longer timeout/);
-    const { code, fault, retry, stateChanged } = error.cause as ClusterError;
-    expect(error).toMatchObject({ code, fault, retry, stateChanged });
     // The explanation does not delay the error of a query.
     const limitMs = name === 'read' || name === 'write' ? timeoutMs + 50 : Infinity;
     expect(world.nowMs - beganMs).toBeLessThan(limitMs);
@@ -68,15 +67,17 @@ describe('a placed shard that loses two hosts', () => {
     const text = `${name} has no quorum: ${dead.join(', ')} are unreachable`;
     for (const id of dead) world.crash(id);
     await world.pass(12_000);
-    await expectCause(cluster, nodeCalls(cluster.at(host), group, name), `${text}.`);
-    await expectCause(cluster, nodeCalls(cluster.at(other), group, name), `${text}.`);
-    await expectCause(cluster, clientCalls(client, group), `${text}.`);
+    // No node can tell this from a partition, beyond which the two hosts would take writes.
+    const seenBy = (id: string): string => `${text} (the view of ${id}: they may be down or cut off)`;
+    for (const id of [host, other])
+      await expectCause(cluster, nodeCalls(cluster.at(id), group, name), `${seenBy(id)}.`);
+    await expectCause(cluster, clientCalls(client, group), `${text} (the view of `);
 
     for (const id of dead) await cluster.start(id);
     await world.pass(20_000);
     for (const id of [host, other])
       expect(linesOf(cluster, id).filter((line) => line.includes(name))).toEqual([
-        `${id}: ${text}`,
+        `${id}: ${seenBy(id)}`,
         expect.stringMatching(`^${id}: ${name} has a quorum again, after about \\d+ s$`),
       ]);
     for (const id of dead) expect(linesOf(cluster, id)).toEqual([]);
