@@ -31,6 +31,8 @@ export interface FailoverOptions {
   readonly targets: Targets;
   /** How long one node may take to respond before the next one is tried too. */
   readonly attemptTimeoutMs: number;
+  /** Whether this process is closing. A call that knows no node makes no attempt, so no closed connection ends it. */
+  readonly isStopped?: () => boolean;
 }
 
 export interface FailoverCall {
@@ -123,8 +125,11 @@ class RunningCall<T> {
     const leader = this.#call.seeksLeader && turn === 1 ? targets.first(all, next) : null;
     const to = this.#waitingAt ?? leader ?? this.#available(all, at);
     if (to === undefined) {
-      if (all.length === 0)
+      if (all.length === 0) {
         this.#last = managerError('MANAGER_NO_ENDPOINT', 'No node is known to send the query to.');
+        if (this.#options.isStopped?.() === true)
+          throw stoppedMeanwhile(this.#last, this.#attempts.count > 0);
+      }
       return this.#pause();
     }
     const { leftMs } = this.#deadline;

@@ -440,6 +440,7 @@ export class Replicas {
       uniqueId: context.uniqueId,
       clock: context.clock,
       attemptTimeoutMs: context.config.attemptTimeoutMs,
+      isStopped: () => this.#isStopped,
       targets: {
         all: () => {
           const peers = locator.peers();

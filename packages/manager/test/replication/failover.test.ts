@@ -44,6 +44,32 @@ it('backs off during a long outage', async () => {
   expect(lateMs).toBeLessThanOrEqual(250);
 });
 
+it.each([
+  { hadAttempt: false, retry: 'safe' },
+  { hadAttempt: true, retry: 'unsafe' },
+])('ends a call that knows no node when its node stops: %o', async ({ hadAttempt, retry }) => {
+  const world = new World({ seed: 1 });
+  const clock = {
+    nowMs: () => world.nowMs,
+    setTimer: (ms: number, fire: () => void) => world.after(ms, fire),
+  };
+  const all = (): string[] => (hadAttempt && world.nowMs === 0 ? ['a'] : []);
+  const targets = { all, first: () => null, failed: () => undefined };
+  const failover = new Failover({
+    clock,
+    targets,
+    attemptTimeoutMs: 2000,
+    isStopped: () => world.nowMs > 500,
+  });
+  const call = failover.call(
+    new Deadline(clock, 10_000, undefined),
+    { seeksLeader: true, isWrite: true },
+    () => Promise.reject(managerError('MANAGER_PEER_LOST', 'The connection was lost.')),
+  );
+  await expect(world.settle(call)).rejects.toMatchObject({ code: 'MANAGER_STOPPED', retry });
+  expect(world.nowMs).toBeLessThan(1000);
+});
+
 const unknownType = new RemoteHandlerError('a', 'TRANSPORT_UNKNOWN_TYPE', 'no handler');
 
 it('fails if no node knows the request', async () => {
