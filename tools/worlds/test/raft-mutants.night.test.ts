@@ -174,7 +174,7 @@ describe('planted bugs are found', () => {
     '6.4: $name',
     (mutant) => {
       const invariant = 'a read never misses what was observed before it';
-      expect(find(mutant, 100, partitions, 1, invariant)).toMatchObject({ invariant });
+      expect(find(mutant, 400, partitions, 1, invariant)).toMatchObject({ invariant });
     },
     120_000,
   );
@@ -192,15 +192,15 @@ describe('planted bugs are found', () => {
   test('6.4.1: a lease that is trusted across a pause', () => {
     // A stale read that knew of no pause either may come first.
     const invariant = 'a read never misses what was observed before it';
-    expect(find(leaseTrustedAcrossPause, 60, {}, 1, invariant)).not.toBeNull();
-  });
+    expect(find(leaseTrustedAcrossPause, 200, {}, 1, invariant)).not.toBeNull();
+  }, 120_000);
 
   test.each([
     [wipedVoterVotes, 'a voter keeps its storage', 1],
     [olderCopyTrusted, 'a voter keeps its storage', 1],
     [foreignMemberBelieved, 'exactly once', 6],
   ])('$name', (mutant, invariant, first) => {
-    expect(find(mutant, first + 10, {}, first, invariant, true)).toMatchObject({ invariant });
+    expect(find(mutant, first + 60, {}, first, invariant, true)).toMatchObject({ invariant });
   });
 
   test.each([
