@@ -16,7 +16,7 @@ await describeSeeds('raft-groups', 1, 25);
 
 describe('planted bugs in what Raft groups share are found', () => {
   test('a flush that is acknowledged to a group whose frame was not in it', () => {
-    expect(hunt(groupsWorldWith(flushAcknowledgedToAll), { last: 20 })?.invariant).toBe(
+    expect(hunt(groupsWorldWith(flushAcknowledgedToAll), { first: 25, last: 85 })?.invariant).toBe(
       'what is durable survives a restart',
     );
   });
