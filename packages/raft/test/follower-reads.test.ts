@@ -255,6 +255,12 @@ describe('a round is still needed', () => {
       const { node, label } = registered();
       expect(ask(node, 'c', changed(label))).toEqual(['confirm']);
     });
+
+    it('records a start ID that the leader has lost, so the leader steps down without a response', () => {
+      const { node, label } = registered();
+      const knownAs = (node.core.knownStart('a') ?? 0) + start;
+      expect([ask(node, 'c', { ...label, knownAs }), node.core.role]).toEqual([[], 'learner']);
+    });
   });
 });
 

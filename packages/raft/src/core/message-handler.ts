@@ -259,7 +259,7 @@ export class MessageHandler {
       case 'readRequest':
         // If this node is no longer the leader, it does not respond. The sender retries when it hears of a new leader.
         if (isOld || !shared.isLeader) return null;
-        if (!this.#hasWholeStorage(from, label) || !readRounds.respondIfConfirmed(from, message, out))
+        if (!this.#areStoragesWhole(from, label) || !readRounds.respondIfConfirmed(from, message, out))
           readRounds.request(from, message);
         return null;
       case 'readAnswer':
@@ -272,13 +272,16 @@ export class MessageHandler {
     }
   }
 
-  /** At a leader: whether this message comes from a storage of this log that has lost nothing, so that its term counts for a quorum. */
-  #hasWholeStorage(from: string, label: Label | undefined): boolean {
+  /**
+   * Whether this leader and the sender have storages of this log that have lost nothing, so that their terms count for a quorum. This
+   * message may be the first to show the leader's own loss, and the leader steps down only after it is handled.
+   */
+  #areStoragesWhole(from: string, label: Label | undefined): boolean {
     const { shared, replication } = this.#parts;
     const { identity } = shared;
     const isOfThisLog =
       label === undefined ? identity.knownStart(from) === undefined : !identity.isElsewhere(label);
-    return isOfThisLog && replication.counts(from);
+    return isOfThisLog && replication.counts(from) && identity.isWholeTo(from);
   }
 
   #handleFromLeader(
