@@ -239,6 +239,8 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
       /@cluster\/raft\/src\/.*role.machine.ts:\d+/,
     );
     expect(await page.innerText('dialog.source mark')).toContain('heardFromLeaderRecently:');
+    // The dialog has its text before it opens.
+    await page.locator('dialog.source').waitFor();
     await page.keyboard.press('Escape');
   });
 
