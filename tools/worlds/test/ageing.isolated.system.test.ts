@@ -20,8 +20,8 @@ test(
   },
 );
 
-test('the guide states the limits that the sources have', () => {
-  const rows = readFileSync(new URL('../../../docs/guides/retention.md', import.meta.url), 'utf8').split(
+test('the reference states the limits that the sources have', () => {
+  const rows = readFileSync(new URL('../../../docs/reference/retention.md', import.meta.url), 'utf8').split(
     '\n',
   );
   for (const { row, value } of limits.filter((limit) => limit.row !== undefined))

@@ -11,7 +11,12 @@ const words = [
   ['cut', '`cutLog()`', 'truncate'],
   ['cut short', '`LeaveCutShort`', 'timed out'],
   ['damaged', '`RAFT_LOG_DAMAGED`', 'corrupt'],
-  ['held', '`MANAGER_DATA_HELD`', 'locked by a transaction'],
+  ['held (data)', '`MANAGER_DATA_HELD`', 'locked by a transaction'],
+  [
+    'held (replica)',
+    '`is held before entry`',
+    '[stopped before a bad entry](../guides/concepts.md#shards); no lock is involved',
+  ],
   ['image, piece', '`StateImages`', 'snapshot, snapshot chunk'],
   ['lease', '`HeldLease`, `MANAGER_LEASE_TIMEOUT`', 'distributed lock'],
   ['life', '`MANAGER_LIFE_LOST`, the machine `life`', 'node lease'],

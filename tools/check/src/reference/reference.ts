@@ -4,13 +4,19 @@ import { workspacePackages } from '../workspace.ts';
 import { apiEntries } from './api-exports.ts';
 import { classPages } from './class-pages.ts';
 import { commandsPage } from './commands-page.ts';
+import { conformanceRulesPage } from './conformance-rules-page.ts';
 import { errorsPage } from './errors-page.ts';
 import { eventsPage } from './events-page.ts';
+import { failureRecordsPage } from './failure-records-page.ts';
 import { glossaryPage } from './glossary-page.ts';
+import { healthChecksPage } from './health-checks-page.ts';
+import { labControlsPage } from './lab-controls-page.ts';
+import { limitsPage } from './limits-page.ts';
 import { mainNames } from './main-names.ts';
 import { metricsPage } from './metrics-page.ts';
 import { packagePage } from './package-page.ts';
 import { byName, contentOf, type IndexEntry, type Page } from './page.ts';
+import { retentionPage } from './retention-page.ts';
 import { settingsPage } from './settings-page.ts';
 import { tracesPage } from './traces-page.ts';
 
@@ -30,7 +36,13 @@ export const reference: GeneratedFolder = {
       await errorsPage(packages),
       eventsPage(members),
       metricsPage(members),
+      healthChecksPage,
+      limitsPage,
+      retentionPage,
       tracesPage,
+      failureRecordsPage,
+      labControlsPage,
+      conformanceRulesPage,
       glossaryPage,
     ];
     const shown = new Map(

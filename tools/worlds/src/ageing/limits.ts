@@ -7,7 +7,7 @@ import type { Patch } from '../cluster/build.ts';
 
 /** A constant in the sources. The build fails if it has another value. */
 export interface Limit {
-  /** The row of `docs/guides/retention.md` that states the value. */
+  /** The row of `docs/reference/retention.md` that states the value. */
   readonly row?: string;
   readonly file: string;
   /** The text before the value. */

@@ -1,0 +1,89 @@
+/** The checks of `healthCheck()`. The manager declares their names in `operations/health/checks/check.ts`. */
+import { type Page, tableOf } from './page.ts';
+
+const blocks: readonly string[] = [
+  '`manager.healthCheck()` and `/readyz` report these checks. A node is not ready while a required one fails. [Monitor a cluster](../guides/monitor.md#health-checks) explains the probes.',
+  tableOf(
+    ['check', 'required for readiness', 'fails when'],
+    [
+      ['`lifecycle`', 'yes', 'the manager is not running, or `holdReadiness()` is in effect'],
+      ['`components`', 'yes', 'a component has stopped'],
+      ['`log`', 'yes', 'a Raft log has failed, or the node needs one and knows none'],
+      [
+        '`quorum`',
+        'yes',
+        'a voter cannot reach a majority, a gateway reaches no voter with a leader, or a majority has lost its data',
+      ],
+      ['`leader`', 'after 3 s; immediately on a cut-off leader of up to twelve nodes', 'no leader is known'],
+      [
+        '`replica`',
+        'yes',
+        'the local replica lags, or a voter lacks its data or its vote in some Raft group',
+      ],
+      ['`database`', 'yes', 'queries are queued, and none completes'],
+      [
+        '`sessions`',
+        'yes',
+        'the node has just started serving sessions, and some still lack a backup replica',
+      ],
+      ['`storage`', 'yes', 'the data directory was wiped or rolled back, and the node cannot vote yet'],
+      [
+        '`disk`',
+        'for the Raft log',
+        'writes are rejected, or something [waits for disk space](../guides/disk-faults.md#a-full-disk) or file descriptors',
+      ],
+      [
+        '`integrity`',
+        'yes',
+        "a replica's data or Raft log is [corrupt](../guides/disk-faults.md), or it has diverged and no majority confirms it",
+      ],
+      ['`partition`', 'yes', '`quorum` is configured, and the node is on the losing side of a partition'],
+      [
+        '`copies`',
+        'no',
+        '`voters` is not set, and one of several nodes holds the only replica; or a [placed shard](../guides/monitor.md#placed-shards) has no quorum',
+      ],
+      [
+        '`strangers`',
+        'on the losing side',
+        'other members belong to a different cluster: a [split brain](../guides/bootstrap.md#split-brain)',
+      ],
+      [
+        '`records`',
+        'no',
+        'the control store in etcd is unreachable, or a shard or the [control store](../guides/failover.md#reset-the-control-store) waits for a voter or has lost most replicas',
+      ],
+      ['`followers`', 'no', 'on the leader: a follower is silent, lags, or has lost its data directory'],
+      [
+        '`snapshots`',
+        'while writes wait for one',
+        'a snapshot or flush has made no progress for a minute, or they keep failing',
+      ],
+      [
+        '`participants`',
+        'no',
+        '`finish` or `inDoubt` of an [external participant](../guides/transactions.md#when-a-participant-fails) fails, so transactions may keep their locks',
+      ],
+      [
+        '`forks`',
+        'no',
+        'a replica of a placed shard belongs to a [fork](../guides/forked-shards.md), or is set aside with writes that the shard may lack',
+      ],
+      [
+        '`eventLoop`',
+        'no',
+        'the event loop has [stalled](../guides/host-process.md#event-loop-stalls) in the last 30 s',
+      ],
+      ['`members`', 'no', 'another member is suspected or dead'],
+      ['`paths`', 'no', 'the path to another member is slow or lossy, or requests to that member fail'],
+    ],
+  ),
+];
+
+export const healthChecksPage: Page = {
+  file: 'health-checks.md',
+  title: 'Health checks',
+  about: 'when each check fails, and whether the node is still ready then',
+  text: blocks.join('\n\n'),
+  entries: [],
+};
