@@ -78,12 +78,47 @@ const blocks: readonly string[] = [
       ['`paths`', 'no', 'the path to another member is slow or lossy, or requests to that member fail'],
     ],
   ),
+  '## Advice of `cluster status`',
+  'The status ends with [the failures that writes survive](../guides/troubleshooting.md#fault-tolerance-and-advice), and may add this advice:',
+  tableOf(
+    ['advice', 'cause and action'],
+    [
+      [
+        '`Packets from n1 to n2 are lost`',
+        'A firewall or route blocks that direction. A restart does not help.',
+      ],
+      [
+        '`No packets from n2 reach n1`',
+        '`n2` is down, or everything that it sends is lost. If it is running, `cluster status` on its machine tells you more.',
+      ],
+      [
+        '`n1 and n2 exchange small UDP packets, but have no working TCP connection`',
+        'Look for a certificate error in their log output, and check [the transport port](../guides/deploy.md#ports). To find a path that drops large packets, run `ping -M do -s 1472` from each to the other (for an MTU of 1500).',
+      ],
+      [
+        '`Renew the expired certificate of n2`',
+        'Its open connections work, but none can be replaced. [Renew it](../guides/certificates.md#renew-a-certificate) before you stop any node.',
+      ],
+      [
+        '`Raft group data has stopped on n1, n2 after an error`',
+        'Read the error in the `log` check of those nodes. If a command makes `apply` throw, [deploy a fixed `apply`](../guides/custom-database.md#when-a-call-fails).',
+      ],
+      [
+        '`No host reports a replica of shard 5`',
+        'All hosts run, and none has that shard. Unless the cluster is starting, restart its hosts on their data directories, or [recover the shard](../guides/backups.md#recover-a-shard) from a backup.',
+      ],
+      [
+        '`The replicas of the control store on n1, n2 are empty or outdated`',
+        'A majority has lost that Raft group. [Reset the control store](../guides/failover.md#reset-the-control-store) on all voters. [Recover a counted shard](../guides/backups.md#recover-a-shard) by itself. For an array of shards, [recover the cluster](../guides/backups.md#recover-from-quorum-loss).',
+      ],
+    ],
+  ),
 ];
 
 export const healthChecksPage: Page = {
   file: 'health-checks.md',
   title: 'Health checks',
-  about: 'when each check fails, and whether the node is still ready then',
+  about: 'when each check fails, and what the advice of `cluster status` means',
   text: blocks.join('\n\n'),
   entries: [],
 };

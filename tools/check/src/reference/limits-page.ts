@@ -143,12 +143,44 @@ const blocks: readonly string[] = [
       ['`timeoutMs` of a call', '30 s. The default is 10 s'],
     ],
   ),
+  '## Storage engines',
+  'These limits apply to [your own database](../guides/custom-database.md).',
+  tableOf(
+    ['what', 'limit'],
+    [
+      [
+        'a command, with its parameters',
+        '8 MiB in a manager, and 1 MiB with `startRaft` (`commandBytesMax`). A larger one is rejected before it enters the Raft log.',
+      ],
+      ['the result of a read or a write', 'See [large results](../guides/write-and-read.md#large-results).'],
+      ['a snapshot', 'Free disk space. Each record must fit into memory.'],
+    ],
+  ),
+  '## Replica moves',
+  tableOf(
+    ['resource', 'limit'],
+    [
+      [
+        'concurrent moves',
+        'one per shard, and two per host. Sizes start one at a time in the cluster, except to fill a new host',
+      ],
+      [
+        'bandwidth',
+        '`raft.snapshotBytesPerSecondMax` for each move, and `raft.snapshotBytesPerSecondTotalMax` for a sending node',
+      ],
+      [
+        'free space that a host needs',
+        "twice the shard's size plus 64 MiB for each move to it. An optional move also needs a quarter of the size of the host's shards, and a voter with 16 MiB and the space for a snapshot",
+      ],
+    ],
+  ),
 ];
 
 export const limitsPage: Page = {
   file: 'limits.md',
   title: 'Limits',
-  about: 'the shares of clients, and the limits of the HTTP ports and of sessions',
+  about:
+    'the shares of clients, and the limits of the HTTP ports, sessions, storage engines and replica moves',
   text: blocks.join('\n\n'),
   entries: [],
 };

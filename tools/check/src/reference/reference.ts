@@ -18,6 +18,7 @@ import { packagePage } from './package-page.ts';
 import { byName, contentOf, type IndexEntry, type Page } from './page.ts';
 import { retentionPage } from './retention-page.ts';
 import { settingsPage } from './settings-page.ts';
+import { sqliteCompatibilityPage } from './sqlite-compatibility-page.ts';
 import { tracesPage } from './traces-page.ts';
 
 export const reference: GeneratedFolder = {
@@ -39,6 +40,7 @@ export const reference: GeneratedFolder = {
       healthChecksPage,
       limitsPage,
       retentionPage,
+      sqliteCompatibilityPage,
       tracesPage,
       failureRecordsPage,
       labControlsPage,
