@@ -402,7 +402,8 @@ export class Generation {
   get #runningExtent(): ReplicaExtent {
     const status = this.#log.status();
     const [{ lastIndex, repair, voters }, log] = [status, logIdOf(status)];
-    const isCorrupt = repair !== null && this.#options.shardHost.guard?.awaitsSnapshot(this.#group) !== true;
+    const isCorrupt =
+      repair !== null && this.#options.shardHost.guard?.awaitsSnapshot?.(this.#group) !== true;
     return { log, lastIndex, lastTerm: this.#log.lastTerm?.() ?? 0, voters, isCorrupt };
   }
 

@@ -85,10 +85,10 @@ export class ShardRecovery {
       );
     return shardHost.exclusively(group, async (replica) => {
       const isRepaired = await this.#needsRepair(group);
-      if (isRepaired) shardHost.guard?.repairAtHold(group);
+      if (isRepaired) shardHost.guard?.repairAtHold?.(group);
       const wasHeld = isRepaired || (await shardHost.guard?.release(group)) === true;
       // The majority that had the snapshot is gone, so this replica may be the last one.
-      const waitsInVain = !isRepaired && shardHost.guard?.awaitsSnapshot(group) === true;
+      const waitsInVain = !isRepaired && shardHost.guard?.awaitsSnapshot?.(group) === true;
       if (shardHost.stateOf(group) !== 'failed' && !waitsInVain) return wasHeld;
       context.logger.log('info', 'retrying a failed replica', { group });
       await replica.close();
@@ -111,7 +111,7 @@ export class ShardRecovery {
 
   async #needsRepair(group: number): Promise<boolean> {
     const { logs, messenger, shardHost } = this.#parts;
-    const index = shardHost.guard?.heldAgain(group) ?? null;
+    const index = shardHost.guard?.heldAgain?.(group) ?? null;
     const { log, voters = [] } = logs.get(group)?.status() ?? {};
     return index !== null && log != null && majorityHasPassed(messenger, { group, log }, voters, index);
   }

@@ -42,10 +42,8 @@ export interface ShardHostComponent {
   /** The data directory. Touch the files of a shard only while its replica is held and closed. */
   readonly files?: ShardFiles;
   /** Holds replicas before an entry that ends the process, or never ends. */
-  readonly guard?: Pick<
-    ApplyGuard,
-    'awaitsSnapshot' | 'heldAgain' | 'heldEntry' | 'hold' | 'isStuck' | 'release' | 'repairAtHold' | 'stateOf'
-  >;
+  readonly guard?: Pick<ApplyGuard, 'heldEntry' | 'hold' | 'isStuck' | 'release' | 'stateOf'> &
+    Partial<Pick<ApplyGuard, 'awaitsSnapshot' | 'heldAgain' | 'repairAtHold'>>;
   stateOf(group: number): HostedState;
   /** The groups that are not absent. */
   stored(): readonly number[];
