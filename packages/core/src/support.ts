@@ -19,3 +19,4 @@ export { type StateMachineOverrides, wrapStateMachine } from './wrap-state-machi
 export { TimerLag } from './timer-lag.ts';
 export { priorities, type Priority, PriorityQueue, type QueueLink, rankOf } from './priority-queue.ts';
 export { Ticket, ticketOf, withTicket } from './ticket.ts';
+export { recordingLogger } from './tracing/logged-steps.ts';

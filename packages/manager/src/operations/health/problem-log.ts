@@ -3,6 +3,7 @@
  * last before it is logged, and must stay away before its end is. That time doubles with each relapse, so flapping causes few lines.
  */
 import type { Logger, LogLevel } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import { someOf } from '../../replication/group-health.ts';
 
 export interface ProblemKind {
@@ -71,7 +72,7 @@ export class ProblemLog {
       this.#lastEnds.set(group, { atMs: nowMs, waitedMs });
     }
     if (started.length > 0) this.#log(started, kind.started, `: ${causeOf(started)}`);
-    if (ended.length > 0) this.#log(ended, kind.ended, `, after about ${Math.round(longestMs / 1000)} s`);
+    if (ended.length > 0) this.#log(ended, kind.ended, `, after about ${formatDuration(longestMs, 's')}`);
   }
 
   /** The end has the level of the start, so that a warning does not stand alone. */

@@ -78,7 +78,7 @@ describe('a placed shard that loses two hosts', () => {
     for (const id of [host, other])
       expect(linesOf(cluster, id).filter((line) => line.includes(name))).toEqual([
         `${id}: ${seenBy(id)}`,
-        expect.stringMatching(`^${id}: ${name} has a quorum again, after about \\d+ s$`),
+        expect.stringMatching(`^${id}: ${name} has a quorum again, after about [\\d.]+ s$`),
       ]);
     for (const id of dead) expect(linesOf(cluster, id)).toEqual([]);
   });
@@ -123,7 +123,7 @@ describe('three voters with eight shards', () => {
       'a: stock, stock1, stock2, stock3, stock4 and 3 more are missing a replica: c is unreachable',
     ]);
     const leader = cluster.at('a').leadership.status().leaderId ?? '';
-    expect((await cluster.failing(leader))['followers']).toMatch(/^c has not responded for \d+ s$/);
+    expect((await cluster.failing(leader))['followers']).toMatch(/^c has not responded for [\d.]+ s$/);
   });
 
   it('claim no outage when one is isolated, which says that the view is its own', async () => {

@@ -77,7 +77,7 @@ const triggers = {
       ...node,
       controlStore: { coordination: { records, lease: { id: 'own', need: ignore } }, log: () => null },
       replicas: { databases: [], mainLog: node.log },
-      reports: { own: 'unknown' },
+      reports: { refresh: () => 'unknown' },
     } as never);
   },
   'paused leader': handicapped(handicaps.log),

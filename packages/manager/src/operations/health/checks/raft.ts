@@ -164,7 +164,7 @@ export function followerChecks({ isInMemory, log }: RaftInput): HealthCheck[] {
   const late = behind.map(({ heardMsAgo, matchIndex, nodeId }) =>
     // The match index of a silent follower says nothing about it: a new leader starts at 0, and an idle one adds no entries.
     heardMsAgo !== null && heardMsAgo > silentMsMax
-      ? `${nodeId} has not responded${Number.isFinite(heardMsAgo) ? ` for ${Math.round(heardMsAgo / 1000)} s` : ''}`
+      ? `${nodeId} has not responded${Number.isFinite(heardMsAgo) ? ` for ${formatDuration(heardMsAgo, 's')}` : ''}`
       : `${nodeId} is ${commitIndex - matchIndex} entries behind`,
   );
   const back = returning.map(
