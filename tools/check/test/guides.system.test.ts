@@ -44,7 +44,9 @@ const classes: Example = exampleOf(classExamples, readFileSync(join(root, classE
  * The first example of each package, except the transport, whose example needs the reader's certificates, and the simulator, which
  * nothing here depends on.
  */
-const firstExamples = readdirSync(join(root, 'packages'))
+const firstExamples = readdirSync(join(root, 'packages'), { withFileTypes: true })
+  .filter((entry) => entry.isDirectory())
+  .map(({ name }) => name)
   .filter((name) => name !== 'transport' && name !== 'sim')
   .flatMap((name) => examplesOf(`packages/${name}/README.md`).slice(0, 1));
 

@@ -1,6 +1,6 @@
-/** Every link between the pages leads to a file, and every anchor to a heading. Every table row belongs to a table. */
+/** Every link between the pages leads to a file, and every anchor to a heading. Every table row belongs to a table, and the indexes are complete. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
 
 const root = resolve(import.meta.dirname, '../../..');
@@ -56,4 +56,21 @@ it('no table row stands outside a table', () => {
       .map(([row]) => `${page}: ${row}`),
   );
   expect(stray).toEqual([]);
+});
+
+const read = (page: string): string => readFileSync(join(root, page), 'utf8');
+
+it('the manual lists every guide', () => {
+  const guides = pagesIn('docs/guides').filter((page) => !read(page).startsWith('This page has moved'));
+  const manual = read('docs/README.md');
+  expect(guides.length).toBeGreaterThan(40);
+  expect(guides.filter((page) => !manual.includes(`](guides/${basename(page)})`))).toEqual([]);
+});
+
+it.each(['packages', 'tools'])('the index of %s lists every directory', (parent) => {
+  const index = read(`${parent}/README.md`);
+  const names = readdirSync(join(root, parent)).filter((name) =>
+    existsSync(join(root, parent, name, 'package.json')),
+  );
+  expect(names.filter((name) => !index.includes(`[${name}](${name}`))).toEqual([]);
 });

@@ -27,7 +27,7 @@ describe.skipIf(node === '')(
       const project = await installPacked(packages);
       onTestFinished(() => project.remove());
       const { directory } = project;
-      expect(programs.length).toBeGreaterThanOrEqual(4);
+      expect(programs).toHaveLength(3);
       for (const code of programs) {
         writeFileSync(join(directory, 'example.mjs'), code);
         const cwd = mkdtempSync(join(directory, 'run-'));

@@ -114,7 +114,9 @@ async function unpack(tarball: string, name: string, all: readonly string[], mod
 }
 
 const workspacePackages = (): readonly string[] =>
-  readdirSync(join(root, 'packages')).map((name) => `packages/${name}`);
+  readdirSync(join(root, 'packages'), { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => `packages/${name}`);
 
 /** Links the copy of a dependency that one of `owners` has installed. */
 function link(dependency: string, modules: string, owners: readonly string[]): void {

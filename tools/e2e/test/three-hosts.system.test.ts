@@ -1,4 +1,4 @@
-/** Follows the README's three steps with the packed packages, without SQL, on three network namespaces behind a firewall. */
+/** Follows the guide "Start a cluster" with the packed packages, without SQL, on three network namespaces behind a firewall. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -32,10 +32,10 @@ const packages = [
   'cli',
 ];
 const patience = { timeout: 120_000, interval: 100 };
-const readme = readFileSync(join(root, 'README.md'), 'utf8');
-const section = readme.slice(readme.indexOf('## Run on three hosts'));
+const guide = readFileSync(join(root, 'docs/guides/start.md'), 'utf8');
+const section = guide.slice(guide.indexOf('## Without a database'));
 const [, program = ''] = /```js\n(.*?)```/s.exec(section) ?? [];
-const [, certsArguments = ''] = /npx cluster (certs [^#\n]*)/.exec(section) ?? [];
+const [, certsArguments = ''] = /npx cluster (certs [^#\n]*)/.exec(guide) ?? [];
 
 /** Appended to the program. Every holder of the lock appends its fencing token to one file, as long as it believes that it holds it. */
 const load = `
@@ -76,7 +76,7 @@ async function closeOtherPorts(network: Network, id: string): Promise<void> {
   for (const rule of rules) await run(command, [...prefix, 'ip', 'rule', 'add', ...rule.split(' ')], root);
 }
 
-it("the README's program for three hosts has at most six lines", () => {
+it("the guide's program for three hosts has at most six lines", () => {
   expect(program.trim().split('\n').length).toBeLessThanOrEqual(6);
   expect(program).toContain('ClusterNetworkManager.create');
 });

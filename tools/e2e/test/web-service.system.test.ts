@@ -22,7 +22,10 @@ interface Report {
   readonly spans: readonly Span[];
 }
 
-const packages = readdirSync(join(root, 'packages')).filter((name) => !['cli', 'lab', 'sim'].includes(name));
+const packages = readdirSync(join(root, 'packages'), { withFileTypes: true })
+  .filter((entry) => entry.isDirectory())
+  .map(({ name }) => name)
+  .filter((name) => !['cli', 'lab', 'sim'].includes(name));
 const ascending = (values: readonly number[]): number[] => [...new Set(values)].toSorted((a, b) => a - b);
 
 beforeAll(async () => void (await packedRelease()), packTimeoutMs);

@@ -24,7 +24,8 @@ export async function packagesOf(commit: string, folder: string): Promise<string
   await run('git', ['archive', '--format=tar', '-o', archive, commit, 'packages'], { cwd: project });
   await run('tar', ['-xf', archive, '-C', folder]);
   const packages = join(folder, 'packages');
-  await Promise.all((await readdir(packages)).map((name) => linkDependencies(packages, name)));
+  const directories = (await readdir(packages, { withFileTypes: true })).filter((one) => one.isDirectory());
+  await Promise.all(directories.map(({ name }) => linkDependencies(packages, name)));
   return packages;
 }
 

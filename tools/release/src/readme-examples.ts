@@ -1,7 +1,8 @@
 /** The install commands and the examples of the READMEs, as programs that run against the installed packages. */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transform } from 'esbuild';
+import { packageNames } from './repository-manifest.ts';
 
 /** A balancer with two servers, for the examples that go on from the first. */
 const givenBalancer = `
@@ -22,7 +23,7 @@ const given: Readonly<Record<string, string>> = {
 type Page = readonly [string, string];
 
 export const pagesOf = (root: string): readonly Page[] =>
-  readdirSync(join(root, 'packages')).map((name) => [name, `packages/${name}/README.md`]);
+  packageNames(root).map((name) => [name, `packages/${name}/README.md`]);
 
 /** The lab's README shows only commands. This program runs the first of them. */
 const labExample = `

@@ -1,5 +1,5 @@
 /** The planted bugs are built only by `pnpm night`, so this finds a patch that a refactoring has left behind. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
@@ -9,6 +9,7 @@ import { placementMutants } from '../src/placement/mutants.ts';
 const packages = fileURLToPath(new URL('../../../packages', import.meta.url));
 const sources = readdirSync(packages).flatMap((name) => {
   const src = join(packages, name, 'src');
+  if (!existsSync(src)) return [];
   return readdirSync(src, { recursive: true, encoding: 'utf8' }).map((path) => join(src, path));
 });
 

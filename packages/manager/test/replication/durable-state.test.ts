@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { RecordsReplica } from '@cluster/leases';
 import { expect, test } from 'vitest';
@@ -8,6 +8,7 @@ const packages = join(import.meta.dirname, '../../..');
 
 test('every kind of record in the sources is listed once', () => {
   const declared = readdirSync(packages)
+    .filter((name) => existsSync(join(packages, name, 'src')))
     .flatMap((name) => readdirSync(join(packages, name, 'src'), { recursive: true, withFileTypes: true }))
     .filter((entry) => entry.isFile())
     .flatMap(({ name, parentPath }) => [
