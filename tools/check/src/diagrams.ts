@@ -12,6 +12,10 @@ export const diagrams: GeneratedFolder = {
   render: (root) => machineFiles(root, 'svg'),
 };
 
+/** The name of a machine's files, without their extension. */
+export const diagramName = (packageName: string, id: string): string =>
+  id.includes('.') ? id : `${packageName}.${id}`;
+
 /** Mermaid is for reading. The other formats can be run, so they keep the released names. */
 const texts = {
   json: { extension: 'json', write: configJsonOf },
@@ -28,7 +32,7 @@ export async function machineFiles(
 ): Promise<ReadonlyMap<string, string>> {
   const files = new Map<string, string>();
   const add = (packageName: string, id: string, extension: string, content: string): void => {
-    const file = `${id.includes('.') ? id : `${packageName}.${id}`}.${extension}`;
+    const file = `${diagramName(packageName, id)}.${extension}`;
     if (files.has(file))
       throw new Error(
         `Two machines of ${packageName} map to the same diagram ${file}: give them distinct IDs.`,

@@ -3,6 +3,7 @@ export { releasedMembers } from './api-report/required-members.ts';
 export { type CheckOptions, runCheck, type StepReport } from './check.ts';
 export { chartsFile, machineCharts } from './charts.ts';
 export { countLine, type Counts } from './counts.ts';
+export { diagramIndex } from './diagram-index.ts';
 export { diagrams, machineFiles, type MachineFormat } from './diagrams.ts';
 export {
   compareGenerated,

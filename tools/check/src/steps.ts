@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { apiReport } from './api-report/api-report.ts';
 import { unannouncedMembers } from './api-report/required-members.ts';
 import { chartsFile } from './charts.ts';
+import { diagramIndex } from './diagram-index.ts';
 import { diagrams } from './diagrams.ts';
 import { checkErrorCodes } from './error-codes.ts';
 import { errorTypes } from './error-types.ts';
@@ -107,7 +108,7 @@ export const checkSteps: readonly CheckStep[] = [
     name: 'diagrams',
     what: `${diagrams.folder} is up to date`,
     fix: 'pnpm diagrams',
-    run: (root) => compareAll(root, chartsFile, diagrams),
+    run: (root) => compareAll(root, chartsFile, diagrams, diagramIndex),
   },
   {
     name: 'reference',

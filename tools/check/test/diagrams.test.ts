@@ -1,6 +1,7 @@
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { diagramIndex } from '../src/diagram-index.ts';
 import { diagrams } from '../src/diagrams.ts';
 import { compareGenerated, writeGenerated } from '../src/generated.ts';
 import { plantedWorkspace } from './planted-workspace.ts';
@@ -43,6 +44,14 @@ describe('diagrams', () => {
       xstate + machine('probe', 'waits').replace('{ description', "{ on: { GO: 'nowhere' }, description"),
     );
     await expect(compareGenerated(root, diagrams)).rejects.toThrow('src/machines.ts does not load');
+  });
+
+  it("have an index with the first sentence of each machine's comment", async () => {
+    const { root, plant } = plantedWorkspace();
+    plant(machinesFile, `${xstate}/** One probe. It waits. */\n${machine('probe', 'waits')}`);
+    expect((await diagramIndex.render(root)).get('README.md')).toContain(
+      '| [swim.probe](swim.probe.svg) | One probe. |',
+    );
   });
 
   it('reject two machines with the same name', async () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { apiEntries } from '../src/reference/api-exports.ts';
-import { packagePage } from '../src/reference/package-page.ts';
+import { packagePages } from '../src/reference/package-page.ts';
 import { workspacePackages } from '../src/workspace.ts';
 import { plantedWorkspace } from './planted-workspace.ts';
 
@@ -50,13 +50,13 @@ export type Tone = 'high' | 'low';
 export class Gong {}
 `;
 
-it('lists main names first, then their types, other exports and deprecated names, and nothing private', () => {
+it('lists main names and their types on one page, other exports and deprecated names on another, and nothing private', () => {
   const { root, plant } = plantedWorkspace();
   plant('packages/sim/src/index.ts', index);
   plant('packages/sim/src/bell.ts', bell);
   const [sim] = workspacePackages(root).filter(({ name }) => name === 'sim');
   if (sim === undefined) throw new Error('There is no package sim.');
-  const { text } = packagePage('sim', apiEntries(sim), ['Bell']);
+  const [{ text }, { text: blocks }] = packagePages('sim', apiEntries(sim), ['Bell']);
   expect(text.slice(text.indexOf('## '))).toBe(`## Start here
 
 ### Bell
@@ -78,8 +78,8 @@ Rings, see \`ring\`.
 From \`@cluster/sim\`.
 
 \`type Tone = 'high' | 'low'\`
-
-## Advanced use and plumbing
+`);
+  expect(blocks.slice(blocks.indexOf('## '))).toBe(`## Exports
 
 ### loudness
 

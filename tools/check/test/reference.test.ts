@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { compareGenerated, writeGenerated } from '../src/generated.ts';
 import { eventsPage } from '../src/reference/events-page.ts';
-import { mainNames } from '../src/reference/main-names.ts';
+import { metricsOf } from '../src/reference/metrics-page.ts';
 import { reference } from '../src/reference/reference.ts';
 import { workspacePackages, workspaceRoot } from '../src/workspace.ts';
 import { plantedWorkspace } from './planted-workspace.ts';
@@ -24,7 +24,7 @@ it('the reference lists each setting as it is typed, with default, meaning, advi
   expect(page('settings.md')).toContain(
     '| `swim.periodMs` | `1000` | One probe each. Longer on a WAN. (from 1 to 60000) |',
   );
-  expect(page('README.md')).toContain('- [swim.periodMs](settings.md#membership)');
+  expect(page('names.md')).toContain('- [swim.periodMs](settings.md#membership)');
 });
 
 it('a page is stale when it differs from the schema', async () => {
@@ -80,10 +80,40 @@ it('the settings of counted shards are listed with their defaults', () => {
   ]);
 });
 
-it.each(Object.entries(mainNames))('the page of %s opens with its main names', (name, names) => {
-  const page = readFileSync(join(workspaceRoot(), reference.folder, `${name}.md`), 'utf8');
-  const [, first = ''] = page.split(/^## /m);
-  expect(first.match(/(?<=^### ).*/gm)).toEqual(names);
+it('a name is common if an example imports it or a common name uses it, and otherwise a building block', async () => {
+  const { root, plant } = plantedWorkspace();
+  plant(
+    'packages/swim/src/index.ts',
+    'export class Engine {}\nexport class Pool {}\nexport function start(): Pool {}\n',
+  );
+  plant('docs/guides/pool.md', "```ts\nimport { start } from '@cluster/swim';\n```\n");
+  const pages = await reference.render(root);
+  const namesOn = (file: string): unknown => pages.get(file)?.match(/(?<=^### ).*/gm);
+  expect(namesOn('swim.md')).toEqual(['start', 'Pool']);
+  expect(namesOn('swim.building-blocks.md')).toEqual(['Engine']);
+  expect(pages.get('building-blocks.md')).toContain('[Engine](swim.building-blocks.md#engine)');
+});
+
+function metricsIn(source: string): readonly string[] {
+  const { root, plant } = plantedWorkspace();
+  plant('packages/swim/src/anywhere.ts', source);
+  return metricsOf(workspacePackages(root)).map(({ name }) => name);
+}
+
+it('finds metrics in any file, and takes the kind of a table from its registration', () => {
+  const source = `const texts = {\n  open_doors: 'Doors',\n} as const;
+metrics.gauge(name, { help: texts[name] });
+const tally = (name: string, help: string) => metrics.counter(name, { help });
+tally('knocks', 'Knocks');`;
+  expect(metricsIn(source)).toEqual(['cluster_knocks_total', 'cluster_open_doors']);
+});
+
+it.each([
+  `metrics.gauge(prefix + 'doors', { help: 'Doors' });`,
+  `metrics.gauge('doors', options);`,
+  'metrics.gauge(name, { help: imported[name] });',
+])('fails on a metric that it cannot read: %s', (source) => {
+  expect(() => metricsIn(source)).toThrow('anywhere.ts: cannot read the metric');
 });
 
 it('the pages have the flags of each command, and the process metrics without our prefix', () => {

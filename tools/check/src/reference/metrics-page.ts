@@ -1,23 +1,9 @@
 /** Every metric, as the sources name it. A test compares the page with what a running node exposes. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MetricsRegistry } from '@cluster/core';
-import { sourceFiles, type WorkspacePackage } from '../workspace.ts';
+import type { WorkspacePackage } from '../workspace.ts';
+import { declaredMetrics, type Kind } from './declared-metrics.ts';
 import { code, type Page, tableOf } from './page.ts';
-
-type Kind = 'counter' | 'gauge' | 'histogram';
-
-/** A quoted string; its second group is the content. */
-const quoted = String.raw`(?:'([^']+)'|"([^"]+)")`;
-
-const patterns = [
-  // counter('name', 'text'), gauge('name', { help: 'text' }), counters(metrics, 'name', 'text', …)
-  String.raw`\b(counter|gauge|histogram|reasons)s?\(\s*(?:metrics,\s*)?'(\w+)',\s*(?:\{\s*help:\s*|of\(\s*)?${quoted}`,
-  // name: { help: 'text' }, of a gauge
-  String.raw`()\b([a-z]+(?:_[a-z]+)*): \{\s*help:\s*${quoted}`,
-  // A list of counters: name: 'text'
-  String.raw`()^ {2}([a-z]+(?:_[a-z]+)+):\s*${quoted},$`,
-].map((pattern) => new RegExp(pattern, 'gm'));
 
 interface Metric {
   readonly name: string;
@@ -29,12 +15,8 @@ interface Metric {
 export function metricsOf(members: readonly WorkspacePackage[]): readonly Metric[] {
   const registry = new MetricsRegistry();
   for (const { folder } of members)
-    for (const file of sourceFiles(join(folder, 'src')).filter((path) =>
-      /metrics|wal|certificate-watch|disk-problems/.test(path.slice(folder.length)),
-    ))
-      for (const [i, pattern] of patterns.entries())
-        for (const [, kind, name = '', text, other] of readFileSync(file, 'utf8').matchAll(pattern))
-          register(registry, kindOf(kind, i), name, (text ?? other ?? '').replace(/\.$/, ''));
+    for (const { kind, name, help } of declaredMetrics(join(folder, 'src')))
+      register(registry, kind, name, help.replace(/\.$/, ''));
   const told = [...registry.prometheus({ baseUnits: true }).matchAll(/^# HELP (\w+) (.*)$/gm)];
   const released = [...registry.prometheus().matchAll(/^# HELP (\w+)/gm)].map(([, name = '']) => name);
   return told
@@ -63,9 +45,6 @@ function withStandardName(metric: Metric): Metric {
   const name = metric.name.replace(/^cluster_(?=process_|nodejs_)/, '');
   return name === metric.name ? metric : { ...metric, name, before: name };
 }
-
-const kindOf = (kind: string | undefined, pattern: number): Kind =>
-  kind === 'gauge' || kind === 'histogram' ? kind : pattern === 1 ? 'gauge' : 'counter';
 
 function register(registry: MetricsRegistry, kind: Kind, name: string, help: string): void {
   try {

@@ -1,26 +1,27 @@
-/** A package's exports, most used first, except those that have a page of their own. */
+/** A package's exports, except those that have a page of their own: the common names on one page, and the building blocks on another. */
 import type { ApiEntry, ApiExport } from './api-exports.ts';
 import { isErrorList } from './errors-page.ts';
-import { anchorOf, byName, code, type Page, textOf } from './page.ts';
+import { anchorOf, byName, code, type IndexEntry, type Page, textOf } from './page.ts';
 
 /**
- * @param main the names with which the page opens.
+ * @param main the names with which the first page opens.
  * @param shown the pages of classes that have their own.
  */
-export function packagePage(
+export function packagePages(
   name: string,
   entries: readonly ApiEntry[],
   main: readonly string[],
   shown: ReadonlyMap<string, string> = new Map(),
-): Page {
-  const file = `${name}.md`;
+): readonly [common: Page, buildingBlocks: Page] {
+  const [file, blocksFile] = [`${name}.md`, `${name}.building-blocks.md`];
   const all = entries.flatMap(({ exports }) => exports);
   const listed = [...new Map(all.map((one) => [one.source, one])).values()]
     .filter((one) => !isErrorList(one) && !shown.has(one.name))
     .toSorted(byName);
   const first = main.flatMap((wanted) => listed.filter((one) => one.name === wanted));
   const used = usedBy([...first, ...all.filter((one) => shown.has(one.name))], listed);
-  const rest = listed.filter((one) => !first.includes(one));
+  const types = [...used].filter((one) => listed.includes(one) && !first.includes(one));
+  const blocks = listed.filter((one) => !used.has(one));
   const itemsOf = (exports: readonly ApiExport[]): string =>
     exports
       .map((one) =>
@@ -35,47 +36,62 @@ export function packagePage(
       .toSorted()
       .map((one) => `- ${one}\n`)
       .join('');
-  const sections: readonly (readonly [title: string, text: string])[] = [
-    ['Start here', itemsOf(first)],
-    ['Types that these use', itemsOf(rest.filter((one) => used.has(one)))],
-    ['Advanced use and plumbing', itemsOf(rest.filter((one) => !used.has(one)))],
+  const blockSections: readonly Section[] = [
+    ['Exports', itemsOf(blocks)],
     ['Re-exported', lines(({ borrowed }) => borrowed.map((one) => `${code(one.name)} of ${code(one.from)}`))],
     [
       'Deprecated',
       lines(({ deprecated }) => deprecated.map((one) => `${code(one.name)} ${textOf(one.advice)}`.trimEnd())),
     ],
   ];
-  const body = sections
-    .flatMap(([title, text]) => (text === '' ? [] : [`## ${title}\n\n${text}`]))
-    .join('\n');
+  const body = bodyOf([
+    ['Start here', itemsOf(first)],
+    ['Types that these use', itemsOf(types)],
+  ]);
   const classes = [
     ...new Set(
       all.filter((one) => shown.has(one.name)).map((one) => `[${one.name}](${shown.get(one.name)}), `),
     ),
   ];
-  return {
-    file,
-    title: `@cluster/${name}`,
-    about: 'classes, functions and types',
-    text: `See also ${classes.join('')}[the package](../../packages/${name}/README.md), [its settings](settings.md) and [its errors](errors.md).\n\n${body}`,
-    entries: [...new Map(listed.map((one) => [one.name, one])).values()].map((one) => ({
+  const indexOf = (exports: readonly ApiExport[], page: string): readonly IndexEntry[] =>
+    [...new Map(exports.map((one) => [one.name, one])).values()].map((one) => ({
       kind: one.kind === 'class' ? 'class' : 'function or type',
       name: one.name,
       of: `@cluster/${name}`,
-      link: `${file}#${anchorOf(one.name)}`,
-    })),
-  };
+      link: `${page}#${anchorOf(one.name)}`,
+    }));
+  return [
+    {
+      file,
+      title: `@cluster/${name}`,
+      about: 'classes, functions and types',
+      text: `See also ${classes.join('')}[the package](../../packages/${name}/README.md), [its settings](settings.md), [its errors](errors.md) and [its building blocks](${blocksFile}).\n\n${body}`,
+      entries: indexOf([...first, ...types], file),
+    },
+    {
+      file: blocksFile,
+      title: `@cluster/${name}: building blocks`,
+      about: '',
+      text: `Most programs need only [the common names](${file}).\n\n${bodyOf(blockSections)}`,
+      entries: indexOf(blocks, blocksFile),
+    },
+  ];
 }
 
-/** The exports that the signatures of `roots` name, directly or through each other. */
+type Section = readonly [title: string, text: string];
+
+const bodyOf = (sections: readonly Section[]): string =>
+  sections.flatMap(([title, text]) => (text === '' ? [] : [`## ${title}\n\n${text}`])).join('\n');
+
+/** `roots`, the exports that their signatures name, and those that these name in turn. */
 function usedBy(roots: readonly ApiExport[], exports: readonly ApiExport[]): ReadonlySet<ApiExport> {
-  const used = new Set(roots);
-  for (const one of used) {
+  const namedBy = (one: ApiExport): readonly ApiExport[] => {
     const signatures = [one, ...one.members].map(({ signature }) => signature).join(' ');
     const names = new Set(signatures.match(/\b[A-Z]\w*/g));
-    for (const other of exports) if (names.has(other.name)) used.add(other);
-  }
-  return used;
+    return exports.filter(({ name }) => names.has(name));
+  };
+  const direct = roots.flatMap(namedBy);
+  return new Set([...roots, ...direct, ...direct.flatMap(namedBy)]);
 }
 
 function itemOf(

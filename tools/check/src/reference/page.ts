@@ -21,7 +21,7 @@ export interface Page {
 }
 
 /** The full content of the file. */
-export const contentOf = ({ title, text }: Page): string =>
+export const contentOf = ({ title, text }: Pick<Page, 'title' | 'text'>): string =>
   `# ${title}\n\n<!-- Generated from the sources by \`pnpm diagrams\`. -->\n\n${text.trim()}\n`;
 
 /** The anchor of a heading, as GitHub makes it. */

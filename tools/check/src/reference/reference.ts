@@ -1,10 +1,11 @@
-/** The reference: an index, pages for the main classes, settings, errors, events, metrics and traces, and one for the rest of each package. */
+/** The reference: an index, pages for the main classes, settings, errors, events, metrics and traces, and two for the rest of each package. */
 import type { GeneratedFolder } from '../generated.ts';
 import { workspacePackages } from '../workspace.ts';
 import { apiEntries } from './api-exports.ts';
 import { classPages } from './class-pages.ts';
 import { commandsPage } from './commands-page.ts';
 import { conformanceRulesPage } from './conformance-rules-page.ts';
+import { commonNames, isCommonSetting, manualCode } from './common-names.ts';
 import { errorsPage } from './errors-page.ts';
 import { eventsPage } from './events-page.ts';
 import { failureRecordsPage } from './failure-records-page.ts';
@@ -12,9 +13,8 @@ import { glossaryPage } from './glossary-page.ts';
 import { healthChecksPage } from './health-checks-page.ts';
 import { labControlsPage } from './lab-controls-page.ts';
 import { limitsPage } from './limits-page.ts';
-import { mainNames } from './main-names.ts';
 import { metricsPage } from './metrics-page.ts';
-import { packagePage } from './package-page.ts';
+import { packagePages } from './package-page.ts';
 import { byName, contentOf, type IndexEntry, type Page } from './page.ts';
 import { retentionPage } from './retention-page.ts';
 import { settingsPage } from './settings-page.ts';
@@ -54,11 +54,15 @@ export const reference: GeneratedFolder = {
         ),
       ),
     );
-    const others = packages.map((one) =>
-      packagePage(one.member.name, one.entries, mainNames[one.member.name] ?? [], shown),
+    const manual = manualCode(root);
+    const pairs = packages.map((one) =>
+      packagePages(one.member.name, one.entries, commonNames(one.member, manual), shown),
     );
-    const pages = [...main, ...others, indexPage(main, others)];
-    return new Map(pages.map((page) => [page.file, contentOf(page)]));
+    const [common, blocks] = [pairs.map(([page]) => page), pairs.map(([, page]) => page)];
+    const indexes = [frontPage(main, common, manual), namesPage([...main, ...common]), blocksPage(blocks)];
+    const pages = [...main, ...common, ...blocks, ...indexes];
+    const relink = linksToBlocks(common, blocks);
+    return new Map(pages.map((page) => [page.file, relink(contentOf(page))]));
   },
 };
 
@@ -72,22 +76,65 @@ const kinds = [
   ['function or type', 'Functions and types'],
 ] as const satisfies readonly (readonly [IndexEntry['kind'], string])[];
 
-function indexPage(main: readonly Page[], others: readonly Page[]): Page {
+const entriesOf = (pages: readonly Page[]): readonly IndexEntry[] => pages.flatMap(({ entries }) => entries);
+
+/** The class pages link each type to its package's first page. This redirects the links to building blocks. */
+function linksToBlocks(common: readonly Page[], blocks: readonly Page[]): (text: string) => string {
+  const moved = new Map(entriesOf(blocks).map(({ link }) => [link.replace('.building-blocks', ''), link]));
+  for (const { link } of entriesOf(common)) moved.delete(link);
+  return (text) => text.replaceAll(/(?<=\]\()[^)\s]+/g, (link) => moved.get(link) ?? link);
+}
+
+function frontPage(main: readonly Page[], common: readonly Page[], manual: string): Page {
   const listOf = (pages: readonly Page[]): string =>
     pages.map(({ title, file, about }) => `- [${title}](${file}): ${about}`).join('\n');
-  const entries = [...main, ...others].flatMap((page) => page.entries);
-  const lists = kinds.map(([kind, title]) => {
-    const lines = entries
-      .filter((entry) => entry.kind === kind)
-      .toSorted(byName)
-      .map(({ name, of, link }) => `- [${name}](${link})${of === undefined ? '' : ` of ${of}`}`);
-    return `## ${title}\n\n${lines.join('\n')}`;
-  });
+  const settings = entriesOf(main)
+    .filter(({ kind, name }) => kind === 'setting' && isCommonSetting(name, manual))
+    .toSorted(byName)
+    .map(({ name, link }) => `[${name}](${link})`);
   return {
     file: 'README.md',
     title: 'Reference',
     about: 'the index',
-    text: `This page indexes every public name.\n\n${listOf(main)}\n\nEach package:\n\n${listOf(others)}\n\n${lists.join('\n\n')}`,
+    text: [
+      listOf(main),
+      '## Common settings',
+      `The examples of the manual pass these to \`create()\`: ${settings.join(', ')}.`,
+      '## Common names',
+      "A package's page has the names that the manual's examples import or its README mentions, and the types that these use.",
+      common.map(({ title, file }) => `- [${title}](${file})`).join('\n'),
+      '## All names',
+      'Look up a name in [the alphabetical index](names.md). The remaining exports are [building blocks](building-blocks.md), which few programs need.',
+    ].join('\n\n'),
     entries: [],
   };
+}
+
+const namesPage = (pages: readonly Page[]): Page => ({
+  file: 'names.md',
+  title: 'Index of names',
+  about: '',
+  text: `This page lists every public name except [the building blocks](building-blocks.md).\n\n${alphabetical(pages)}`,
+  entries: [],
+});
+
+const blocksPage = (pages: readonly Page[]): Page => ({
+  file: 'building-blocks.md',
+  title: 'Building blocks',
+  about: '',
+  text: `These exports are for programs that assemble or extend a protocol. Most need only [the common names](README.md).\n\n${alphabetical(pages)}`,
+  entries: [],
+});
+
+function alphabetical(pages: readonly Page[]): string {
+  const entries = entriesOf(pages);
+  return kinds
+    .flatMap(([kind, title]) => {
+      const lines = entries
+        .filter((entry) => entry.kind === kind)
+        .toSorted(byName)
+        .map(({ name, of, link }) => `- [${name}](${link})${of === undefined ? '' : ` of ${of}`}`);
+      return lines.length === 0 ? [] : [`## ${title}\n\n${lines.join('\n')}`];
+    })
+    .join('\n\n');
 }

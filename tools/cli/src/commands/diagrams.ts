@@ -48,6 +48,7 @@ async function writeDocs(isRelease: boolean): Promise<readonly GeneratedDifferen
   const {
     apiReport,
     chartsFile,
+    diagramIndex,
     diagrams,
     errorTypes,
     optionTypes,
@@ -59,7 +60,7 @@ async function writeDocs(isRelease: boolean): Promise<readonly GeneratedDifferen
   const root = workspaceRoot();
   // The diagrams are drawn from the stored charts.
   const charts = await writeGenerated(root, chartsFile);
-  const folders = [diagrams, errorTypes, ...optionTypes(root), reference];
+  const folders = [diagrams, diagramIndex, errorTypes, ...optionTypes(root), reference];
   const written = await Promise.all(folders.map((folder) => writeGenerated(root, folder)));
   // Last, because it compiles the packages with their generated sources.
   for (const last of isRelease ? [apiReport, releasedMembers, apiReport] : [apiReport])
