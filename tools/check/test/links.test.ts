@@ -67,10 +67,13 @@ it('the manual lists every guide', () => {
   expect(guides.filter((page) => !manual.includes(`](guides/${basename(page)})`))).toEqual([]);
 });
 
-it.each(['packages', 'tools'])('the index of %s lists every directory', (parent) => {
-  const index = read(`${parent}/README.md`);
+it.each([
+  ['packages', 'docs/packages.md', '../packages/'],
+  ['tools', 'tools/README.md', ''],
+])('the index of %s lists every directory', (parent, page, prefix) => {
+  const index = read(page);
   const names = readdirSync(join(root, parent)).filter((name) =>
     existsSync(join(root, parent, name, 'package.json')),
   );
-  expect(names.filter((name) => !index.includes(`[${name}](${name}`))).toEqual([]);
+  expect(names.filter((name) => !index.includes(`[${name}](${prefix}${name}`))).toEqual([]);
 });
