@@ -15,7 +15,10 @@ async function twoClusters(...others: readonly string[]) {
   await cluster.startAll(others, { voters: { expect: others.length } });
   expect(await cluster.query('n6', 'SET a 1')).toBe('ok');
   const meet = async (): Promise<void> => {
-    await cluster.join('n6', ...learners).catch(() => undefined);
+    await cluster.until("n6's own search for seeds has ended", async () => {
+      const { code } = await cluster.outcome(cluster.join('n6', ...learners));
+      return code !== 'MANAGER_JOIN_IN_PROGRESS';
+    });
     await cluster.world.pass(6000);
   };
   return { cluster, meet, shard, voters };

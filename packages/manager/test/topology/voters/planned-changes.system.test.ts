@@ -43,6 +43,7 @@ it('a voter that has left is replaced only when the next one waits to leave', as
 
 it('a leave that costs the quorum warns', async () => {
   const cluster = await formed([]);
+  await cluster.until('n3 knows that all voters can vote', () => cluster.at('n3').survives().nodes === 1);
   for (const name of ['n3', 'n2', 'n1']) await cluster.leave(name);
   expect(cluster.warnings.filter((line) => line.includes('costs the quorum'))).toEqual([
     'n2: this leave costs the quorum: writes stop until a voter returns',
