@@ -12,6 +12,7 @@ const closingOrder = [
   'shardHost',
   'shardLogs',
   'mainLog',
+  'bootstrapGate',
   'membership',
   'messenger',
   'batchTimers',

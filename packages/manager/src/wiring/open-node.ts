@@ -334,7 +334,7 @@ async function openNode(
   const { disk } = folder;
   parts.diskProblems.watch(databases);
   closers.diskProblems = () => parts.diskProblems.stop();
-  const { logs, opened, shardHost, localLogs, isolation } = await openLocalLogs(disk, catalogue, {
+  const { logs, opened, shardHost, localLogs, isolation, closeGate } = await openLocalLogs(disk, catalogue, {
     ...parts,
     logger: shardLogger(packageLogger(logger), clock),
     machines,
@@ -350,6 +350,7 @@ async function openNode(
     onError,
   });
   const log = opened.get(mainGroup) ?? null;
+  closers.bootstrapGate = closeGate;
   closers.mainLog = () => log?.stop();
   closers.shardHost = () => shardHost.stop();
   closers.shardLogs = () => closeEach(shardsIn(opened), ([, shard]) => shard.stop());

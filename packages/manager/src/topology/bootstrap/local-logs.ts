@@ -59,6 +59,7 @@ export class LocalLogs {
   #isReplica = false;
   #isReplaying: boolean;
   #isRemoved = false;
+  #isStopped = false;
   /** The last index when the node stood aside although it knew a leader. Only a longer log shows that a leader has added it again. */
   #removedAtIndex: number | null = null;
   #refresh = (): void => undefined;
@@ -178,6 +179,12 @@ export class LocalLogs {
     for (const listener of this.#isolationListeners) listener();
   }
 
+  /** Fails the calls that wait for admission. Some have no caller who could cancel them, such as the request for a client session. */
+  stop(): void {
+    this.#isStopped = true;
+    for (const wake of this.#waiting) wake();
+  }
+
   async replace(as: NewLog, term: number): Promise<void> {
     try {
       if (this.#hasContent)
@@ -254,6 +261,8 @@ export class LocalLogs {
         throw managerError('MANAGER_NO_LEADER', 'The cluster has not finished bootstrapping.', {
           retry: 'safe',
         });
+      if (this.#isStopped)
+        throw managerError('MANAGER_STOPPED', 'The node stopped while the call waited for bootstrap.');
       await deadline.sleep(deadline.leftMs, (wake) => {
         this.#waiting.add(wake);
         return () => void this.#waiting.delete(wake);

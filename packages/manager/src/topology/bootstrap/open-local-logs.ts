@@ -32,6 +32,8 @@ export interface OpenedLogs {
   readonly shardHost: ShardHost;
   readonly localLogs: LocalLogsComponent;
   readonly isolation: Pick<LocalLogs, 'isIsolated' | 'isProvisional' | 'onIsolationChanged'>;
+  /** Fails the calls that wait for bootstrap. */
+  readonly closeGate: () => void;
 }
 
 interface Directory {
@@ -180,5 +182,5 @@ export async function openLocalLogs(
     reconfirm: () => catalogue.reconfirm(),
     onFirstWrite: (refresh) => local.onFirstWrite(refresh),
   };
-  return { logs, opened, shardHost, localLogs, isolation: local };
+  return { logs, opened, shardHost, localLogs, isolation: local, closeGate: () => local.stop() };
 }

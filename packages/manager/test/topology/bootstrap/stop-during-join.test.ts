@@ -1,5 +1,6 @@
 import { ManualClock } from '@cluster/sim/testing';
 import { afterEach, expect, it, vi } from 'vitest';
+import { LocalLogs } from '../../../src/topology/bootstrap/local-logs.ts';
 import { NodeBootstrap } from '../../../src/topology/bootstrap/node-bootstrap.ts';
 import { managerError } from '../../../src/base/errors.ts';
 import { join as joinPool } from '../../../src/network/membership/join.ts';
@@ -39,4 +40,15 @@ it.each(['seed', 'member'])('a stopped node does not retry a %s that it cannot r
   await clock.advance(20_000);
   await expect(outcome).rejects.toMatchObject({ code: 'MANAGER_JOIN_FAILED' });
   expect(attempts).toBe(3);
+});
+
+it('a stopped node fails the request for a client session that waits for the bootstrap', async () => {
+  const clock = new ManualClock();
+  const logs = new LocalLogs({ nodeId: 'a', clock, admission: 'held', isReplaying: false } as never);
+  const outcome = logs.slotOf(0).component.openSession({ owner: 'a', timeoutMs: 60_000 });
+  outcome.catch(() => undefined);
+  await clock.advance(1000);
+  logs.stop();
+  await clock.advance(60_000);
+  await expect(outcome).rejects.toMatchObject({ code: 'MANAGER_STOPPED', retry: 'useless' });
 });
