@@ -182,6 +182,9 @@ const bootstrapAgain: Procedure = async (operator) => {
     await removeStrangers(() => pick(prng, voters), [...remaining]);
   }
   await operator.settle();
+  // The new Raft log knows nothing of the learners, and they accept no proposals until they are added.
+  for (const learner of replicas.filter(({ name }) => operator.learners.has(name)))
+    if (!voters.includes(learner)) await reconfigure(operator, 'addLearner', learner);
   for (const { group, name } of deployment.databases)
     await operator.expectCall(invariants.serves, pick(prng, voters), `CREATE TABLE in ${name}`, (manager) =>
       createTable(manager, group),
