@@ -46,6 +46,8 @@ export class ClusterPin {
   /** By node, for its current connection. */
   readonly #identities = new Map<string, Identity>();
   readonly #inFlight = new Map<string, Promise<Identity>>();
+  /** By node, the requests that wait for its admission. Each leaves by its deadline. */
+  readonly #queues = new Map<string, Set<() => void>>();
   #pinned: string | null = null;
   #former: string | null = null;
   /** Whether no configured node has reported the pinned cluster. */
@@ -62,19 +64,58 @@ export class ClusterPin {
     options.messenger.onPeer(({ peer }) => this.#identities.delete(peer));
   }
 
-  /** Sends a request, unless the node belongs to a different cluster. */
+  /**
+   * Sends a request, unless the node belongs to a different cluster. Like the transport, it copies the bytes before it returns, and keeps
+   * the requests to a node in order.
+   */
   readonly request: MessengerComponent['request'] = (to, typeId, bytes, options) => {
-    const { clock, messenger } = this.#options;
-    if (this.#isAdmitted(to)) return messenger.request(to, typeId, bytes, options);
-    const deadline = new Deadline(clock, options.timeoutMs ?? messenger.requestTimeoutMs, options.signal);
-    const send = (more: SendOptions): Promise<Uint8Array> =>
-      messenger.request(to, typeId, bytes, { ...options, ...more });
-    return deadline.limit(this.admit(to, deadline.leftMs), 'MANAGER_NO_ENDPOINT').then(
-      () => send({ timeoutMs: Math.max(1, Math.ceil(deadline.leftMs)) }),
-      // The transport refuses an aborted request with the error that its callers expect.
-      (error: unknown) => (options.signal?.aborted === true ? send({}) : Promise.reject(error)),
-    );
+    if (!this.#isAdmitted(to)) return this.#enqueue(to, typeId, new Uint8Array(bytes), options);
+    this.#sendQueued(to);
+    return this.#options.messenger.request(to, typeId, bytes, options);
   };
+
+  #enqueue(to: string, typeId: number, bytes: Uint8Array, options: SendOptions): Promise<Uint8Array> {
+    const { clock, messenger } = this.#options;
+    const deadline = new Deadline(clock, options.timeoutMs ?? messenger.requestTimeoutMs, options.signal);
+    return new Promise((resolve, reject) => {
+      const send = (): void => {
+        const timeoutMs = Math.max(1, Math.ceil(deadline.leftMs));
+        resolve(messenger.request(to, typeId, bytes, { ...options, timeoutMs }));
+      };
+      const sendIfAdmitted = async (): Promise<void> => {
+        try {
+          await deadline.limit(this.admit(to, deadline.leftMs), 'MANAGER_NO_ENDPOINT');
+        } catch (error) {
+          if (!this.#dequeue(to, send)) return;
+          // The transport refuses an aborted request with the error that its callers expect.
+          if (options.signal?.aborted === true) return send();
+          throw error;
+        }
+        if (this.#queues.get(to)?.has(send) === true) this.#sendQueued(to, send);
+      };
+      this.#queues.set(to, (this.#queues.get(to) ?? new Set<() => void>()).add(send));
+      sendIfAdmitted().catch(reject);
+    });
+  }
+
+  /** Sends the queued requests to an admitted node, oldest first. @param last later ones stay queued. */
+  #sendQueued(to: string, last?: () => void): void {
+    const queue = this.#queues.get(to);
+    if (queue === undefined) return;
+    for (const send of queue) {
+      this.#dequeue(to, send);
+      send();
+      if (send === last) return;
+    }
+  }
+
+  /** False: the request has been sent. */
+  #dequeue(to: string, send: () => void): boolean {
+    const queue = this.#queues.get(to);
+    if (queue?.delete(send) !== true) return false;
+    if (queue.size === 0) this.#queues.delete(to);
+    return true;
+  }
 
   /** @throws ClusterError `MANAGER_NO_ENDPOINT` if the node belongs to a different cluster, or the error of the request for its log ID. */
   async admit(nodeId: string, timeoutMs = this.#options.messenger.requestTimeoutMs): Promise<void> {

@@ -113,3 +113,66 @@ test('a new client leaves an announced cluster once a configured node reports an
   await pin.admit('n1');
   await expect(pin.admit('copy')).rejects.toThrow('copy belongs to a different cluster');
 });
+
+test('concurrent session calls on a new connection each reach their own session', async () => {
+  const cluster = new SimulatedCluster(...voters, 'gateway');
+  cluster.hasShard = false;
+  await cluster.startAll([...voters, 'gateway'], { voters, clients: { web: { sessions: true } } });
+  const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+  for (const id of voters)
+    cluster.at(id).sessions.serve((session) => ({
+      handle: (request) => encoder.encode(`${session}: ${decoder.decode(request)}`),
+    }));
+  await cluster.untilReady(...voters, 'gateway');
+  const client = await followingClient(cluster, 'web', ['gateway']);
+  const call = async (session: string, request: string): Promise<string> =>
+    decoder.decode(await client.sessions.call(session, encoder.encode(request)));
+  const callBoth = (): Promise<string[]> =>
+    cluster.world.settle(Promise.all([call('cart-1', 'tea'), call('cart-2', 'jam')]));
+  expect(await callBoth()).toEqual(['cart-1: tea', 'cart-2: jam']);
+
+  await cluster.leave('gateway');
+  await cluster.start('gateway');
+  await cluster.untilReady('gateway');
+  expect(await callBoth()).toEqual(['cart-1: tea', 'cart-2: jam']);
+});
+
+/** A pin whose only node reports its log ID, and records the first byte of every other request. */
+function recordingPin() {
+  const sent: (number | undefined)[] = [];
+  const { id, response } = controlMessages.clusterIdentity;
+  const request = (_to: string, typeId: number, bytes: Uint8Array): Promise<Uint8Array> => {
+    if (typeId === id) return Promise.resolve(response.encode({ logId: 'aa', hasLeader: true }));
+    sent.push(bytes[0]);
+    return Promise.resolve(new Uint8Array(0));
+  };
+  const pin = new ClusterPin({
+    clock: new ManualClock(),
+    logger: { log: () => undefined },
+    messenger: { isConnected: () => true, onPeer: () => undefined, request, requestTimeoutMs: 5000 },
+    directory: { nodes: ['n1'], isConfigured: () => true },
+    attemptTimeoutMs: 1000,
+  });
+  return { sent, send: (bytes: Uint8Array) => pin.request('n1', controlMessages.sessionCall.id, bytes, {}) };
+}
+
+test('a caller may reuse its buffer while its request waits for the log ID', async () => {
+  const { sent, send } = recordingPin();
+  const buffer = Buffer.alloc(1);
+  const responses = [1, 2].map((value) => send(buffer.fill(value)));
+  buffer.fill(0);
+  await Promise.all(responses);
+  expect(sent).toEqual([1, 2]);
+});
+
+test('a request does not overtake those that have waited for the log ID', async () => {
+  const { sent, send } = recordingPin();
+  const numbers = Array.from({ length: 40 }, (_, number) => number);
+  const responses: Promise<Uint8Array>[] = [];
+  for (const number of numbers) {
+    responses.push(send(Uint8Array.of(number)));
+    await Promise.resolve();
+  }
+  await Promise.all(responses);
+  expect(sent).toEqual(numbers);
+});

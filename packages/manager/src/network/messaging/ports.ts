@@ -57,7 +57,7 @@ export interface MessengerComponent {
     handler: ByteResponder,
     options?: { readonly lent: boolean },
   ): void;
-  /** Resolves to the remote handler's response. */
+  /** Resolves to the remote handler's response. The caller may reuse `bytes` immediately, so a wrapper that sends later must copy them. */
   request(to: string, typeId: number, bytes: Uint8Array, options: SendOptions): Promise<Uint8Array>;
   /** Absent: only the methods with promises are used. */
   readonly direct?: DirectMessenger | undefined;
