@@ -2,9 +2,10 @@
  * Keeps the writes of a caller's client session within its deduplication window, although priorities reorder them.
  *
  * Raft rejects a sequence number that is a whole window below the highest one applied. So a write waits for each write of another priority
- * that it would push out of the window. It waits only for writes that are in progress here, never for a missing number.
+ * that it would push out of the window. It waits only for writes that are in progress here, never for a missing number. It also stays behind
+ * the waiting writes of its own priority. A write waits only for lower sequence numbers, so there is no deadlock.
  */
-import { notBegun, priorities, rankOf, ticketOf } from '@cluster/core/support';
+import { notBegun, priorities, PriorityQueue, type QueueLink, rankOf, ticketOf } from '@cluster/core/support';
 import type { SessionMark } from '@cluster/transactions';
 import type { Deadline } from '../../base/deadline.ts';
 import { sessionWindow } from './sequencer.ts';
@@ -13,38 +14,66 @@ interface Write {
   readonly sequence: number;
   /** A caller that names the session of another must not delay its owner. */
   readonly caller: string | undefined;
-  ended: Promise<void> | null;
-  onEnded: (() => void) | null;
+  /** Resolves when it starts or ends. */
+  changed: Promise<void> | null;
+  onChanged: (() => void) | null;
+}
+
+interface Session {
+  /** The writes in progress, by rank of their priority. */
+  readonly writes: readonly Set<Write>[];
+  /** Those of them that have not started. */
+  readonly waiting: PriorityQueue<Write>;
 }
 
 export class CallerWindows {
-  /** The writes in progress, by client ID and rank of their priority. */
-  readonly #sessions = new Map<number, readonly Set<Write>[]>();
+  /** By client ID. */
+  readonly #sessions = new Map<number, Session>();
 
   async run<T>({ clientId, sequence }: SessionMark, deadline: Deadline, work: () => Promise<T>): Promise<T> {
     const ticket = ticketOf(deadline.signal);
     let session = this.#sessions.get(clientId);
-    if (session === undefined) this.#sessions.set(clientId, (session = priorities.map(() => new Set())));
-    const peers = session[rankOf(ticket?.priority ?? 'Normal')] as Set<Write>;
-    const write: Write = { sequence, caller: ticket?.caller, ended: null, onEnded: null };
+    if (session === undefined) {
+      session = { writes: priorities.map(() => new Set()), waiting: new PriorityQueue() };
+      this.#sessions.set(clientId, session);
+    }
+    const { waiting, writes } = session;
+    const peers = writes[rankOf(ticket?.priority ?? 'Normal')] as Set<Write>;
+    const write: Write = { sequence, caller: ticket?.caller, changed: null, onChanged: null };
     peers.add(write);
+    const link = waiting.push(write, ticket?.priority);
     try {
-      for (let earlier; (earlier = blockerOf(write, peers, session));) {
+      for (let earlier; (earlier = waitingBefore(link) ?? blockerOf(write, peers, writes));) {
         const blocker = earlier;
-        blocker.ended ??= new Promise((resolve) => (blocker.onEnded = resolve));
+        blocker.changed ??= new Promise((resolve) => (blocker.onChanged = resolve));
         ticket?.beginWait();
         await deadline
           .with(notBegun)
-          .limit(blocker.ended, 'MANAGER_QUERY_TIMEOUT')
+          .limit(blocker.changed, 'MANAGER_QUERY_TIMEOUT')
           .finally(() => ticket?.endWait());
       }
+      waiting.remove(link);
+      wakeFollowers(write);
       return await work();
     } finally {
       peers.delete(write);
-      write.onEnded?.();
-      if (session.every(({ size }) => size === 0)) this.#sessions.delete(clientId);
+      waiting.remove(link);
+      wakeFollowers(write);
+      if (writes.every(({ size }) => size === 0)) this.#sessions.delete(clientId);
     }
   }
+}
+
+function wakeFollowers(write: Write): void {
+  write.onChanged?.();
+  write.changed = write.onChanged = null;
+}
+
+/** The latest waiting write of the same caller and priority that precedes this one. */
+function waitingBefore({ item: { caller, sequence }, previous }: QueueLink<Write>): Write | null {
+  for (let link = previous; link !== null; link = link.previous)
+    if (link.item.caller === caller && link.item.sequence < sequence) return link.item;
+  return null;
 }
 
 /** The highest of the writes that this one must not overtake. */
