@@ -4,6 +4,7 @@
  */
 import { ClusterError } from '@cluster/core';
 import type { Database, SessionMark } from '@cluster/transactions';
+import { withCapturedParams } from '@cluster/transactions/database';
 import { type Deadline, messageTimeoutMs } from '../../base/deadline.ts';
 import type { SendMessageOptions } from '../../network/messaging/dispatcher.ts';
 import type { ClusterMessage, ClusterMessageInput } from '../../network/messaging/messages.ts';
@@ -56,7 +57,8 @@ export class SentQueries {
     const { database, holdsData, own, send, withMark } = this.#options;
     const routed = message.routed ?? holdsData(to);
     const timeoutMs = message.timeoutMs ?? messageTimeoutMs(deadline.leftMs);
-    const query = { ...message, routed, timeoutMs };
+    // A write may wait before it is encoded, and the caller may reuse its parameters meanwhile.
+    const query = withCapturedParams({ ...message, routed, timeoutMs });
     const ask = async (more: Partial<QueryMessage>): Promise<Answered> => {
       const answer = await send(to, { ...query, ...more }, options);
       return { answer, index: answer?.kind === 'QueryResult' ? answer.index : null };

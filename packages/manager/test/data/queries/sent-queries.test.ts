@@ -1,3 +1,4 @@
+import { type Priority, Ticket } from '@cluster/core/support';
 import { failure, ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { Deadline } from '../../../src/base/deadline.ts';
@@ -22,8 +23,17 @@ function setUp(answer: () => Partial<ClusterMessageInput> = () => ({})) {
       return queryResultSchema.parse({ kind: 'QueryResult', nodeId: to, ...answer() });
     },
   });
-  const send = (to: string, query: Partial<Extract<ClusterMessageInput, { kind: 'Query' }>>) =>
-    queries.send(to, { kind: 'Query', sql: 'read a', ...query }, {}, new Deadline(clock, 5000, undefined));
+  const send = (
+    to: string,
+    query: Partial<Extract<ClusterMessageInput, { kind: 'Query' }>>,
+    priority?: Priority,
+  ) =>
+    queries.send(
+      to,
+      { kind: 'Query', sql: 'read a', ...query },
+      {},
+      new Deadline(clock, 5000, new Ticket(clock, priority)),
+    );
   return { send, sent };
 }
 
@@ -54,6 +64,23 @@ describe('a query that an application sends to a node', () => {
       { clientId: 7, sequence: 3 },
       undefined,
     ]);
+  });
+
+  it('keeps its parameters while it waits, although the caller reuses them', async () => {
+    const { send, sent } = setUp();
+    const blob = Uint8Array.of(1);
+    const params = ['first', blob];
+    const writes = [
+      send('n2', { sql: 'write a', session: { clientId: 7, sequence: 1 } }, 'Low'),
+      send('n2', { sql: 'write b', params, session: { clientId: 7, sequence: 300 } }, 'High'),
+      send('n2', { sql: 'write c', params }),
+    ];
+    expect(sent).toHaveLength(1);
+    params[0] = 'second';
+    blob[0] = 2;
+    await Promise.all(writes);
+    const original = { params: ['first', Uint8Array.of(1)] };
+    expect(sent.slice(1)).toMatchObject([original, original]);
   });
 
   it('sees earlier writes, unless it specifies its own freshness', async () => {
