@@ -101,31 +101,27 @@ export class GroupQueries {
   }
 
   /**
-   * Runs a query under admission control, and ends its ticket.
-   * @param isCounted false for a query that counts at the node that has sent it.
-   * @throws ClusterError `MANAGER_OVERLOADED` if the query is rejected or displaced.
+   * Counts a query as in flight, until `leave`. A query that counts at the node that has sent it only leaves.
+   * @throws ClusterError `MANAGER_OVERLOADED`
    */
-  async admit(
-    ticket: Ticket,
-    isCounted: boolean,
-    isInTransaction: () => boolean,
-    run: () => Promise<QueryResult>,
-  ): Promise<QueryResult> {
-    let pending: PendingQuery | null = null;
+  enter(ticket: Ticket, isInTransaction: () => boolean): PendingQuery {
     try {
-      if (isCounted) pending = this.#pending.enter(ticket, isInTransaction);
+      return this.#pending.enter(ticket, isInTransaction);
     } catch (error) {
       ticket.unfollow();
       throw error;
     }
-    try {
-      return await run();
-    } catch (error) {
-      throw ticket.isDisplaced ? this.#pending.shed(ticket) : error;
-    } finally {
-      if (pending !== null) this.#pending.leave(pending);
-      this.options.metrics.queryEnded(ticket);
-    }
+  }
+
+  /** The error of a query that has failed: `MANAGER_OVERLOADED` if it was displaced. */
+  errorOf(ticket: Ticket, error: unknown): unknown {
+    return ticket.isDisplaced ? this.#pending.shed(ticket) : error;
+  }
+
+  /** Ends a query and its ticket. */
+  leave(ticket: Ticket, pending: PendingQuery | null): void {
+    if (pending !== null) this.#pending.leave(pending);
+    this.options.metrics.queryEnded(ticket);
   }
 
   /** Whether the database runs this statement for an open transaction. False if it cannot tell. */
@@ -148,7 +144,7 @@ export class GroupQueries {
   }
 
   /** Runs a query of the application. */
-  query(text: string, options: QueryOptions = {}, origin: Origin = {}): Promise<QueryResult> {
+  async query(text: string, options: QueryOptions = {}, origin: Origin = {}): Promise<QueryResult> {
     const { clock, queryTimeoutMs } = this.options;
     const { actor = this.#self, priority: handled = 'Normal' } = origin;
     const { params: given, signal, timeoutMs } = options;
@@ -156,16 +152,16 @@ export class GroupQueries {
     const priority =
       options.priority ?? (handled === 'Normal' || this.isInTransaction(text, given) ? 'Normal' : handled);
     const ticket = new Ticket(clock, priority, signal, actor);
-    return this.admit(
-      ticket,
-      true,
-      () => this.isInTransaction(text, given),
-      () => {
-        const { sql, params } = withNumbers(text, given, 'query(options.params)');
-        const deadline = renewableDeadline(clock, queryTimeoutMs, { signal: ticket, timeoutMs });
-        return this.execute(this.classify(sql, params), options, origin, deadline);
-      },
-    );
+    const pending = this.enter(ticket, () => this.isInTransaction(text, given));
+    try {
+      const { sql, params } = withNumbers(text, given, 'query(options.params)');
+      const deadline = renewableDeadline(clock, queryTimeoutMs, { signal: ticket, timeoutMs });
+      return await this.execute(this.classify(sql, params), options, origin, deadline);
+    } catch (error) {
+      throw this.errorOf(ticket, error);
+    } finally {
+      this.leave(ticket, pending);
+    }
   }
 
   /** Routes and runs a statement, and records its latency. */

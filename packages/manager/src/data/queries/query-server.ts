@@ -6,13 +6,13 @@
  * Every response carries the load of the serving node, since load reports by gossip would be a second old.
  */
 import type { ClusterError } from '@cluster/core';
-import { failureOf, Ticket, TokenBuckets } from '@cluster/core/support';
+import { failureOf, TokenBuckets } from '@cluster/core/support';
 import type { QueryResult } from '@cluster/transactions';
 import { mainParticipant, withNumbers } from '@cluster/transactions/database';
 import { Deadline } from '../../base/deadline.ts';
 import { asClusterError, askAnother, managerError, resultUndeliverable } from '../../base/errors.ts';
 import { toNodeInfo } from '../../network/membership/node-info.ts';
-import { isCancelled, lazySignalOf } from '../../network/messaging/cancellation.ts';
+import { isCancelled, ticketFor } from '../../network/messaging/cancellation.ts';
 import { errorForSender, handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import {
@@ -79,22 +79,27 @@ export async function serveQuery(
   const actor = actorOf(message, peer);
   let isApplied = false;
   try {
-    const ticket = new Ticket(clock, peer.priority, lazySignalOf(peer), client ?? actor);
-    const result = await queries.admit(
-      ticket,
-      peer.role === 'client',
-      () => queries.isInTransaction(message.sql, message.params),
-      () =>
-        execute(
-          queries,
-          message,
-          actor,
-          client === null
-            ? { actor, isShortened }
-            : { actor: client, node: forwarderOf(message, peer), isShortened },
-          new Deadline(clock, message.timeoutMs, ticket),
-        ),
-    );
+    const ticket = ticketFor(peer, clock, client ?? actor);
+    const pending =
+      peer.role === 'client'
+        ? queries.enter(ticket, () => queries.isInTransaction(message.sql, message.params))
+        : null;
+    let result: QueryResult;
+    try {
+      result = await execute(
+        queries,
+        message,
+        actor,
+        client === null
+          ? { actor, isShortened }
+          : { actor: client, node: forwarderOf(message, peer), isShortened },
+        new Deadline(clock, message.timeoutMs, ticket),
+      );
+    } catch (error) {
+      throw queries.errorOf(ticket, error);
+    } finally {
+      queries.leave(ticket, pending);
+    }
     isApplied = message.session !== null;
     return {
       kind: 'QueryResult',

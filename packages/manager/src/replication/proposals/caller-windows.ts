@@ -30,7 +30,8 @@ export class CallerWindows {
   /** By client ID. */
   readonly #sessions = new Map<number, Session>();
 
-  async run<T>({ clientId, sequence }: SessionMark, deadline: Deadline, work: () => Promise<T>): Promise<T> {
+  /** @param work must not throw synchronously. */
+  run<T>({ clientId, sequence }: SessionMark, deadline: Deadline, work: () => Promise<T>): Promise<T> {
     const ticket = ticketOf(deadline.signal);
     let session = this.#sessions.get(clientId);
     if (session === undefined) {
@@ -41,27 +42,45 @@ export class CallerWindows {
     const peers = writes[rankOf(ticket?.priority ?? 'Normal')] as Set<Write>;
     const write: Write = { sequence, caller: ticket?.caller, changed: null, onChanged: null };
     peers.add(write);
-    const link = waiting.push(write, ticket?.priority);
-    try {
-      for (let earlier; (earlier = waitingBefore(link) ?? blockerOf(write, peers, writes));) {
-        const blocker = earlier;
-        blocker.changed ??= new Promise((resolve) => (blocker.onChanged = resolve));
-        ticket?.beginWait();
-        await deadline
-          .with(notBegun)
-          .limit(blocker.changed, 'MANAGER_QUERY_TIMEOUT')
-          .finally(() => ticket?.endWait());
-      }
-      waiting.remove(link);
-      wakeFollowers(write);
-      return await work();
-    } finally {
+    const end = (): void => {
       peers.delete(write);
-      waiting.remove(link);
       wakeFollowers(write);
-      if (writes.every(({ size }) => size === 0)) this.#sessions.delete(clientId);
-    }
+      if (writes.every(isEmpty)) this.#sessions.delete(clientId);
+    };
+    // Nearly all writes start immediately, and so avoid the state of an `async` function.
+    const mayWait = waiting.size > 0 || blockerOf(write, peers, writes) !== null;
+    const result = mayWait ? runInTurn(write, peers, session, deadline, work) : work();
+    result.then(end, end);
+    return result;
   }
+}
+
+const isEmpty = ({ size }: Set<Write>): boolean => size === 0;
+
+async function runInTurn<T>(
+  write: Write,
+  peers: Set<Write>,
+  { waiting, writes }: Session,
+  deadline: Deadline,
+  work: () => Promise<T>,
+): Promise<T> {
+  const ticket = ticketOf(deadline.signal);
+  const link = waiting.push(write, ticket?.priority);
+  try {
+    for (let earlier; (earlier = waitingBefore(link) ?? blockerOf(write, peers, writes));) {
+      const blocker = earlier;
+      blocker.changed ??= new Promise((resolve) => (blocker.onChanged = resolve));
+      ticket?.beginWait();
+      await deadline
+        .with(notBegun)
+        .limit(blocker.changed, 'MANAGER_QUERY_TIMEOUT')
+        .finally(() => ticket?.endWait());
+    }
+  } finally {
+    waiting.remove(link);
+    wakeFollowers(write);
+  }
+  return work();
 }
 
 function wakeFollowers(write: Write): void {
@@ -84,7 +103,7 @@ function blockerOf(
 ): Write | null {
   let blocker: Write | null = null;
   for (const writes of session) {
-    if (writes === peers) continue;
+    if (writes === peers || isEmpty(writes)) continue;
     for (const other of writes) {
       const isAtRisk = other.caller === caller && other.sequence <= sequence - sessionWindow;
       if (isAtRisk && other.sequence > (blocker?.sequence ?? 0)) blocker = other;
