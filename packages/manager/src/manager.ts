@@ -60,6 +60,7 @@ import type { Route } from './data/queries/ports.ts';
 import { notForBroadcast, SiblingOptions } from './base/sibling-options.ts';
 import type { SqlStreams } from './data/transactions/sql-streams.ts';
 import { endingPromptly } from './data/queries/reads/row-iterator.ts';
+import { capturedQuery } from './data/queries/sent-queries.ts';
 import type { RowsOptions } from './data/queries/reads/row-streams.ts';
 import { ShardResolver, unknownShard } from './replication/shard-resolver.ts';
 import type { QuorumView } from './replication/quorum/ports.ts';
@@ -453,7 +454,11 @@ export class PortableManager implements AsyncDisposable {
         () => {
           if (message.kind !== 'Query')
             return dispatcher.send(nodeId, message, options, true, this.#sendRejected);
-          const sent = openEnvelope(message, options);
+          // A shard key may have to wait for the catalogue.
+          const sent = openEnvelope(
+            shardOptionIn(options) === null ? message : capturedQuery(message),
+            options,
+          );
           return inFlight
             .during(() =>
               this.#shards.inGroup('sendMessage', sent.options, (call) =>

@@ -40,6 +40,10 @@ interface Answered {
   readonly index: number | null;
 }
 
+/** A copy for a query that may wait before it is encoded, because the caller may reuse its parameters and its session mark meanwhile. */
+export const capturedQuery = (query: QueryMessage): QueryMessage =>
+  withCapturedParams(query.session ? { ...query, session: { ...query.session } } : query);
+
 export class SentQueries {
   readonly #options: SentQueriesOptions;
   readonly #windows = new CallerWindows();
@@ -57,8 +61,7 @@ export class SentQueries {
     const { database, holdsData, own, send, withMark } = this.#options;
     const routed = message.routed ?? holdsData(to);
     const timeoutMs = message.timeoutMs ?? messageTimeoutMs(deadline.leftMs);
-    // A write may wait before it is encoded, and the caller may reuse its parameters meanwhile.
-    const query = withCapturedParams({ ...message, routed, timeoutMs });
+    const query = capturedQuery({ ...message, routed, timeoutMs });
     const ask = async (more: Partial<QueryMessage>): Promise<Answered> => {
       const answer = await send(to, { ...query, ...more }, options);
       return { answer, index: answer?.kind === 'QueryResult' ? answer.index : null };

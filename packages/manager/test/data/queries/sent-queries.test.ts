@@ -83,6 +83,18 @@ describe('a query that an application sends to a node', () => {
     expect(sent.slice(1)).toMatchObject([original, original]);
   });
 
+  it('keeps its sequence number while it waits, although the caller advances it', async () => {
+    const { send, sent } = setUp();
+    const session = { clientId: 7, sequence: 300 };
+    const writes = [
+      send('n2', { sql: 'write a', session: { clientId: 7, sequence: 1 } }, 'Low'),
+      send('n2', { sql: 'write b', session }, 'High'),
+    ];
+    session.sequence++;
+    await Promise.all(writes);
+    expect(sent[1]).toMatchObject({ session: { sequence: 300 } });
+  });
+
   it('sees earlier writes, unless it specifies its own freshness', async () => {
     const { send, sent } = setUp(() => ({ index: 7 }));
     await send('n2', { sql: 'write a' });

@@ -1,6 +1,7 @@
 // The options that select a shard, in clients and transactions: whole nodes in virtual time.
 import { KvDatabase } from '@cluster/transactions/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { SentQueries } from '../../../src/data/queries/sent-queries.ts';
 import { controlMessages } from '../../../src/network/messaging/control-messages.ts';
 import { simulatedClient } from '../../simulated-client.ts';
 import { SimulatedCluster } from '../../simulated-cluster.ts';
@@ -84,6 +85,27 @@ describe('a query', () => {
     });
     await world.settle(Promise.all(writes));
     expect(await stored()).toEqual([0, 0, 4]);
+  });
+
+  it('in a message keeps its parameters while its shard key waits for the catalogue', async () => {
+    const voters = ['n1', 'n2', 'n3'];
+    const cluster = new SimulatedCluster(...voters);
+    cluster.createOptions = counted(2);
+    await cluster.start('n1', { voters });
+    const node = cluster.at('n1');
+    const send = vi.spyOn(SentQueries.prototype, 'send').mockResolvedValue(undefined);
+    onTestFinished(() => send.mockRestore());
+    const params = ['first'];
+    const sent = node.sendMessage(
+      'n1',
+      { kind: 'Query', sql: 'GET a', params },
+      { shardKey, timeoutMs: 60_000 },
+    );
+    params[0] = 'second';
+    expect(send).not.toHaveBeenCalled();
+    await cluster.startAll(['n2', 'n3'], { voters, join: cluster.seeds(...voters) });
+    await cluster.world.settle(sent);
+    expect(send.mock.calls[0]?.[1].params).toEqual(['first']);
   });
 
   it.each(['shard', 'shardKey'])(
