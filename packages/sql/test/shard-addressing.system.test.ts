@@ -235,7 +235,7 @@ describe('a read with a shard key', () => {
 });
 
 describe('a placed shard', () => {
-  const directories = new Map<string, string>();
+  const replicas: { nodeId: string; group: number; dir: string }[] = [];
   const placed = new TestCluster((dir, nodeId) => ({
     database: sqlite({ dir }),
     voters: { expect: 5 },
@@ -243,15 +243,17 @@ describe('a placed shard', () => {
       count: 2,
       replicas: 3,
       open: (shard) => {
-        if (shard.group === 4) directories.set(nodeId, shard.dir);
+        replicas.push({ nodeId, group: shard.group, dir: shard.dir });
         return sqlite({ dir: shard.dir });
       },
     },
     clients: { web: { changes: true } },
     queryTimeoutMs: 60_000,
   }));
-  const hosts = (): string[] =>
-    [...directories].filter(([, dir]) => existsSync(`${dir}/data.db`)).map(([nodeId]) => nodeId);
+  const hosts = (group = 4): string[] => {
+    const stored = replicas.filter((one) => one.group === group && existsSync(`${one.dir}/data.db`));
+    return [...new Set(stored.map(({ nodeId }) => nodeId))];
+  };
   const to = { shardKey };
   let other: ClusterNetworkManager;
   let clients: ClusterClient;
@@ -259,11 +261,19 @@ describe('a placed shard', () => {
   beforeAll(async () => {
     await placed.start(['a', 'b', 'c', 'd', 'e']);
     for (const group of groups) await placed.node('a').query('CREATE TABLE t (k TEXT)', { group });
+    // A host that was slow to start may get its replica by a move.
+    await vi.waitFor(
+      () =>
+        expect([hosts(3).length, hosts(4).length, new Set([...hosts(3), ...hosts(4)]).size]).toEqual([
+          3, 3, 5,
+        ]),
+      { timeout: 120_000 },
+    );
     for (const node of placed.nodes)
       await vi.waitFor(() => libsqlClient(node, to).execute('PRAGMA user_version = 1'), { timeout: 60_000 });
     other = placed.nodes.find(({ nodeId }) => !hosts().includes(nodeId)) as ClusterNetworkManager;
     clients = await placed.connect('web', { queryTimeoutMs: 60_000 });
-  }, 180_000);
+  }, 300_000);
   afterAll(() => placed.stop());
 
   it.each(Object.entries(ofNodes))(
