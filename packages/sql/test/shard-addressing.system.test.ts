@@ -262,13 +262,9 @@ describe('a placed shard', () => {
     await placed.start(['a', 'b', 'c', 'd', 'e']);
     for (const group of groups) await placed.node('a').query('CREATE TABLE t (k TEXT)', { group });
     // A host that was slow to start may get its replica by a move.
-    await vi.waitFor(
-      () =>
-        expect([hosts(3).length, hosts(4).length, new Set([...hosts(3), ...hosts(4)]).size]).toEqual([
-          3, 3, 5,
-        ]),
-      { timeout: 120_000 },
-    );
+    const isBalanced = (): boolean =>
+      hosts(3).length === 3 && hosts(4).length === 3 && new Set([...hosts(3), ...hosts(4)]).size === 5;
+    await vi.waitUntil(isBalanced, { timeout: 120_000 });
     for (const node of placed.nodes)
       await vi.waitFor(() => libsqlClient(node, to).execute('PRAGMA user_version = 1'), { timeout: 60_000 });
     other = placed.nodes.find(({ nodeId }) => !hosts().includes(nodeId)) as ClusterNetworkManager;
