@@ -201,9 +201,14 @@ export class Shard {
           void complete(
             async () => {
               const replica = current();
-              const admitted = replica.log.admitRead?.({ timeoutMs });
-              if (admitted) await admitted;
-              await Promise.all([replica.log.barrier({ timeoutMs }), replica.verified?.({ timeoutMs })]);
+              let call = { timeoutMs };
+              const admitted = replica.log.admitRead?.(call);
+              if (admitted) {
+                const deadline = new Deadline(this.#clock, timeoutMs, undefined);
+                await admitted;
+                call = { timeoutMs: Math.max(1, deadline.leftMs) };
+              }
+              await Promise.all([replica.log.barrier(call), replica.verified?.(call)]);
             },
             this.#unlessReleased(this.database, done),
           ),

@@ -88,7 +88,11 @@ export class LocalLogs {
   slotOf(group: number): ReplaceableLog {
     const slot =
       this.#logs.get(group) ??
-      new ReplaceableLog(null, group === mainGroup ? this.#gate : this.#shardGate(group));
+      new ReplaceableLog(
+        null,
+        group === mainGroup ? this.#gate : this.#shardGate(group),
+        this.#options.clock,
+      );
     this.#logs.set(group, slot);
     return slot;
   }

@@ -1,4 +1,5 @@
 /** A Raft group whose replica bootstrap can replace, gate and mask, while the rest of the manager keeps using the same component. */
+import type { Clock } from '@cluster/core';
 import { complete } from '@cluster/core/support';
 import { managerError } from '../../base/errors.ts';
 import { completeStatus } from '../../replication/complete-status.ts';
@@ -45,7 +46,7 @@ export class ReplaceableLog {
   #logId: string | null = null;
   #whileClosed = noStatus;
 
-  constructor(first: CompleteLog | null, gate: Gate) {
+  constructor(first: CompleteLog | null, gate: Gate, clock: Clock) {
     this.#gate = gate;
     const current = (): CompleteLog => {
       if (this.#current !== null) return this.#current;
@@ -55,30 +56,42 @@ export class ReplaceableLog {
     };
     const asMember = <S extends LogPosition>(status: S): S =>
       gate.isRemoved() ? { ...status, standing: 'none' } : status;
+    /** As `gate.enter`. After a wait, it resolves to the options with the time that is left. */
+    const enter = <O extends GateOptions>(call: GatedCall, options: O): Promise<O> | null => {
+      const admitted = gate.enter(call, options);
+      if (admitted === null) return null;
+      if (options.timeoutMs === undefined) return admitted.then(() => options);
+      const dueMs = clock.nowMs() + options.timeoutMs;
+      // Even at the deadline the log gets the call, because its error tells the proposer whether a leader has accepted it.
+      return admitted.then(() => ({ ...options, timeoutMs: Math.max(1, dueMs - clock.nowMs()) }));
+    };
     this.component = {
       isComplete: true,
       propose: (command, options) => {
-        const admitted = gate.enter('write', options);
+        const admitted = enter('write', options);
         if (admitted === null && this.#current !== null) return this.#current.propose(command, options);
-        return Promise.resolve(admitted).then(() => current().propose(command, options));
+        return Promise.resolve(admitted ?? options).then((left) => current().propose(command, left));
       },
       submit: (command, options, done) => {
-        const admitted = gate.enter('write', options);
+        const admitted = enter('write', options);
         if (admitted === null && this.#current !== null) return this.#current.submit(command, options, done);
-        void complete(() => Promise.resolve(admitted).then(() => current().propose(command, options)), done);
+        void complete(
+          () => Promise.resolve(admitted ?? options).then((left) => current().propose(command, left)),
+          done,
+        );
       },
       openSession: async (options) => {
-        await gate.enter('write', options);
-        return current().openSession(options);
+        const left = (await enter('write', options)) ?? options;
+        return current().openSession(left);
       },
       changeMembers: async (changes, options) => {
-        const admitted = gate.enter('changeMembers', options);
-        if (admitted !== null) await admitted;
-        return current().changeMembers(changes, options);
+        const admitted = enter('changeMembers', options);
+        const left = admitted === null ? options : await admitted;
+        return current().changeMembers(changes, left);
       },
       releaseResults: async (upTo, options) => {
-        await gate.enter('write', options);
-        return current().releaseResults(upTo, options);
+        const left = (await enter('write', options)) ?? options;
+        return current().releaseResults(upTo, left);
       },
       sessionOwner: (clientId) => this.#current?.sessionOwner(clientId),
       admitRead: (options) => gate.enter('read', options),
