@@ -20,9 +20,14 @@ export class WaitQueue<T> {
     this.#take = take;
   }
 
+  /** Whether a new caller would queue behind others. */
+  get hasWaiters(): boolean {
+    return this.#waiters.size + this.#woken > 0;
+  }
+
   /** Null if the caller has to wait. */
   takeNow(): T | null {
-    return this.#waiters.size + this.#woken === 0 ? this.#take() : null;
+    return this.hasWaiters ? null : this.#take();
   }
 
   /** Waits for an item after `takeNow` has returned null. @param code of the timeout error. */

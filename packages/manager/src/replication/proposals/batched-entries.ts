@@ -5,6 +5,10 @@
  *
  * An entry has one session mark, and is retried unchanged until its result arrives. Each write keeps its own result and
  * deadline.
+ *
+ * Session marks are granted by priority too. So an entry that has to wait for its mark takes writes of one priority only,
+ * and waits with that priority. Otherwise it could overtake an earlier write of the same priority, or be overtaken by a
+ * later one.
  */
 import type { Clock, ClusterError } from '@cluster/core';
 import {
@@ -12,9 +16,10 @@ import {
   DueTimes,
   notBegun,
   onAbort,
+  type Priority,
   PriorityQueue,
   type QueueLink,
-  type Ticket,
+  Ticket,
   ticketOf,
 } from '@cluster/core/support';
 import type { WriteSharing } from '@cluster/transactions';
@@ -29,6 +34,8 @@ export interface EntryBatcherOptions {
   readonly sharing: WriteSharing;
   /** Appends a command to the log, exactly once. */
   readonly propose: (command: Uint8Array, deadline: Deadline) => Promise<Committed>;
+  /** Whether the next entry would have to wait for its session mark. */
+  readonly mustWait?: () => boolean;
   /** A later deadline for a write in the log whose deadline has expired; null: it times out. */
   readonly renew?: (deadline: Deadline) => Deadline | null;
 }
@@ -52,6 +59,8 @@ interface Write extends Due {
   /** Null once it is sent. */
   link: QueueLink<Write> | null;
 }
+
+const priorityOf = ({ ticket }: Write): Priority => ticket?.priority ?? 'Normal';
 
 export class EntryBatcher {
   readonly #options: EntryBatcherOptions;
@@ -135,14 +144,19 @@ export class EntryBatcher {
   #send(): void {
     // Callers that get a result will probably write again. Each entry costs all nodes as much as dozens of writes.
     const writesMin = this.#results.length > 0 ? writesMax : 1;
-    while (this.#inFlight < entriesMax && this.#waiting.size >= writesMin)
-      void this.#track(this.#carry(this.#takeBatch()));
+    while (this.#inFlight < entriesMax && this.#waiting.size >= writesMin) {
+      const next = this.#options.mustWait?.() === true ? this.#waiting.peek() : null;
+      const priority = next === null ? undefined : priorityOf(next.item);
+      void this.#track(this.#carry(this.#takeBatch(priority), priority));
+    }
   }
 
-  #takeBatch(): Write[] {
+  /** @param only takes no writes of another priority. */
+  #takeBatch(only: Priority | undefined): Write[] {
+    const fits = only === undefined ? undefined : (write: Write): boolean => priorityOf(write) === only;
     const writes: Write[] = [];
     let bytes = 0;
-    for (let link = this.#waiting.peek(); link !== null; link = this.#waiting.peek()) {
+    for (let link = this.#waiting.peek(fits); link !== null; link = this.#waiting.peek(fits)) {
       bytes += link.item.command.length;
       if (writes.length === writesMax || (writes.length > 0 && bytes > bytesMax)) break;
       const write = this.#waiting.take(link);
@@ -162,8 +176,8 @@ export class EntryBatcher {
     if (this.#results.length === 0 && this.#waiting.size > 0) this.#options.afterTurn(() => this.#send());
   }
 
-  /** Never rejects: each write has its own outcome. */
-  async #carry(writes: readonly Write[]): Promise<void> {
+  /** Never rejects: each write has its own outcome. @param priority with which the entry waits for its mark. */
+  async #carry(writes: readonly Write[], priority: Priority = 'Normal'): Promise<void> {
     const { clock, propose, sharing } = this.#options;
     const [first] = writes as readonly [Write];
     try {
@@ -173,7 +187,8 @@ export class EntryBatcher {
         return first.resolve(await propose(first.command, first.deadline));
       }
       const dueMs = Math.max(...writes.map((write) => write.dueMs));
-      const deadline = new Deadline(clock, dueMs - clock.nowMs(), undefined);
+      const ticket = priority === 'Normal' ? undefined : new Ticket(clock, priority);
+      const deadline = new Deadline(clock, dueMs - clock.nowMs(), ticket);
       const renewalMs = writes.find((write) => write.deadline.renewalMs !== undefined)?.deadline.renewalMs;
       if (renewalMs !== undefined) deadline.renewalMs = renewalMs;
       const { index, term, result } = await propose(

@@ -87,10 +87,11 @@ export class Proposer {
     // An entry may mix priorities, so all entries are numbered in one session.
     const propose = (command: Uint8Array, deadline: Deadline): Promise<Committed> =>
       this.#proposeIn(this.#writer, command, deadline);
+    const mustWait = (): boolean => this.#writer.marks?.hasFree !== true;
     this.#shared =
       sharing === undefined
         ? null
-        : new EntryBatcher({ clock, afterTurn, sharing, propose, renew: this.#renew });
+        : new EntryBatcher({ clock, afterTurn, sharing, propose, mustWait, renew: this.#renew });
     this.#group = options.group ?? 0;
     this.#unboundWriter = new Writer(clock, (deadline) => this.openWriter(options.self, deadline));
     this.#writer = new Writer(

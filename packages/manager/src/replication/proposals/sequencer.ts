@@ -29,9 +29,13 @@ export class Sequencer {
     return this.#oldest - 1;
   }
 
+  get isFull(): boolean {
+    return this.#next - this.#oldest >= this.#window;
+  }
+
   /** Null while the window is full. */
   take(): number | null {
-    if (this.#next - this.#oldest >= this.#window) return null;
+    if (this.isFull) return null;
     const sequence = this.#next++;
     this.#isOpen[sequence % this.#window] = 1;
     this.inDoubt++;

@@ -79,6 +79,11 @@ export class Marks {
     });
   }
 
+  /** Whether `takeNow` would return a mark. */
+  get hasFree(): boolean {
+    return !this.#queue.hasWaiters && !this.#sequencer.isFull;
+  }
+
   /** Null: the write has to wait. */
   takeNow(): BoundMark | null {
     return this.#queue.takeNow();
