@@ -61,13 +61,15 @@ export function serveRecovery(parts: RecoveryServerParts, generations: Generatio
     }
   };
 
-  /** The groups whose replica was held for a skip, until a new generation is installed here. */
-  const skipping = new Set<number>();
+  /** The groups whose replica was held for a skip, until the next survey, with which every recovery begins. */
+  const held = new Set<number>();
+  /** By group, the log ID that a skip has last staged here. */
+  const stagedBySkip = new Map<number, string>();
 
   /** The index jump applies the whole log and compacts it, so only the caller limits its time, unless the next skip may be due. */
   const awaitService = async ({ group, log: logId }: RecoveryStep, signal: AbortSignal): Promise<void> => {
     const log = logs.get(group) as CompleteLog;
-    const isSkip = skipping.delete(group);
+    const isSkip = stagedBySkip.get(group) === logId;
     for (;;) {
       const { lastIndex, log: own, repair } = log.status();
       if (log.hasFailed() || repair !== null || lastIndex === 0 || (own ?? logId) !== logId)
@@ -103,6 +105,8 @@ export function serveRecovery(parts: RecoveryServerParts, generations: Generatio
     else if (host === undefined) return cannotHost(group);
     else if (request.step === 'stage') {
       const { directory: survivor } = request;
+      // A skip takes this step if its source has applied the entry.
+      if (held.has(group)) stagedBySkip.set(group, log);
       await host.stage({ type: 'staged', generation, log, survivor }, (copy, setAside) =>
         copy.recoverFrom(setAside.logIn(survivor), { nodeId, log }),
       );
@@ -131,9 +135,11 @@ export function serveRecovery(parts: RecoveryServerParts, generations: Generatio
     const { group, index, log } = request;
     const [host, { guard }] = [generations?.of(group), parts.shardHost];
     if (host === undefined || guard === undefined) return cannotHost(group);
-    if (request.step !== 'inspect') skipping.add(group);
-    if (request.step === 'hold') await guard.hold(group, log, index);
-    else if (request.step === 'stage') {
+    if (request.step === 'hold') {
+      held.add(group);
+      await guard.hold(group, log, index);
+    } else if (request.step === 'stage') {
+      stagedBySkip.set(group, log);
       const { directory: survivor, generation } = request;
       await host.stage({ type: 'staged', generation, log, survivor }, (copy, setAside) =>
         copy.recoverFrom(setAside.logIn(survivor), { nodeId, log }, index),
@@ -145,9 +151,10 @@ export function serveRecovery(parts: RecoveryServerParts, generations: Generatio
   handleControl(messenger, controlMessages.entryStep, (request) =>
     settled(nodeId, () => takeAboutEntry(request)),
   );
-  handleControl(messenger, controlMessages.recoverySurvey, ({ group }) =>
-    settled(nodeId, () => report(group)),
-  );
+  handleControl(messenger, controlMessages.recoverySurvey, ({ group }) => {
+    held.delete(group);
+    return settled(nodeId, () => report(group));
+  });
   handleControl(messenger, controlMessages.recoveryStep, (request, { signal }) =>
     settled(nodeId, () => take(request, signal)),
   );
