@@ -75,10 +75,10 @@ class FakeThread extends EventEmitter {
   }
 
   /** Node closes the connections of a thread that ends. */
-  crash(): void {
+  crash(why = 'out of memory'): void {
     this.#finish = null;
     for (const assignmentId of this.#paths.keys()) this.#handle({ kind: 'abandon', assignmentId });
-    this.emit('error', new Error('out of memory'));
+    this.emit('error', new Error(why));
     this.#exit();
   }
 
@@ -623,6 +623,37 @@ it.each(['another', 'the same'])(
     expect(await count(await open('shard-1'))).toBe(1);
   },
 );
+
+describe('a writer that has crashed for lack of file descriptors is not retried', () => {
+  beforeEach(() => void (ports = { ...ports, clock: fakeableClock }));
+
+  async function crashIn(replica: StoredReplica, name: string, start: () => void): Promise<void> {
+    durationOf = (_path, call) => (call === name ? Infinity : 0);
+    start();
+    const find = (): FakeThread | undefined => alive().find(({ running }) => running === replica.path);
+    while (find() === undefined) await pass(5);
+    durationOf = () => 0;
+    find()?.crash('EMFILE: too many open files');
+  }
+
+  it('at the end of an install, which fails', async () => {
+    const [a, b] = await shards(2);
+    const image = imageOf(await settled(a.take().then(bytesOf)));
+    let outcome: unknown = 'pending';
+    await crashIn(b, 'installed', () => void b.install(a.index, image).catch((error) => (outcome = error)));
+    await pass(2000);
+    expect(outcome).toMatchObject({ code: 'SQL_DATABASE_FAILED' });
+    expect(b.database.obstacle()).toBeNull();
+  });
+
+  it('at the end of a snapshot, so the replica does not stay paused', async () => {
+    const [a] = await shards(2);
+    const image = await settled(a.take());
+    await crashIn(a, 'unpin', () => image.close());
+    await pass(2000);
+    expect(a.database.obstacle()).toBeNull();
+  });
+});
 
 it('a crash fails only the shard whose call was running', async () => {
   const [a, b, c] = (await shards(3)) as [StoredReplica, StoredReplica, StoredReplica];

@@ -176,7 +176,10 @@ export class SqliteDatabase implements Database {
   readonly #pause: DiskPause;
   readonly #skipEntries: readonly number[];
   #obstacle: ClusterError | null = null;
-  readonly #retry: Retry = (step, only) => this.#pause.retry(step, this.#files.watchLock(), only);
+  readonly #retry: Retry = (step, only, writer) => {
+    const isLocked = this.#files.watchLock();
+    return this.#pause.retry(step, () => isLocked() && writer?.hasFailed !== true, only);
+  };
   /** Of the batch that was applied last. */
   #lockOutcomes: readonly LockOutcome[] = [];
 
@@ -549,7 +552,7 @@ export class SqliteDatabase implements Database {
   /** Switches to the snapshot that has been received. */
   async #replace(index: number): Promise<void> {
     this.#checksums.clear();
-    await this.#files.replace(this.#retry);
+    const { writer } = await this.#files.replace(this.#retry);
     // The snapshot may come from a different cluster.
     this.#schemaChanged();
     const { comparison, hasComputedIndexes, rules } = await this.#retry(
@@ -558,6 +561,7 @@ export class SqliteDatabase implements Database {
           this.#writer.call('installed', [index], done),
         ),
       'DISK_TOO_MANY_FILES',
+      writer,
     );
     this.#checksums.engine.comparison = comparison;
     this.#staleIndexes.opened(hasComputedIndexes);

@@ -25,8 +25,13 @@ export type ByteSource = Parameters<StateImages['install']>[1];
 /**
  * Runs a step, and retries it while the disk is full or the process has no free file descriptor.
  * @param only for a step with a flush, which must not be retried after it has failed.
+ * @param writer the thread that the step calls. Once that has failed, it repeats its error for every call, so the retries end.
  */
-export type Retry = <T>(step: () => Promise<T> | T, only?: 'DISK_TOO_MANY_FILES') => Promise<T>;
+export type Retry = <T>(
+  step: () => Promise<T> | T,
+  only?: 'DISK_TOO_MANY_FILES',
+  writer?: { readonly hasFailed: boolean },
+) => Promise<T>;
 
 /** One large flush at the end would delay the flushes of the Raft log. */
 const chunksPerSync = 16;

@@ -40,7 +40,11 @@ export class Snapshots {
     const path = `${this.#options.path}.image-${++this.#taken}`;
     // A writer that has moved opens its files first.
     const unpin = (): void =>
-      void retry(() => toPromise<void>((done) => writer.call('unpin', [path], done))).catch(() => undefined);
+      void retry(
+        () => toPromise<void>((done) => writer.call('unpin', [path], done)),
+        undefined,
+        writer,
+      ).catch(() => undefined);
     try {
       const pinned = await toPromise<PinnedPages>((done) => writer.call('pin', [path], done));
       const copies = await ports.files.open(path);
