@@ -78,5 +78,6 @@ engineStrict: true
 minimumReleaseAge: 0
 disallowWorkspaceCycles: true
 verifyDepsBeforeRun: install
+updateNotifier: false
 # Otherwise pnpm tries to fetch itself for every platform before it runs a script.
 pmOnFail: ignore

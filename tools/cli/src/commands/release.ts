@@ -57,6 +57,10 @@ export const releaseCommand: MakeCommand = ({ out, err }, done) =>
       const release = await writeRelease({ root, target: resolve(folder), check, print });
       if (isTried) await tryRelease({ root, release, print });
       if (json) return out(`${JSON.stringify(release)}\n`);
-      out(`\nEverything in one file:\n  npm install ${release.whole}\n\nOne package each:\n`);
+      out('\nOne package each:\n');
       for (const file of release.single) out(`  ${file}\n`);
+      out(`\nEverything in one file:\n  ${release.whole}\n`);
+      out(
+        `\nTo install all packages, run this in your project:\n  npm install ${join(resolve(folder), 'single', '*.tgz')}\n`,
+      );
     });

@@ -43,7 +43,7 @@ export function Incidents(): JSX.Element | null {
           <summary>
             <h2>
               {shortList.value.length === 0
-                ? 'No failure, suspicion or change of leader in this trace'
+                ? 'No failure, suspicion or failover in this trace'
                 : 'What went wrong'}
             </h2>
           </summary>
