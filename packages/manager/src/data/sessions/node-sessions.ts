@@ -172,7 +172,7 @@ export class NodeSessions {
   stop(): void {
     this.service.stop();
     this.#replacement.stop();
-    this.#engine.stop(managerError('MANAGER_STOPPED', 'This manager has stopped.'));
+    this.#engine.stop(managerError('MANAGER_STOPPED', 'This node has stopped.'));
   }
 }
 
