@@ -1,6 +1,6 @@
 import { MemoryStore } from '@cluster/leases';
 import { FakeLease } from '@cluster/leases/testing';
-import { ManualClock } from '@cluster/sim/testing';
+import { CountingClock, failure, ManualClock } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
 import { slotRecord } from '../src/slots/slot-record.ts';
 import { SlotWriter } from '../src/slots/slot-writer.ts';
@@ -31,4 +31,31 @@ test('the first of two changes to a slot in one tick wins', async () => {
     [2, 2, false],
     [3, 2, false],
   ]);
+});
+
+test.each([
+  { retried: 'commit', needs: [] },
+  { retried: 'read', needs: ['b.ended'] },
+])('stop() cancels the retry of a $retried', ({ needs }) => {
+  const clock = new CountingClock();
+  const failed = { ok: false, error: failure('MANAGER_RECORDS_UNAVAILABLE', 'safe') } as const;
+  const writer = new SlotWriter({
+    clock,
+    controlStore: { read: (_spans, done) => done(failed) },
+    lease: { commit: (_commit, done) => done(failed) },
+    afterTurn: (run) => run(),
+    revisionOf: () => null,
+    onDecided: () => undefined,
+  });
+  const record = {
+    owner: new FakeLease('a', new MemoryStore().controlStore(), clock).take(),
+    copy: null,
+    next: null,
+    epoch: 1,
+    since: 1,
+  };
+  writer.write({ slot: 7, revision: 1, record, needs });
+  expect(clock.waiting.size).toBe(1);
+  writer.stop();
+  expect(clock.waiting.size).toBe(0);
 });

@@ -381,7 +381,7 @@ export class LeaseController {
     this.#passTimer = null;
     if (this.#isInPass) this.#isPassWanted = true;
     // A timer lets this node process the whole change first, and joins several changes into one pass.
-    else this.#passTimer = this.#options.clock.setTimer(delayMs, () => this.#beginPass());
+    else this.#passTimer = this.#timers.setTimer(delayMs, () => this.#beginPass());
   }
 
   #beginPass(): void {

@@ -12,9 +12,9 @@ import {
   Driver,
   type Logger,
   type MachineStep,
-  type TimerHandle,
   type Tracer,
 } from '@cluster/core';
+import { CancellableClock } from '@cluster/core/support';
 import type { FailureDetails } from '@cluster/core/support';
 import { nodeStopped } from '../errors.ts';
 import type { LeaseNeed, NodeLease, NodeLeaseChange } from '../node-lease/node-lease.ts';
@@ -91,6 +91,7 @@ const nothing = { if: [], put: [], remove: [] } as const;
 /** Creates lock claims and reports when each acquires its lock. */
 export class Claims {
   readonly #options: ClaimsOptions;
+  readonly #timers: CancellableClock;
   readonly #core: ClaimsCore;
   readonly #driver: Driver<ClaimsInput, ClaimsEffect>;
   readonly #queues: LockQueues;
@@ -108,13 +109,14 @@ export class Claims {
    * would ever remove it.
    */
   readonly #orphans = new Set<string>();
-  #orphanTimer: TimerHandle | null = null;
+  #isOrphanRemovalDue = false;
   #count = 0;
   #written = 0;
   #isStopped = false;
 
   constructor(options: ClaimsOptions) {
     this.#options = options;
+    this.#timers = new CancellableClock(options.clock);
     const { nodeId, clock, tracer, claimsCore = new ClaimsCore(), lease, onBug, records } = options;
     this.#core = claimsCore;
     this.#queues = new LockQueues(options);
@@ -202,7 +204,7 @@ export class Claims {
   stop(): void {
     this.#isStopped = true;
     for (const watch of this.#watches) watch.cancel();
-    this.#orphanTimer?.cancel();
+    this.#timers.stop();
     this.#queues.stop();
     this.#driver.stop();
     for (const [claim, { name, listener, released }] of this.#claims) {
@@ -283,17 +285,17 @@ export class Claims {
   }
 
   #remove(claim: string, own: OwnClaim): void {
-    const { clock, lease } = this.#options;
+    const { lease } = this.#options;
     const { sent } = own;
     if (sent === null || sent.by !== lease.id)
-      return void clock.setTimer(0, () => own.sent === sent && this.#dispatch('ENDED', claim));
+      return void this.#timers.setTimer(0, () => own.sent === sent && this.#dispatch('ENDED', claim));
     this.#removals.run<OwnedCommit>(
       (done) => this.#commit(sent.by, { ...nothing, remove: [sent.key] }, done),
       (outcome) => {
         // A requeued claim may have a new record by now.
         if (this.#isStopped || own.sent !== sent) return;
         if (outcome.ok) this.#dispatch('REMOVED', claim);
-        else clock.setTimer(pauseMs, () => own.sent === sent && this.#remove(claim, own));
+        else this.#timers.setTimer(pauseMs, () => own.sent === sent && this.#remove(claim, own));
       },
     );
   }
@@ -362,10 +364,10 @@ export class Claims {
   }
 
   #readRecords(): void {
-    const { clock, controlStore, lease } = this.#options;
+    const { controlStore, lease } = this.#options;
     controlStore.read([claimRecord.prefix], (outcome) => {
       if (this.#isStopped) return;
-      if (!outcome.ok) return void clock.setTimer(pauseMs, () => this.#readRecords());
+      if (!outcome.ok) return void this.#timers.setTimer(pauseMs, () => this.#readRecords());
       for (const entry of outcome.value.entries)
         if (claimRecord.tryDecode(entry)?.by === lease.id) this.#found(entry.key);
     });
@@ -390,11 +392,13 @@ export class Claims {
 
   #addOrphan(key: string): void {
     this.#orphans.add(key);
-    this.#orphanTimer ??= this.#options.clock.setTimer(orphanDelayMs, () => this.#removeOrphans());
+    if (this.#isOrphanRemovalDue) return;
+    this.#isOrphanRemovalDue = true;
+    this.#timers.setTimer(orphanDelayMs, () => this.#removeOrphans());
   }
 
   #removeOrphans(): void {
-    this.#orphanTimer = null;
+    this.#isOrphanRemovalDue = false;
     const all = [...this.#orphans];
     this.#orphans.clear();
     const remove = all.splice(0, removedMax);

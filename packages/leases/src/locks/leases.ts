@@ -190,6 +190,8 @@ export class Leases implements Locks<FencingToken> {
     this.#isStopped = true;
     this.#jobs.stop();
     this.claims.stop();
+    // A drain may still wait for a job that ignores its signal.
+    this.#onAllReleased?.();
     for (const wake of this.#readers) wake();
   }
 

@@ -3,6 +3,7 @@
  * this node adds a claim, and then follows the removals. A lock costs nothing on nodes that do not use it.
  */
 import type { Clock, Done } from '@cluster/core';
+import { CancellableClock } from '@cluster/core/support';
 import type { Cancellable, ControlStore, Snapshot } from '../store/control-store.ts';
 import { claimRecord, formatRecord, nodeLeaseRecord, nodeOfLease, type RecordOf } from '../store/keys.ts';
 import type { RecordsView } from '../store/records-view.ts';
@@ -86,6 +87,7 @@ function readMutable(controlStore: Pick<ControlStore, 'read'>, name: string, don
 /** The wait queues that this node watches. */
 export class LockQueues {
   readonly #options: LockQueuesOptions;
+  readonly #timers: CancellableClock;
   /** By the prefix of the lock's claims. */
   readonly #followed = new Map<string, Followed>();
   readonly #reads = new Throttle();
@@ -96,6 +98,7 @@ export class LockQueues {
 
   constructor(options: LockQueuesOptions) {
     this.#options = options;
+    this.#timers = new CancellableClock(options.clock);
     this.#seenRevision = options.records.revision;
     this.#watch = options.records.onChange((keys, removed) => this.#recordsChanged(keys, removed));
   }
@@ -141,7 +144,7 @@ export class LockQueues {
     this.readOnce(name, (outcome) => {
       followed.removedMeanwhile = null;
       if (this.#isStopped || this.#followed.get(prefixOf(name)) !== followed) return;
-      if (!outcome.ok) return void this.#options.clock.setTimer(pauseMs, () => this.read(name));
+      if (!outcome.ok) return void this.#timers.setTimer(pauseMs, () => this.read(name));
       const queue = (followed.queue = outcome.value);
       followed.byKey = new Map(Array.from(followed.claimants, ([listener, keyOf]) => [keyOf(), listener]));
       for (const listener of [...followed.watchers, ...followed.claimants.keys()]) listener(queue);
@@ -170,6 +173,7 @@ export class LockQueues {
 
   stop(): void {
     this.#isStopped = true;
+    this.#timers.stop();
     this.#watch.cancel();
   }
 

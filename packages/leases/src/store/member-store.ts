@@ -58,6 +58,9 @@ const triesMax = 8;
 export class MemberStore implements ControlStore {
   readonly #options: MemberStoreOptions;
   readonly #watches = new Set<Cancellable>();
+  /** The requests that have failed, and report it in a later event. */
+  readonly #failing = new Map<TimerHandle, () => void>();
+  #isStopped = false;
   /** The node that responded last. It is tried first. */
   #preferred: string | null = null;
   #leader: string | null = null;
@@ -142,7 +145,9 @@ export class MemberStore implements ControlStore {
   }
 
   stop(done: Done<void>): void {
+    this.#isStopped = true;
     for (const watch of this.#watches) watch.cancel();
+    for (const fail of this.#failing.values()) fail();
     done({ ok: true, value: undefined });
   }
 
@@ -172,15 +177,14 @@ export class MemberStore implements ControlStore {
 
   /** Tries nodes in sequence, until one with a replica responds. A commit that may have been applied is not sent to a second node. */
   #request<T extends StoreQuestion>(question: T, timeoutMs: number, done: Done<AnswerTo<T['type']>>): void {
-    const { awaitsSlowCommits = false, clock, nodeId } = this.#options;
+    const { awaitsSlowCommits = false, nodeId } = this.#options;
     const ask = awaitsSlowCommits && question.type === 'commit' ? this.#askWhileReadable : this.#options.ask;
     const bytes = encodeQuestion(question);
     const tried = new Set([nodeId]);
     const candidates = [...(this.#preferred === null ? [] : [this.#preferred]), ...this.#options.members()];
     const askNext = (last: ClusterError | null): void => {
       const to = candidates.find((node) => !tried.has(node));
-      if (to === undefined || tried.size > triesMax)
-        return void clock.setTimer(0, () => done({ ok: false, error: last ?? noReplicaFound() }));
+      if (to === undefined || tried.size > triesMax) return this.#failSoon(last ?? noReplicaFound(), done);
       tried.add(to);
       ask(to, bytes, timeoutMs, (outcome) => {
         const envelope = outcome.ok ? tryDecodeEnvelope(outcome.value) : outcome;
@@ -208,6 +212,17 @@ export class MemberStore implements ControlStore {
       });
     };
     askNext(null);
+  }
+
+  #failSoon(error: ClusterError, done: Done<never>): void {
+    if (this.#isStopped) return done({ ok: false, error });
+    const fail = (): void => {
+      timer.cancel();
+      this.#failing.delete(timer);
+      done({ ok: false, error });
+    };
+    const timer = this.#options.clock.setTimer(0, fail);
+    this.#failing.set(timer, fail);
   }
 }
 

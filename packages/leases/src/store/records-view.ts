@@ -146,6 +146,7 @@ export class RecordsView {
   #read(): void {
     const attempt = ++this.#attempt;
     const isOutdated = (): boolean => this.#isStopped || attempt !== this.#attempt;
+    this.#retryTimer?.cancel();
     this.#watch?.cancel();
     const { controlStore, clock } = this.#options;
     controlStore.read(followed, (outcome) => {

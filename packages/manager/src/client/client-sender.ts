@@ -154,9 +154,7 @@ export class ClientSender {
   }
 
   #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#options.clock.setTimer(pauseMs, resolve);
-    });
+    return new Deadline(this.#options.clock, pauseMs, undefined).sleep(pauseMs);
   }
 }
 

@@ -3,7 +3,7 @@
  * client ID and sequence number on every retry, so it is applied exactly once.
  */
 import type { CallOptions, Clock, ClusterError } from '@cluster/core';
-import { Ticket } from '@cluster/core/support';
+import { CallbackList, Ticket, wakingClock } from '@cluster/core/support';
 import { EventStreams, randomCaller, sessionCalls, SessionCalls, type Sessions } from '@cluster/sessions';
 import type {
   AppliedEntry,
@@ -91,6 +91,8 @@ export class PortableClient implements AsyncDisposable {
   readonly #shards: ShardResolver;
   /** An option of `connect()` that names another database than the default one. A call that selects none would miss it. */
   #straySelector: 'group' | 'participant' | null = null;
+  readonly #sleepers = new CallbackList();
+  readonly #clock: Clock;
   #closed = false;
   #released: Promise<unknown> | null = null;
 
@@ -101,8 +103,8 @@ export class PortableClient implements AsyncDisposable {
         advice: 'Call `await ClusterClient.connect(options)` of @cluster/manager/node.',
       });
     this.#parts = parts;
+    const clock = (this.#clock = wakingClock(parts.clock, this.#sleepers));
     const {
-      clock,
       messenger,
       attemptTimeoutMs,
       queryTimeoutMs: timeoutMs,
@@ -182,7 +184,7 @@ export class PortableClient implements AsyncDisposable {
   }
 
   async #query(text: string, options: ClientQueryOptions & Partial<AsObjects>): Promise<unknown> {
-    const ticket = new Ticket(this.#parts.clock, options.priority, options.signal);
+    const ticket = new Ticket(this.#clock, options.priority, options.signal);
     const inFlight = this.#quorums.began(options.group);
     try {
       const result = await this.#execute(text, options, ticket);
@@ -404,7 +406,8 @@ export class PortableClient implements AsyncDisposable {
     calls.check('changes', {}, options);
     this.#siblingOptions.check('changes', options);
     this.assertOpen();
-    const { clock, messenger } = this.#parts;
+    const clock = this.#clock;
+    const { messenger } = this.#parts;
     const { view } = this.#reads;
     const codec = new MessageCodec();
     return followChanges(
@@ -444,6 +447,8 @@ export class PortableClient implements AsyncDisposable {
     ));
     this.#reads.balancer.stop();
     await this.#parts.messenger.close();
+    // Calls that wait to retry fail now, and their timers do not keep the process alive.
+    this.#sleepers.runAll();
   }
 
   /** @deprecated Use `stop`, which does the same. */
@@ -499,8 +504,8 @@ export class PortableClient implements AsyncDisposable {
       );
     let database = this.#databases.get(group);
     if (database === undefined) {
-      const { attemptTimeoutMs, clock, messenger } = this.#parts;
-      const shared = { attemptTimeoutMs, clock, messenger, reads: this.#reads, own: this.#own };
+      const { attemptTimeoutMs, messenger } = this.#parts;
+      const shared = { attemptTimeoutMs, clock: this.#clock, messenger, reads: this.#reads, own: this.#own };
       database = new ClientDatabase({ ...shared, nodes: () => this.#parts.nodes, group });
       this.#databases.set(group, database);
     }
@@ -509,7 +514,7 @@ export class PortableClient implements AsyncDisposable {
 
   #deadline(options: CallOptions): Deadline {
     this.assertOpen();
-    const deadline = renewableDeadline(this.#parts.clock, this.#parts.queryTimeoutMs, options);
+    const deadline = renewableDeadline(this.#clock, this.#parts.queryTimeoutMs, options);
     deadline.checkFirst('MANAGER_QUERY_TIMEOUT');
     return deadline;
   }

@@ -8,7 +8,8 @@
  *
  * While all replicas apply a long entry, none lags behind another: see `progress/long-writes.ts`.
  */
-import { type Clock, ClusterError, type TimerHandle } from '@cluster/core';
+import { type Clock, ClusterError } from '@cluster/core';
+import { CancellableClock } from '@cluster/core/support';
 import type { CompleteLog, LogPosition } from './ports.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 
@@ -26,12 +27,12 @@ export interface FreshnessOptions {
 
 export class Freshness {
   readonly #options: FreshnessOptions;
+  readonly #timers: CancellableClock;
   #isCaughtUp = false;
   #isCatchingUp = false;
   #isStopped = false;
   /** When the last barrier that is applied here began. The data is not older than that. */
   #provenMs = -Infinity;
-  #timer: TimerHandle | null = null;
   /** When the last leader was lost; null while there is one. */
   #leaderlessMs: number | null = null;
   /** A commit index and when it was seen: it must be applied soon after. */
@@ -39,6 +40,7 @@ export class Freshness {
 
   constructor(options: FreshnessOptions) {
     this.#options = options;
+    this.#timers = new CancellableClock(options.clock);
     if (options.log.status().leaderId === null) this.#leaderlessMs = options.clock.nowMs();
     options.log.onEvent((change) => {
       if (change.type === 'LeaderChanged') this.#leaderChanged(change.leaderId);
@@ -50,7 +52,7 @@ export class Freshness {
 
   stop(): void {
     this.#isStopped = true;
-    this.#timer?.cancel();
+    this.#timers.stop();
   }
 
   get isFresh(): boolean {
@@ -130,12 +132,12 @@ export class Freshness {
         this.#isCaughtUp = true;
         this.#provenMs = beganMs;
         if (log.status().standing !== 'learner') return;
-        await new Promise<void>((wake) => void (this.#timer = clock.setTimer(maxStalenessMs / 3, wake)));
+        await new Promise<void>((wake) => void this.#timers.setTimer(maxStalenessMs / 3, wake));
       } catch (error) {
         // A former member gets no response.
         if (log.status().standing === 'none') return;
         if (!ClusterError.is(error) || error.code === 'RAFT_STOPPED' || error.retry === 'useless') return;
-        await new Promise<void>((wake) => void clock.setTimer(pauseMs, wake));
+        await new Promise<void>((wake) => void this.#timers.setTimer(pauseMs, wake));
       }
     }
   }

@@ -1,7 +1,8 @@
 import { getEventListeners } from 'node:events';
+import { CallbackList, wakingClock } from '@cluster/core/support';
 import { answerKinds, decodeSessionRequest } from '@cluster/sessions';
 import { SessionCalls } from '@cluster/sessions/internal';
-import { encode, ManualClock } from '@cluster/sim/testing';
+import { CountingClock, encode, failure, ManualClock, settle } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
 import { ClientSender } from '../../src/client/client-sender.ts';
 
@@ -86,4 +87,24 @@ test("a client's cancellation reaches the session through the node that it calle
     { to: 'a', isGivenUp: false, number: 1 },
     { to: 'a', isGivenUp: true, number: 1 },
   ]);
+});
+
+test('a call that waits to retry fails as soon as its client has closed, and leaves no timer', async () => {
+  const [clock, sleepers] = [new CountingClock(), new CallbackList()];
+  let code = 'TRANSPORT_CONNECT_FAILED';
+  const { send } = new ClientSender({
+    clock: wakingClock(clock, sleepers),
+    targets: () => ['a'],
+    attemptTimeoutMs: 1000,
+    messenger: { request: () => Promise.reject(failure(code, 'safe')) },
+  });
+  const calls = new SessionCalls({ clock, caller: 7, timeoutMs: 1000, idleMs: 1000, send });
+  const outcome = calls.call('s', body, {}).catch((error: unknown) => error);
+  await settle();
+  expect(clock.waiting.size).toBe(1);
+  code = 'TRANSPORT_CLOSED';
+  sleepers.runAll();
+  await settle();
+  expect(clock.waiting.size).toBe(0);
+  expect(await outcome).toMatchObject({ code: 'MANAGER_STOPPED' });
 });

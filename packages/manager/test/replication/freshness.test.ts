@@ -1,10 +1,10 @@
-import { failure, ManualClock, settle } from '@cluster/sim/testing';
+import { CountingClock, failure, settle } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { Freshness } from '../../src/replication/freshness.ts';
 import { FakeLog } from '../fakes.ts';
 
 const setUp = (maxStalenessMs = 1000) => {
-  const [clock, log] = [new ManualClock(), new FakeLog()];
+  const [clock, log] = [new CountingClock(), new FakeLog()];
   return { clock, log, make: () => new Freshness({ clock, log, maxStalenessMs }) };
 };
 
@@ -32,6 +32,16 @@ describe('a replica', () => {
     await clock.advance(1000);
     expect(log.barriers).toBe(4);
     expect(freshness.isFresh).toBe(false);
+  });
+
+  it.each(['before', 'after'])('leaves no timer if it stops %s a barrier fails', async (when) => {
+    const { clock, log, make } = setUp();
+    log.barrierPlan = () => Promise.reject(failure('RAFT_NO_LEADER', 'safe'));
+    const freshness = make();
+    if (when === 'after') await settle();
+    freshness.stop();
+    await settle();
+    expect(clock.waiting.size).toBe(0);
   });
 
   it('is stale after too long without a leader, until it has caught up with the next one', async () => {

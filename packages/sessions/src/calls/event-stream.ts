@@ -3,7 +3,8 @@
  * other.
  */
 import { type Clock, ClusterError } from '@cluster/core';
-import { interruptible, onAbort } from '@cluster/core/support';
+import { Deadline, interruptible, onAbort } from '@cluster/core/support';
+import { sessionsError } from '../errors.ts';
 import { eventPollMs } from '../limits.ts';
 import { answerKinds, decodeFailure, noBytes, type SessionRequest } from '../wire/call-wire.ts';
 import { decodeEventPage, type EventPage } from '../wire/event-history.ts';
@@ -192,15 +193,6 @@ export class EventStreams {
   }
 
   #pause(signal: AbortSignal | undefined): Promise<void> {
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        stop();
-        resolve();
-      };
-      const timer = this.#options.clock.setTimer(pauseMs, end);
-      let stop = (): void => undefined;
-      stop = onAbort(signal, end);
-    });
+    return new Deadline(sessionsError, this.#options.clock, pauseMs, signal).sleep(pauseMs);
   }
 }

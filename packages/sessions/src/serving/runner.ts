@@ -8,7 +8,7 @@
  * The runner creates no promises and no machine events, because it handles tens of thousands of requests per second.
  */
 import { type Clock, ClusterError, describeError, type Logger, type WallClock } from '@cluster/core';
-import { callUser, type Due, DueTimes, isPromise, rules } from '@cluster/core/support';
+import { callUser, CancellableClock, type Due, DueTimes, isPromise, rules } from '@cluster/core/support';
 import { sessionsError } from '../errors.ts';
 import type { OpenSession } from '../handler.ts';
 import { answerSeconds, repeatMsMax, sessionBytesMax, type SessionLimits, waitingMax } from '../limits.ts';
@@ -78,6 +78,7 @@ interface Running extends Due {
 
 export class SessionRunner {
   readonly #options: RunnerOptions;
+  readonly #timers: CancellableClock;
   readonly #running: DueTimes<Running>;
   readonly #listeners: Listeners;
   /** Sessions that wait until this node's lease is held again. */
@@ -87,6 +88,7 @@ export class SessionRunner {
 
   constructor(options: RunnerOptions) {
     this.#options = options;
+    this.#timers = new CancellableClock(options.clock);
     this.#running = new DueTimes(options.clock, (running) => this.#timeOut(running));
     this.#listeners = new Listeners(options.clock);
   }
@@ -148,7 +150,7 @@ export class SessionRunner {
    */
   #refuseLater(session: Session, pending: PendingRequest, epoch: number, circle: ClusterError): void {
     const outer = session.queue?.current;
-    this.#options.clock.setTimer(cycleMs, () => {
+    this.#timers.setTimer(cycleMs, () => {
       const { current = null, waiting = [] } = session.queue ?? {};
       const at = waiting.indexOf(pending);
       if (at < 0 || current !== outer || outer?.hasRun === true) return;
@@ -264,6 +266,7 @@ export class SessionRunner {
   }
 
   stop(): void {
+    this.#timers.stop();
     this.#running.clear();
     this.#stalled.clear();
     this.#listeners.stop();
@@ -347,7 +350,7 @@ export class SessionRunner {
     };
     const fail = (error: unknown): void => end(answerKinds.failed, encodeFailure(failureOf(session, error)));
     const { clock } = this.#options;
-    const timer = clock.setTimer(inner.dueMs - clock.nowMs(), () => fail(timedOut(session)));
+    const timer = this.#timers.setTimer(inner.dueMs - clock.nowMs(), () => fail(timedOut(session)));
     try {
       const result = this.#handle(slot, session, inner, outer);
       if (isPromise(result)) void result.then(succeed, fail);

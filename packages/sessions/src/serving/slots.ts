@@ -10,12 +10,11 @@ import {
   Driver,
   type Logger,
   type MachineStep,
-  type TimerHandle,
   type Tracer,
   type TraceView,
   type WallClock,
 } from '@cluster/core';
-import { DueTimes } from '@cluster/core/support';
+import { CancellableClock, DueTimes } from '@cluster/core/support';
 import { type ControlStore, type Held, type NodeLease, nodeOfLease } from '@cluster/leases';
 import type { OpenSession } from '../handler.ts';
 import type { SessionLimits } from '../limits.ts';
@@ -76,13 +75,14 @@ const heldForMs = 1;
 
 export class Slots {
   readonly #options: SlotsOptions;
+  readonly #timers: CancellableClock;
   readonly #core = new SlotsCore();
   readonly #driver: Driver<SlotInput, SlotEffect>;
   readonly #runner: SessionRunner;
   readonly #writer: SlotWriter;
   readonly #owned: (OwnedSlot | undefined)[] = [];
   readonly #senders = new Map<string, BackupSender<OwnedSlot>>();
-  readonly #rechecks = new Map<number, TimerHandle>();
+  readonly #rechecks = new Set<number>();
   /** The slots whose callers wait for a backup replica. */
   readonly #awaitingBackup: DueTimes<OwnedSlot>;
   /** The leases that may hold backup replicas, including this one. */
@@ -94,6 +94,7 @@ export class Slots {
 
   constructor(options: SlotsOptions) {
     this.#options = options;
+    this.#timers = new CancellableClock(options.clock);
     const { nodeId, clock, tracer, controlStore, lease, afterTurn, limits, usage, open, revisionOf } =
       options;
     this.#driver = new Driver({
@@ -311,7 +312,7 @@ export class Slots {
     this.#driver.stop();
     this.#writer.stop();
     this.#runner.stop();
-    for (const timer of this.#rechecks.values()) timer.cancel();
+    this.#timers.stop();
     this.#rechecks.clear();
     this.#awaitingBackup.clear();
   }
@@ -443,11 +444,11 @@ export class Slots {
   #recheck(owned: OwnedSlot): void {
     const { slot } = owned;
     if (this.#rechecks.has(slot)) return;
-    const timer = this.#options.clock.setTimer(recheckMs, () => {
+    this.#timers.setTimer(recheckMs, () => {
       this.#rechecks.delete(slot);
       this.#advance(owned);
     });
-    this.#rechecks.set(slot, timer);
+    this.#rechecks.add(slot);
   }
 
   #commitHandover(owned: OwnedSlot): void {
@@ -520,7 +521,7 @@ export class Slots {
     if (this.#core.state(slot) !== 'owned.handing') return;
     this.#dispatch(slot, { type: 'REFUSED' });
     // One of the leases in `next` has ended. The lease controller will change `next`. If it does not, the handover is tried again.
-    this.#options.clock.setTimer(recheckMs * 4, () => {
+    this.#timers.setTimer(recheckMs * 4, () => {
       if (
         this.#owned[slot] === owned &&
         this.#core.state(slot) === 'owned.serving' &&

@@ -6,6 +6,7 @@
  * After a refusal, each slot gets its current record. Revisions are never reused, so a refusal is final.
  */
 import type { Clock } from '@cluster/core';
+import { CancellableClock } from '@cluster/core/support';
 import {
   type Commit,
   type ControlStore,
@@ -43,12 +44,14 @@ const commitsMax = 2;
 
 export class SlotWriter {
   readonly #options: SlotWriterOptions;
+  readonly #timers: CancellableClock;
   #waiting: SlotChange[] = [];
   #inFlight = 0;
   #isStopped = false;
 
   constructor(options: SlotWriterOptions) {
     this.#options = options;
+    this.#timers = new CancellableClock(options.clock);
   }
 
   write(change: SlotChange): void {
@@ -58,6 +61,7 @@ export class SlotWriter {
 
   stop(): void {
     this.#isStopped = true;
+    this.#timers.stop();
   }
 
   #flush(): void {
@@ -67,7 +71,7 @@ export class SlotWriter {
 
   #commit(changes: readonly SlotChange[]): void {
     if (this.#isStopped) return;
-    const { lease, clock } = this.#options;
+    const { lease } = this.#options;
     const commit = this.#commitOf(changes);
     // One of the leases has ended. Nothing was sent, so the present record is the outcome.
     if (commit === null) return this.#refuse(changes);
@@ -77,7 +81,7 @@ export class SlotWriter {
       if (this.#isStopped) return;
       if (this.#waiting.length > 0) this.#options.afterTurn(() => this.#flush());
       // The commit may have been applied, or may still be. Only retrying the same commit gives a definite outcome.
-      if (!outcome.ok) return void clock.setTimer(pauseMs, () => this.#commit(changes));
+      if (!outcome.ok) return void this.#timers.setTimer(pauseMs, () => this.#commit(changes));
       const { result, revision } = outcome.value;
       if (result !== 'committed') return this.#refuse(changes);
       for (const change of changes)
@@ -113,11 +117,11 @@ export class SlotWriter {
 
   #readRecord(change: SlotChange): void {
     if (this.#isStopped) return;
-    const { controlStore, clock, onDecided } = this.#options;
+    const { controlStore, onDecided } = this.#options;
     const { slot, revision } = change;
     controlStore.read([slotRecord.key(slot)], (outcome) => {
       if (this.#isStopped) return;
-      if (!outcome.ok) return void clock.setTimer(pauseMs, () => this.#readRecord(change));
+      if (!outcome.ok) return void this.#timers.setTimer(pauseMs, () => this.#readRecord(change));
       const [entry] = outcome.value.entries;
       const now = entry === undefined ? null : { value: slotRecord.decode(entry), revision: entry.revision };
       onDecided(change, now, now?.revision === revision);

@@ -44,6 +44,8 @@ const leaseLostMs = 10_000;
 export class NodeReplacement {
   readonly #options: NodeReplacementOptions;
   readonly #watch: Cancellable;
+  /** The next poll of each drain. */
+  readonly #polls = new Map<() => void, Cancellable>();
   /** Every session has had two replicas at some point since this node started serving. */
   #wasComplete = false;
   /** Since when the control store has not responded. */
@@ -95,13 +97,15 @@ export class NodeReplacement {
     engine.stopServing();
     let heldMs = clock.nowMs();
     const look = (): void => {
+      this.#polls.get(look)?.cancel();
+      this.#polls.delete(look);
       if (this.#isStopped || lease.id !== own || !this.#isNamed(own) || !this.#canAnotherServe())
         return done(null);
       const nowMs = clock.nowMs();
       if (lease.isHeld()) heldMs = nowMs;
       // Without a majority, no session can migrate.
       if (nowMs >= untilMs || nowMs - heldMs > leaseLostMs) return done(this.#leftBehind(own));
-      clock.setTimer(pollMs, look);
+      this.#polls.set(look, clock.setTimer(pollMs, look));
     };
     look();
   }
@@ -115,6 +119,7 @@ export class NodeReplacement {
   stop(): void {
     this.#isStopped = true;
     this.#watch.cancel();
+    for (const poll of this.#polls.keys()) poll();
   }
 
   #isNamed(own: string): boolean {

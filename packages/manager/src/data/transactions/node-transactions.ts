@@ -102,8 +102,8 @@ export class NodeTransactions {
   readonly #participations: ParticipationEngine;
   readonly #remote: TransportParticipants;
   readonly #shards = new Map<string, ShardParticipant>();
-  /** Times the calls of the replicated databases, which close with the node. A call of the application's participant keeps its timeout. */
-  readonly #shardClock: CancellableClock;
+  /** For the reconciler and the replicated databases, which end with the node. A call of the application's participant keeps its timeout. */
+  readonly #timers: CancellableClock;
   #need: Cancellable | null = null;
   #declared: { readonly names: string; readonly need: Cancellable | null } = { names: '', need: null };
   /** When another node was last connected, in ms. */
@@ -131,7 +131,7 @@ export class NodeTransactions {
       const format = coordination.records.get(formatRecord);
       return format === undefined ? null : recordsNameOf(format.value);
     };
-    this.#shardClock = new CancellableClock(clock);
+    this.#timers = new CancellableClock(clock);
     const check = (
       name: string,
       participant: Participant,
@@ -166,7 +166,7 @@ export class NodeTransactions {
         ...Object.entries(options.participants).map(([name, participant]) =>
           check(name, participant, clock, (id) => this.#participations.rollBack({ id, participant: name })),
         ),
-        ...Array.from(this.#shards, ([name, participant]) => check(name, participant, this.#shardClock)),
+        ...Array.from(this.#shards, ([name, participant]) => check(name, participant, this.#timers)),
       ]),
       // Replicated databases are not asked, because `HolderSettling` watches them.
       lookFor: Object.keys(options.participants),
@@ -224,7 +224,7 @@ export class NodeTransactions {
       mainIsReady: () => (coordination.records.get(formatRecord)?.value.version ?? 0) >= 1,
     };
     this.forBackups = backupTransactions(nodeId, options.wallClock, records, this.parts.mainIsReady);
-    coordination.addReconciler(new TransactionReconciler({ clock, records, calls: router }));
+    coordination.addReconciler(new TransactionReconciler({ clock: this.#timers, records, calls: router }));
     this.#serve();
   }
 
@@ -263,7 +263,7 @@ export class NodeTransactions {
   stop(): void {
     this.#engine.stop();
     this.#participations.stop();
-    this.#shardClock.stop();
+    this.#timers.stop();
   }
 
   /** To be called when the log of one of this node's databases has changed. */

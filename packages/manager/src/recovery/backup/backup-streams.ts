@@ -49,6 +49,7 @@ export class BackupStreams {
   /** The streams that wait for their next request. */
   readonly #waiting = new Map<number, Stream>();
   #last = 0;
+  #isStopped = false;
 
   /** @param take starts a backup at this node. */
   constructor(options: BackupStreamsOptions, take: (options: StreamOptions) => AsyncGenerator<Uint8Array>) {
@@ -132,6 +133,7 @@ export class BackupStreams {
   }
 
   stop(): void {
+    this.#isStopped = true;
     for (const [id, { reader }] of this.#waiting) this.#close(reader, id);
   }
 
@@ -143,6 +145,7 @@ export class BackupStreams {
       this.#close(reader, id),
     );
     this.#waiting.set(id, { reader, chunks, idle });
+    if (this.#isStopped) this.#close(reader, id);
     return { stream: id, payload: next.value };
   }
 

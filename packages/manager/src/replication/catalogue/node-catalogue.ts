@@ -1,5 +1,6 @@
 /** The catalogue at a running node: connects the engine to the peers and the data directory, and refuses what contradicts the catalogue. */
 import { type Clock, type ClusterError, type Logger, plainEqual, type Tracer } from '@cluster/core';
+import { CancellableClock } from '@cluster/core/support';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
 import { handleControl } from '../../network/messaging/control.ts';
@@ -66,6 +67,7 @@ const call = { timeoutMs: 2 * responseMs, failFast: true, priority: 'High' } as 
 
 export class NodeCatalogue implements CatalogueComponent {
   readonly #options: NodeCatalogueOptions;
+  readonly #timers: CancellableClock;
   readonly #engine: CatalogueEngine;
   readonly #waiting = new Set<() => void>();
   readonly #listeners = new Set<() => void>();
@@ -93,6 +95,7 @@ export class NodeCatalogue implements CatalogueComponent {
 
   constructor(options: NodeCatalogueOptions) {
     this.#options = options;
+    this.#timers = new CancellableClock(options.clock);
     const { clock, file, foundings, messenger, onError } = options;
     this.#setRecord(file.confirmed);
     this.#engine = new CatalogueEngine({
@@ -145,6 +148,7 @@ export class NodeCatalogue implements CatalogueComponent {
       'The node stopped while the call waited for the shard catalogue.',
     );
     this.#engine.stop();
+    this.#timers.stop();
     for (const wake of this.#waiting) wake();
   }
 
@@ -340,7 +344,7 @@ export class NodeCatalogue implements CatalogueComponent {
       this.#awaitFirstBarrier();
     };
     // The caller may be a step of Raft.
-    clock.setTimer(0, () => void confirm());
+    this.#timers.setTimer(0, () => void confirm());
   }
 
   whyUnfounded(group: number): string | null {
@@ -539,14 +543,14 @@ export class NodeCatalogue implements CatalogueComponent {
   }
 
   #announce(): void {
-    const { clock, declared } = this.#options;
+    const { declared } = this.#options;
     if (declared.shards.length === 0 && this.replicas === null) return;
     this.#awaitFirstBarrier();
     const foundings = declared.shards.map(({ group }) => this.foundingOf(group));
     const state = JSON.stringify([this.replicas, this.hostsEveryShard, this.draining, foundings]);
     if (state === this.#announced) return;
     this.#announced = state;
-    clock.setTimer(0, () => {
+    this.#timers.setTimer(0, () => {
       if (this.#failure === null) for (const listener of [...this.#listeners, ...this.#waiting]) listener();
     });
   }
@@ -641,10 +645,10 @@ export class NodeCatalogue implements CatalogueComponent {
   }
 
   #fail(conflict: string): void {
-    const { clock, onError } = this.#options;
+    const { onError } = this.#options;
     const failure = (this.#failure = shardsMismatch('This node', conflict));
     // The caller may be a step of Raft, or the node's start.
-    clock.setTimer(0, () => this.#peers && onError(failure));
+    this.#timers.setTimer(0, () => this.#peers && onError(failure));
   }
 
   #survey(view: MainLogView, isEnough?: (survey: SettingsSurvey) => boolean): Promise<SettingsSurvey> {

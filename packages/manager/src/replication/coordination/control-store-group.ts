@@ -4,7 +4,7 @@
  * configuration then follows that of the main group.
  */
 import { type Clock, type ClusterError, describeError, type Logger } from '@cluster/core';
-import { onAbort } from '@cluster/core/support';
+import { CancellableClock, onAbort } from '@cluster/core/support';
 import { type LeaseTimings, LogStore, type Records, RecordsReplica } from '@cluster/leases';
 import type { Raft, RaftChannel } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
@@ -60,6 +60,7 @@ interface Opened {
 
 export class ControlStoreGroup {
   readonly #options: ControlStoreGroupOptions;
+  readonly #timers: CancellableClock;
   #opening: Promise<Opened | null> | null = null;
   #opened: Opened | null = null;
   #closed = false;
@@ -67,6 +68,7 @@ export class ControlStoreGroup {
 
   constructor(options: ControlStoreGroupOptions) {
     this.#options = options;
+    this.#timers = new CancellableClock(options.clock);
     const { channel, data } = options;
     // Another member needs the group. Its message is lost, and it will send it again.
     channel.onMessage(() => this.open());
@@ -136,7 +138,7 @@ export class ControlStoreGroup {
         'error',
         `the control store failed to open its Raft log: ${describeError(error)}`,
       );
-      this.#options.clock.setTimer(pauseMs, () => (this.#opening = null));
+      this.#timers.setTimer(pauseMs, () => (this.#opening = null));
       return null;
     });
   }
@@ -144,6 +146,7 @@ export class ControlStoreGroup {
   async stop(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
+    this.#timers.stop();
     const opened = await this.#opening;
     opened?.following.cancel();
     await opened?.log.stop();

@@ -6,9 +6,9 @@ import {
   type Logger,
   MachineCore,
   type MachineEffect,
-  type TimerHandle,
   type Tracer,
 } from '@cluster/core';
+import { CancellableClock } from '@cluster/core/support';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import type { FoundingReport } from '../../network/messaging/control-schemas.ts';
@@ -64,6 +64,7 @@ const premisesOf = ({
 
 export class GroupFoundings {
   readonly #options: GroupFoundingsOptions;
+  readonly #timers: CancellableClock;
   readonly #driver: Driver<FoundingEvent, Effect>;
   readonly #replicas = new Map<number, FoundedReplica>();
   readonly #onDemand = new Map<number, OnDemandGroup>();
@@ -76,13 +77,14 @@ export class GroupFoundings {
   #onMainLogChanged = (): unknown => undefined;
   #survey: Survey | null = null;
   #isSettled = true;
-  #refreshTimer: TimerHandle | null = null;
+  #isRefreshDue = false;
   /** Numbers the surveys and barriers, so that the result of an abandoned one is dropped. */
   #round = 0;
 
   /** Create it before any peer can connect: a node that does not respond to a survey counts as a release before 0.5. */
   constructor(options: GroupFoundingsOptions) {
     this.#options = options;
+    this.#timers = new CancellableClock(options.clock);
     const { nodeId, clock, messenger, tracer, onBug } = options;
     this.#founders = new Founders(clock, () => this.#host?.members() ?? []);
     const core = new MachineCore(foundingMachine);
@@ -151,8 +153,10 @@ export class GroupFoundings {
   replicaChanged(): void {
     const delayMs = coalescingMs(this.#replicas.size);
     if (delayMs === 0 || this.#data === null) return this.refresh();
-    this.#refreshTimer ??= this.#options.clock.setTimer(delayMs, () => {
-      this.#refreshTimer = null;
+    if (this.#isRefreshDue) return;
+    this.#isRefreshDue = true;
+    this.#timers.setTimer(delayMs, () => {
+      this.#isRefreshDue = false;
       this.refresh();
     });
   }
@@ -200,7 +204,7 @@ export class GroupFoundings {
   stop(): void {
     this.#round++;
     this.#data = null;
-    this.#refreshTimer?.cancel();
+    this.#timers.stop();
     this.#driver.stop();
   }
 
@@ -249,10 +253,10 @@ export class GroupFoundings {
   }
 
   async #askMembers(): Promise<void> {
-    const { clock, messenger, nodeId } = this.#options;
+    const { messenger, nodeId } = this.#options;
     const round = ++this.#round;
     const delayMs = coalescingMs(this.#replicas.size);
-    if (delayMs > 0) await new Promise<void>((resolve) => void clock.setTimer(2 * delayMs, resolve));
+    if (delayMs > 0) await new Promise<void>((resolve) => void this.#timers.setTimer(2 * delayMs, resolve));
     if (round !== this.#round) return;
     const [groups, view] = [this.#unsettledGroups(), this.#data?.view()];
     if (groups.length === 0 || !view) return this.#settle();

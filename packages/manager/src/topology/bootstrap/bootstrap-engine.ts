@@ -1,5 +1,6 @@
 /** Runs `BootstrapCore` on callback ports: tells it what has changed around the node, and executes its effects. */
 import { type Clock, type Done, Driver, type TimerHandle, type Tracer } from '@cluster/core';
+import { CancellableClock } from '@cluster/core/support';
 import { BurstLimiter } from '../../base/burst-limiter.ts';
 import type { MemberUsage } from '../../network/messaging/control-schemas.ts';
 import { BootstrapCore, type BootstrapOptions } from './bootstrap-core.ts';
@@ -64,12 +65,14 @@ export class BootstrapEngine {
   #isRunning = false;
   /** The members have changed since the last observation. The core gets no other input before the next one. */
   #isStale = false;
+  readonly #tallies: CancellableClock;
   readonly #surveys: BurstLimiter;
   /** Not a timer of the core, so that an idle node adds no steps to its trace. */
   #timer: { readonly handle: TimerHandle; readonly intervalMs: number } | null = null;
 
   constructor(ports: BootstrapPorts) {
     this.#ports = ports;
+    this.#tallies = new CancellableClock(ports.clock);
     this.#core = new BootstrapCore(ports, this.#observe());
     this.#surveys = new BurstLimiter(
       ports.clock,
@@ -117,6 +120,7 @@ export class BootstrapEngine {
     this.#isRunning = false;
     this.#timer?.handle.cancel();
     this.#surveys.stop();
+    this.#tallies.stop();
     this.#driver.stop();
     for (const respond of this.#responders.values()) respond(null);
   }
@@ -293,7 +297,7 @@ export class BootstrapEngine {
           );
         return;
       case 'scheduleTally':
-        return void ports.clock.setTimer(0, () => this.#dispatch({ type: 'TALLY_DUE', id: effect.id }));
+        return void this.#tallies.setTimer(0, () => this.#dispatch({ type: 'TALLY_DUE', id: effect.id }));
       case 'respond':
         return this.#responders.get(effect.id)?.(effect.response);
       case 'store':

@@ -19,6 +19,7 @@ interface JoinParts {
   readonly context: CompleteContext;
   readonly bootstrap: Pick<Bootstrap, 'join'>;
   readonly membership: Pick<MembershipPort, 'member' | 'members'>;
+  readonly replicas: { readonly isStopped: boolean };
 }
 
 const pollMs = 50;
@@ -64,7 +65,7 @@ export async function refuseIfRevoked(
 
 /** The address of a node that is alive or in `peers` is not needed, and may be outdated. */
 export async function joinIfUnlisted(
-  { bootstrap, context, membership }: JoinParts,
+  { bootstrap, context, membership, replicas }: JoinParts,
   { id, addr }: NewNode,
   deadline: Deadline,
 ): Promise<void> {
@@ -73,6 +74,7 @@ export async function joinIfUnlisted(
     const endMs = context.clock.nowMs() + withinMs;
     while (
       !isListed() &&
+      !replicas.isStopped &&
       context.clock.nowMs() < endMs &&
       deadline.leftMs > 0 &&
       deadline.signal?.aborted !== true

@@ -1,5 +1,5 @@
 /** What replicas report to the nodes that send them queries. */
-import { ManualClock, settle } from '@cluster/sim/testing';
+import { CountingClock, settle } from '@cluster/sim/testing';
 import { RemoteHandlerError } from '@cluster/transport';
 import { describe, expect, it } from 'vitest';
 import { controlMessages } from '../../../src/network/messaging/control-messages.ts';
@@ -15,7 +15,7 @@ const heartbeat = (appliedIndex: number | null, queriesPerSecond = 0): Heartbeat
 
 /** Connected nodes; n1 and n2 are replicas. @param old those on a release without heartbeats. */
 function makeNodes(names: readonly string[], old: readonly string[] = []) {
-  const clock = new ManualClock();
+  const clock = new CountingClock();
   const asked: string[] = [];
   const heard: string[] = [];
   const nodes = new Map<string, Heartbeats>();
@@ -47,7 +47,7 @@ function makeNodes(names: readonly string[], old: readonly string[] = []) {
     }
     return [...asked];
   };
-  return { pass, heard, nodes };
+  return { clock, pass, heard, nodes };
 }
 
 describe('heartbeats', () => {
@@ -89,4 +89,11 @@ describe('heartbeats', () => {
     for (const one of bytes)
       expect(() => body.decode(one)).toThrow(expect.objectContaining({ code: 'MANAGER_MESSAGE_REFUSED' }));
   });
+});
+
+it('a query that is routed after stop() sets no timer', () => {
+  const { clock, nodes } = makeNodes(['n1']);
+  nodes.get('n1')?.stop();
+  nodes.get('n1')?.routed();
+  expect(clock.waiting.size).toBe(0);
 });

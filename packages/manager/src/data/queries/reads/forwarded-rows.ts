@@ -3,6 +3,7 @@
  * `forwardedRows` names that client, and sends a page in parts, so that a row may be larger than a message.
  */
 import type { ClusterError, TimerHandle } from '@cluster/core';
+import { CancellableClock } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
 import type { CompleteContext } from '../../../base/context.ts';
 import type { Deadline } from '../../../base/deadline.ts';
@@ -127,12 +128,13 @@ export function serveForwardedRows(
   streams: RowStreams,
   refusalOf: (peer: PeerContext, group: number) => ClusterError | null,
 ): () => void {
+  const timers = new CancellableClock(clock);
   const unsent = new Map<string, { readonly bytes: Uint8Array; readonly timer: TimerHandle }>();
   let last = 0;
   const firstPart = (bytes: Uint8Array, to: string): Part => {
     if (bytes.length <= partBytesMax) return { rest: null, payload: bytes };
     const name = `${to} ${++last}`;
-    const timer = clock.setTimer(idleMs, () => void unsent.delete(name));
+    const timer = timers.setTimer(idleMs, () => void unsent.delete(name));
     unsent.set(name, { bytes: bytes.subarray(partBytesMax), timer });
     return { rest: last, payload: bytes.subarray(0, partBytesMax) };
   };
@@ -160,7 +162,7 @@ export function serveForwardedRows(
     return firstPart(found.bytes, from);
   });
   return () => {
-    for (const { timer } of unsent.values()) timer.cancel();
+    timers.stop();
     unsent.clear();
   };
 }

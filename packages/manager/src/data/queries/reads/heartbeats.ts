@@ -4,6 +4,7 @@
  * an idle cluster stays idle.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
+import { CancellableClock } from '@cluster/core/support';
 import type { MessengerComponent } from '../../../network/messaging/ports.ts';
 import { asClusterError } from '../../../base/errors.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
@@ -29,6 +30,7 @@ export interface HeartbeatsOptions {
 
 export class Heartbeats {
   readonly #options: HeartbeatsOptions;
+  readonly #timers: CancellableClock;
   /** When to poll each node again. A node without an entry is due. */
   readonly #nextMs = new Map<string, number>();
   #timer: TimerHandle | null = null;
@@ -36,6 +38,7 @@ export class Heartbeats {
 
   constructor(options: HeartbeatsOptions) {
     this.#options = options;
+    this.#timers = new CancellableClock(options.clock);
   }
 
   /** To be called for every query that this node routes. */
@@ -51,7 +54,7 @@ export class Heartbeats {
   }
 
   stop(): void {
-    this.#timer?.cancel();
+    this.#timers.stop();
   }
 
   #beat(): void {
@@ -59,7 +62,7 @@ export class Heartbeats {
     this.#timer = null;
     if (!this.#isUsed) return;
     this.#isUsed = false;
-    this.#timer = clock.setTimer(intervalMs, () => this.#beat());
+    this.#timer = this.#timers.setTimer(intervalMs, () => this.#beat());
     // So that this node is compared with the others.
     onHeartbeat(nodeId, read());
     const nowMs = clock.nowMs();

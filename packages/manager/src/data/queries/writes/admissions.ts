@@ -5,7 +5,7 @@
  * wait for it.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
-import { notBegun, type Ticket, ticketOf, withTicket } from '@cluster/core/support';
+import { CancellableClock, notBegun, type Ticket, ticketOf, withTicket } from '@cluster/core/support';
 import type { Database, SessionMark, SqlValue, WriteAdmission } from '@cluster/transactions';
 import { type Deadline, renewed } from '../../../base/deadline.ts';
 import { managerError } from '../../../base/errors.ts';
@@ -66,11 +66,13 @@ class Check implements WriteAdmission {
 
 export class Admissions {
   readonly #options: AdmissionsOptions;
+  readonly #timers: CancellableClock;
   /** The checks of writes from the network, until their senders stop retrying. */
   readonly #retried = new Map<string, Check>();
 
   constructor(options: AdmissionsOptions) {
     this.#options = options;
+    this.#timers = new CancellableClock(options.clock);
   }
 
   /** Resolves to the deadline for the rest of the write. Undefined: it is admitted. @throws ClusterError */
@@ -89,6 +91,7 @@ export class Admissions {
   }
 
   stop(): void {
+    this.#timers.stop();
     for (const check of this.#retried.values()) check.cancel();
     this.#retried.clear();
   }
@@ -108,7 +111,7 @@ export class Admissions {
     key: string,
     deadline: Deadline,
   ): Promise<Deadline> {
-    const { clock, attemptTimeoutMs } = this.#options;
+    const { attemptTimeoutMs } = this.#options;
     this.#retried.set(key, check);
     check.expiry?.cancel();
     const forget = (): void => {
@@ -116,7 +119,7 @@ export class Admissions {
       check.cancel();
     };
     const attemptMs = Math.min(deadline.leftMs, attemptTimeoutMs);
-    check.expiry = clock.setTimer(attemptMs + 2 * attemptTimeoutMs, forget);
+    check.expiry = this.#timers.setTimer(attemptMs + 2 * attemptTimeoutMs, forget);
     // The response has to reach the sender before it tries another node.
     const hasEnded = await endsWithin(result, attemptMs / 2, deadline).catch((error: unknown) => {
       forget();
