@@ -7,7 +7,8 @@
  * responds with the old one, preferring its configured addresses. Silence proves nothing, so it returns once the former cluster has a
  * leader again, and leaves a cluster that was only announced for one at a configured address.
  *
- * A node that reports no log ID is used: it is older than 0.10, has not found its cluster yet, or is fenced and rejects the calls.
+ * A node that reports no log ID is fenced, or has not found its cluster yet, and may forward calls to the copy. It is used only while the
+ * client has no connection to a node of its own cluster. A node before 0.10 cannot report one, and is always used.
  */
 import type { Clock, ClusterError, Logger } from '@cluster/core';
 import { Deadline } from '../base/deadline.ts';
@@ -37,6 +38,8 @@ interface Identity {
   readonly nodeId: string;
   readonly logId: string | null;
   readonly hasLeader: boolean;
+  /** False for a node before 0.10. */
+  readonly isSupported: boolean;
   /** When the node is asked again, if it is used without a pinned log ID. */
   readonly expiresMs: number;
 }
@@ -152,7 +155,8 @@ export class ClusterPin {
     // Until a cluster has shown a leader, the configured nodes are trusted.
     const isTentative = known.logId === null || (this.#pinned === null && directory.isConfigured(nodeId));
     if (!isTentative) return known.logId === this.#pinned;
-    if (clock.nowMs() < known.expiresMs) return true;
+    if (clock.nowMs() < known.expiresMs)
+      return !known.isSupported || this.#nodesOf(this.#pinned).length === 0;
     this.#identities.delete(nodeId);
     return false;
   }
@@ -213,6 +217,12 @@ export class ClusterPin {
 
   #refusal({ logId, nodeId }: Identity): ClusterError {
     const own = this.#nodesOf(this.#pinned).join(', ');
+    if (logId === null)
+      return managerError(
+        'MANAGER_NO_ENDPOINT',
+        `${nodeId} is fenced or has not joined a cluster yet, and this client's cluster is connected at ${own}.`,
+        { retry: 'safe' },
+      );
     if (!this.#hasWarned)
       this.#options.logger.log('warn', 'refusing a node from a different cluster', { nodeId, logId });
     this.#hasWarned = true;
@@ -247,8 +257,8 @@ export class ClusterPin {
     if (reply.type === 'failed') throw reply.error;
     const identity: Identity =
       reply.type === 'response'
-        ? { ...reply.value, nodeId, expiresMs: clock.nowMs() + freshMs }
-        : { logId: null, hasLeader: false, nodeId, expiresMs: Infinity };
+        ? { ...reply.value, isSupported: true, nodeId, expiresMs: clock.nowMs() + freshMs }
+        : { logId: null, hasLeader: false, isSupported: false, nodeId, expiresMs: Infinity };
     if (messenger.isConnected(nodeId)) this.#identities.set(nodeId, identity);
     if (identity.logId !== null && identity.logId === this.#pinned) this.#onlyAnnouncedSinceMs = null;
     // A leaderless node may be left over from before a recovery.

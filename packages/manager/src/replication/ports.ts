@@ -241,6 +241,8 @@ export interface CompleteLog extends LogPort {
   commitBarrier?(options: { readonly timeoutMs: number }): Promise<number | undefined>;
   /** Whether this replica of a shard may be of a former generation. It must not even serve stale reads then. */
   mayBeReplaced?(): boolean;
+  /** Whether the node has lost a split brain, and must serve no calls. */
+  isFenced?(): boolean;
   /** Whether this replica of a placed shard is known to lack committed entries, as a fork does: `lineage/replica-lineage.ts`. */
   isSuperseded?(): boolean;
   status(): CompleteStatus;

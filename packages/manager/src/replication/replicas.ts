@@ -232,10 +232,14 @@ export class Replicas {
     return isLeaving || log.position().standing !== 'voter' || this.#isSuperseded(replica) ? null : replica;
   }
 
-  /** The route of a call that may run on any member. As `usable`, and null too while the replica is detached from its leader. */
+  /**
+   * The route of a call that may run on any member. As `usable`, and null too while the replica is detached from its leader. A fenced
+   * replica keeps its calls and rejects them, because members that are not fenced yet would acknowledge them.
+   */
   serving(group: number): Replica | null {
     const found = this.#groups.get(group);
-    return found === undefined || found.locator.isDetached ? null : this.usable(group);
+    if (found === undefined) return null;
+    return found.locator.isDetached && found.log?.isFenced?.() !== true ? null : this.usable(group);
   }
 
   /** The replica for a call that another node has sent here. @throws ClusterError that makes the sender try another member. */

@@ -114,6 +114,37 @@ test('a new client leaves an announced cluster once a configured node reports an
   await expect(pin.admit('copy')).rejects.toThrow('copy belongs to a different cluster');
 });
 
+test('a node without a log ID is used only while no node of the pinned cluster is connected', async () => {
+  const clock = new ManualClock();
+  const logIds = new Map([['n1', 'aa']]);
+  let disconnect = (_peer: string): void => undefined;
+  const pin = new ClusterPin({
+    clock,
+    logger: { log: () => undefined },
+    messenger: {
+      isConnected: () => true,
+      onPeer: (listener) => void (disconnect = (peer) => listener({ peer } as never)),
+      request: (to) =>
+        Promise.resolve(
+          controlMessages.clusterIdentity.response.encode({ logId: logIds.get(to) ?? null, hasLeader: true }),
+        ),
+      requestTimeoutMs: 5000,
+    },
+    directory: { nodes: ['n1', 'fenced', 'joining'], isConfigured: () => true },
+    attemptTimeoutMs: 1000,
+  });
+  await pin.admit('n1');
+  for (const id of ['fenced', 'joining'])
+    await expect(pin.admit(id)).rejects.toMatchObject({ code: 'MANAGER_NO_ENDPOINT', retry: 'safe' });
+
+  logIds.set('joining', 'aa');
+  await clock.advance(1000);
+  await expect(pin.admit('joining')).resolves.toBeUndefined();
+
+  for (const id of ['n1', 'joining']) disconnect(id);
+  await expect(pin.admit('fenced')).resolves.toBeUndefined();
+});
+
 test('concurrent session calls on a new connection each reach their own session', async () => {
   const cluster = new SimulatedCluster(...voters, 'gateway');
   cluster.hasShard = false;

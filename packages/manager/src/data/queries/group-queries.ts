@@ -242,6 +242,10 @@ export class GroupQueries {
     const { consistency: level = 'read-your-writes', key, sessionId } = options;
     const required = options.minIndex ?? 0;
     const { actor: caller = this.#self, ownerId } = origin;
+    const { replica } = this.options;
+    // The router would choose a replica that is not fenced yet.
+    if (replica?.log.isFenced?.() === true && (level === 'linearizable' || !this.local.isFresh))
+      await replica.rejectIfFenced();
     if (this.#mayReadNow(options, origin)) {
       const result = await this.local.readNow(statement, level === 'linearizable', required, queryDeadline);
       if (result !== null) {

@@ -50,6 +50,7 @@ export class LocalLogs {
   readonly #gate: Gate = {
     enter: (call, options) => (this.#mayEnter(call) ? null : this.#enterLater(call, options)),
     isMasked: () => this.isIsolated,
+    isFenced: () => this.#admission === 'fenced',
     isRemoved: () => this.#isRemoved,
   };
   #admission: Admission;

@@ -18,6 +18,8 @@ export interface Gate {
   enter(call: GatedCall, options: GateOptions): Promise<void> | null;
   /** Whether the node must not report a leader. */
   isMasked(): boolean;
+  /** As in `CompleteLog`. */
+  isFenced?(): boolean;
   /** Whether the node was removed from the configuration, although its log does not say so. */
   isRemoved(): boolean;
 }
@@ -106,6 +108,7 @@ export class ReplaceableLog {
       onProgress: (listener) => this.#current?.onProgress(listener) ?? null,
       failCalls: (error) => (this.#leaving ?? this.#current)?.failCalls(error),
       mayBeReplaced: () => gate.mayBeReplaced?.() === true,
+      isFenced: () => gate.isFenced?.() === true,
       isSuperseded: () => this.#current?.isSuperseded?.() === true,
       commitBarrier: async (options) => current().commitBarrier?.(options),
       lastTerm: () => this.#current?.lastTerm?.() ?? 0,

@@ -31,6 +31,21 @@ it.each(['write', 'lock'])(
   },
 );
 
+it('a fenced voter forwards no call to the voters that are not fenced yet', async () => {
+  const cluster = await oneBesideThree();
+  const { world } = cluster;
+  await cluster.query('a', 'SET key 1');
+  for (const name of ['m2', 'm3']) {
+    world.cut('a', name);
+    world.cut(name, 'a');
+  }
+  await cluster.join('m1', 'a').catch(() => undefined);
+  await world.pass(2000);
+  expect(await cluster.query('m1', 'SET key 2')).toBe('MANAGER_SPLIT_BRAIN');
+  expect(await cluster.query('m1', 'GET key')).toBe('MANAGER_SPLIT_BRAIN');
+  expect(await cluster.query('m2', 'SET other 1')).toBe('ok');
+});
+
 it('a fenced cluster refuses to remove a running winner, and resumes as soon as the stopped ones are removed', async () => {
   const cluster = await oneBesideThree();
   for (const name of ['a', 'm1']) await cluster.query(name, `SET ${name} 1`);
