@@ -9,7 +9,7 @@ import type { Process } from './process.ts';
 import { errorText } from './result.ts';
 import { Locks } from './workloads/locks.ts';
 import { metadata } from './workloads/metadata.ts';
-import type { ClientApi, NodeOperation, Operation } from './workloads/operation.ts';
+import { type ClientApi, codeOf, type NodeOperation, type Operation } from './workloads/operation.ts';
 import { Positions } from './workloads/positions.ts';
 import { openSession, Sessions } from './workloads/sessions.ts';
 import { append, burst, command, distributed, interactive, read, stream } from './workloads/sql.ts';
@@ -132,7 +132,7 @@ export class Clients {
     const deployment = this.#deployment;
     const id = `${process.name}.${++this.#operations}`;
     const operation = { id, process, deployment, prng: this.#prng, history: () => this.history };
-    const calledMs = deployment.world.nowMs;
+    const [calledMs, pausesBeforeMs] = [deployment.world.nowMs, deployment.backupPausesMs];
     const mayLackData =
       process instanceof NodeProcess && process.isNew && !(await process.api.healthCheck()).ready;
     try {
@@ -146,7 +146,10 @@ export class Clients {
         void deployment.fail(invariants.dataKept, `${id} failed: ${errorText(error)}`);
       if (blamesOlderRelease(error))
         void deployment.fail(invariants.sameRelease, `${id} failed: ${errorText(error)}`);
-      const hasHung = deployment.world.nowMs - calledMs > 9000;
+      // Each statement of a transaction may wait for another backup, before it ends in an ordinary conflict.
+      const isConflict = codeOf(error) === 'MANAGER_TRANSACTION_REFUSED';
+      const pausedMs = isConflict ? deployment.backupPausesMs - pausesBeforeMs : 0;
+      const hasHung = deployment.world.nowMs - calledMs - pausedMs > 9000;
       if (hasHung && !mayLackData && !process.isStopping && deployment.wasCalmSince(calledMs))
         void deployment.fail(invariants.available, `${id} failed: ${errorText(error)}`);
       throw error;

@@ -59,6 +59,8 @@ export class Deployment {
   isFormed = false;
   /** Since when nothing has happened that the guides do not call safe; null during such a disturbance. */
   calmSinceMs: number | null = null;
+  /** The total time for which the slow snapshots of backups hold the write locks. */
+  backupPausesMs = 0;
   /** Whether something has happened that a node rightly logs as an error. */
   expectsErrors = false;
   onServing: (process: NodeProcess) => void = () => undefined;

@@ -26,6 +26,7 @@ export async function takeBackup(operator: Operator): Promise<Backup | undefined
   const [{ history }, { process }] = [clients, machine];
   const read = history.begin(`backup-${world.steps}`);
   if (process !== null) process.snapshotDelayMs = mix.backupDelayMs;
+  deployment.backupPausesMs += mix.backupDelayMs;
   const result = await shell.run('backup', dataDirOf(machine), file);
   if (process !== null) process.snapshotDelayMs = 0;
   history.end(read, 'ok');
