@@ -152,7 +152,9 @@ const bootstrapAgain: Procedure = async (operator) => {
   deployment.isFormed = clients.expectsTables = false;
   for (const machine of replicas) machine.wipe();
   await operator.wait(leaseTtlMs);
-  if (deployment.hasAutopilot || voters.length === 1)
+  const hasList = !deployment.hasAutopilot && deployment.form !== 'unset';
+  // Spares let only a list of several voters bootstrap again without their removal.
+  if (!hasList || voters.length === 1)
     for (const voter of running) await reconfigure(operator, 'remove', voter);
   // A spare that has never met such a voter does not wait for it, and rejects its removal.
   for (const { name } of lost)
@@ -168,7 +170,7 @@ const bootstrapAgain: Procedure = async (operator) => {
   };
   await removeStrangers(() => operator.anyMember());
   const join = [...voters, ...deployment.members].map(({ address }) => address);
-  const list = deployment.hasAutopilot || deployment.form === 'unset' ? {} : { voters: namesOf(voters) };
+  const list = hasList ? { voters: namesOf(voters) } : {};
   for (const voter of voters) voter.settings = { ...voter.settings, ...list, bootstrap: 'auto', join };
   await startAll(operator, replicas);
   if (strangers.length > 0) {
