@@ -1,6 +1,7 @@
 /** A lease without heartbeats: the test decides when it lapses and when it ends. Its record is real, so conditions on it are real. */
 import type { Clock, Done } from '@cluster/core';
 import type { NodeLease, NodeLeaseChange, LeaseNeed } from '../src/node-lease/node-lease.ts';
+import { CommitRetries } from '../src/store/commit-retries.ts';
 import type { Cancellable, Commit, ControlStore, Put } from '../src/store/control-store.ts';
 import { nodeLeaseRecord } from '../src/store/keys.ts';
 import { type OwnedCommit, type OwnedCommitOptions, OwnRecord } from '../src/store/own-record.ts';
@@ -80,7 +81,7 @@ export class FakeLease implements NodeLease {
       if (!outcome.ok) throw outcome.error;
       const { id } = nodeLeaseRecord.decode(put);
       const entry = { ...put, revision: outcome.value.revision };
-      this.#record = new OwnRecord(this.#controlStore, this.#clock, entry, (now) => {
+      this.#record = new OwnRecord(this.#controlStore, new CommitRetries(this.#clock), entry, (now) => {
         const record = nodeLeaseRecord.decode(now);
         return record.id === id && !record.ended;
       });

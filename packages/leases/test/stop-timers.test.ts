@@ -5,6 +5,7 @@ import { LockQueues } from '../src/locks/lock-queues.ts';
 import { MemberStore } from '../src/store/member-store.ts';
 import { RecordsView } from '../src/store/records-view.ts';
 import { leaseTimings } from '../src/timings.ts';
+import { TestCluster } from './cluster.ts';
 
 /** Every request to this control store fails. */
 function unreachableStore() {
@@ -53,4 +54,21 @@ test('a stopped store reports each failed request once, without a timer', () => 
   const failed = { error: { code: 'MANAGER_RECORDS_UNAVAILABLE', retry: 'safe' } };
   expect(outcomes).toMatchObject([failed, failed]);
   expect(clock.waiting.size).toBe(0);
+});
+
+test('a node ends the retries of a commit whose lease has ended before', async () => {
+  const cluster = new TestCluster();
+  cluster.add('a');
+  const node = cluster.add('b');
+  node.lease.need({});
+  await cluster.clock.advance(1000);
+  const outcomes: unknown[] = [];
+  cluster.away.add('b');
+  cluster.cut.add('b');
+  node.lease.commit({ if: [], put: [], remove: [] }, (outcome) => outcomes.push(outcome));
+  await cluster.clock.advance(3 * cluster.timings.ttlMs + 50);
+  expect([node.lease.id, outcomes]).toEqual([null, []]);
+  node.stop();
+  await cluster.clock.advance(10);
+  expect(outcomes).toMatchObject([{ error: { code: 'MANAGER_STOPPED' } }]);
 });

@@ -18,6 +18,7 @@ import {
   type WallClock,
 } from '@cluster/core';
 import { CancellableClock } from '@cluster/core/support';
+import { CommitRetries } from '../store/commit-retries.ts';
 import type { Cancellable, Commit, ControlStore, Entry, Put } from '../store/control-store.ts';
 import {
   claimRecord,
@@ -88,6 +89,7 @@ export class LeaseController {
   readonly #context: ControllerContext;
   /** For retries and batches of heartbeats. */
   readonly #timers: CancellableClock;
+  readonly #retries: CommitRetries;
   #record: OwnRecord | null = null;
   #term = '';
   /** Revision of the record that began this term. Older leases were read at that time, and no reconciler runs on an older revision. */
@@ -104,6 +106,7 @@ export class LeaseController {
 
   constructor(options: LeaseControllerOptions) {
     this.#options = options;
+    this.#retries = new CommitRetries(options.clock);
     const { nodeId, clock, tracer, timings, records, onBug } = options;
     this.#timers = new CancellableClock(clock);
     this.#core = options.controllerCore ?? new LeaseControllerCore(timings);
@@ -159,7 +162,7 @@ export class LeaseController {
     this.#watch.cancel();
     this.#timers.stop();
     this.#driver.stop();
-    this.#record?.stop();
+    this.#retries.stop();
     this.#leave();
   }
 
@@ -215,11 +218,10 @@ export class LeaseController {
   }
 
   #claimed(entry: Entry): void {
-    const { controlStore, clock } = this.#options;
     const term = this.#term;
     this.#record = new OwnRecord(
-      controlStore,
-      clock,
+      this.#options.controlStore,
+      this.#retries,
       entry,
       (now) => controllerRecord.tryDecode(now)?.term === term,
     );

@@ -18,6 +18,7 @@ import {
   type WallClock,
 } from '@cluster/core';
 import { callUser, ClockWatch, detached } from '@cluster/core/support';
+import { CommitRetries } from '../store/commit-retries.ts';
 import type { Cancellable, Commit, ControlStore, Entry } from '../store/control-store.ts';
 import {
   failoverRecord,
@@ -72,6 +73,7 @@ export class LeaseKeeper implements NodeLease {
   readonly #listeners = new Set<(change: NodeLeaseChange) => void>();
   readonly #needs = new Set<LeaseNeed>();
   readonly #watch: Cancellable;
+  readonly #retries: CommitRetries;
   #record: OwnRecord | null = null;
   #id: string | null = null;
   #heldUntilMs = -Infinity;
@@ -92,6 +94,7 @@ export class LeaseKeeper implements NodeLease {
 
   constructor(options: LeaseKeeperOptions) {
     this.#options = options;
+    this.#retries = new CommitRetries(options.clock);
     const { nodeId, clock, wallClock, tracer, records, timings, onBug } = options;
     this.#clockWatch = new ClockWatch(clock, wallClock, timings.ttlMs);
     this.#driver = new Driver({
@@ -222,7 +225,7 @@ export class LeaseKeeper implements NodeLease {
     this.#heartbeatTimer?.cancel();
     this.#expiryTimer?.cancel();
     this.#declareTimer?.cancel();
-    this.#record?.stop();
+    this.#retries.stop();
     this.#heldUntilMs = -Infinity;
   }
 
@@ -331,9 +334,9 @@ export class LeaseKeeper implements NodeLease {
   }
 
   #taken(id: string, entry: Entry, firstAttemptMs: number): void {
-    const { clock, controlStore, timings } = this.#options;
+    const { controlStore, timings } = this.#options;
     this.#id = id;
-    this.#record = new OwnRecord(controlStore, clock, entry, (now) =>
+    this.#record = new OwnRecord(controlStore, this.#retries, entry, (now) =>
       isActiveLease(nodeLeaseRecord.tryDecode(now), id),
     );
     this.#heldUntilMs = firstAttemptMs + timings.ttlMs;

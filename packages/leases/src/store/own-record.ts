@@ -5,8 +5,8 @@
  * owner, however late it arrives. The owner may rewrite the record itself. A commit that was refused only for that reason is
  * retried.
  */
-import type { Clock, ClusterError, Done, TimerHandle } from '@cluster/core';
-import { leasesError } from '../errors.ts';
+import type { ClusterError, Done } from '@cluster/core';
+import type { CommitRetries } from './commit-retries.ts';
 import type { Commit, CommitResult, ControlStore, Entry } from './control-store.ts';
 
 /** `refused`: one of the caller's own conditions did not hold. `lost`: the record no longer belongs to this node. */
@@ -30,21 +30,21 @@ export interface OwnedCommitOptions {
   readonly timeoutMs?: number;
 }
 
-const pauseMs = 100;
-
 export class OwnRecord {
   readonly #controlStore: ControlStore;
-  readonly #clock: Clock;
+  readonly #retries: CommitRetries;
   readonly #isOurs: (entry: Entry) => boolean;
-  /** Callers whose commits will be retried, by the timers of the next attempts. */
-  readonly #retries = new Map<TimerHandle, Done<OwnedCommit>>();
   #entry: Entry;
-  #isStopped = false;
 
   /** @param isOurs whether the record, as it is now, still belongs to this node. */
-  constructor(controlStore: ControlStore, clock: Clock, entry: Entry, isOurs: (entry: Entry) => boolean) {
+  constructor(
+    controlStore: ControlStore,
+    retries: CommitRetries,
+    entry: Entry,
+    isOurs: (entry: Entry) => boolean,
+  ) {
     this.#controlStore = controlStore;
-    this.#clock = clock;
+    this.#retries = retries;
     this.#entry = entry;
     this.#isOurs = isOurs;
   }
@@ -54,32 +54,15 @@ export class OwnRecord {
     return this.#entry;
   }
 
-  /** Stops retrying commits. Callers that wait for a retry get an error. */
-  stop(): void {
-    this.#isStopped = true;
-    for (const [timer, done] of this.#retries) {
-      timer.cancel();
-      done({ ok: false, error: stopped() });
-    }
-    this.#retries.clear();
-  }
-
   /** Commits if the conditions of `commit` hold and the record still belongs to this node. Retries a commit that got no response. */
   commit(
     commit: Commit,
     done: Done<OwnedCommit>,
     { rewrite = false, timeoutMs = 30_000 }: OwnedCommitOptions = {},
   ): void {
-    const giveUpMs = this.#clock.nowMs() + timeoutMs;
-    const retryLater = (error: ClusterError, attempt: () => void): void => {
-      if (this.#isStopped) return done({ ok: false, error: stopped() });
-      if (error.retry === 'useless' || this.#clock.nowMs() >= giveUpMs) return done({ ok: false, error });
-      const timer = this.#clock.setTimer(pauseMs, () => {
-        this.#retries.delete(timer);
-        attempt();
-      });
-      this.#retries.set(timer, done);
-    };
+    const giveUpMs = this.#retries.clock.nowMs() + timeoutMs;
+    const retryLater = (error: ClusterError, attempt: () => void): void =>
+      this.#retries.schedule(error, giveUpMs, attempt, done);
     const send = (): void => {
       const { key, revision } = this.#entry;
       // Another commit of this node has released the record while this commit waited for its retry.
@@ -113,8 +96,3 @@ export class OwnRecord {
     send();
   }
 }
-
-const stopped = (): ClusterError =>
-  leasesError('MANAGER_STOPPED', 'This node stopped before the control store responded.', {
-    retry: 'unsafe',
-  });
