@@ -116,8 +116,9 @@ export class ReplicaReads {
       return await this.#readHere(replica, read, deadline);
     } catch (error) {
       const staysHere = options.local !== true && !mayForward && replicas.of(group) === replica;
-      // A replica that has just moved here may not be fresh yet.
-      const isBehind = options.local !== true && isInterruption(error) && deadline.leftMs > 0 && mayForward;
+      // A replica that has just moved here may not be fresh yet. One that has received its removal is not, although it is still in use.
+      const isMoving = mayForward || replica.log.position().standing === 'none';
+      const isBehind = options.local !== true && isInterruption(error) && deadline.leftMs > 0 && isMoving;
       if (!isBehind && (staysHere || !replica.isBypassed)) throw error;
       if (minIndex > 0 && level === 'stale') read.consistency = 'linearizable';
       return readElsewhere();

@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest';
+import { SimulatedCluster } from '../../simulated-cluster.ts';
+
+test('a stale read goes to another member while the removal of its replica is not committed yet', async () => {
+  const voters = ['n1', 'n2', 'n3'];
+  const cluster = new SimulatedCluster(...voters);
+  cluster.hasShard = false;
+  await cluster.startAll(voters, { voters });
+  await cluster.query('n1', 'SET a 1');
+  await cluster.untilReady(...voters);
+  const leader = await cluster.world.settle(cluster.at('n1').leadership.waitForLeader());
+  const removed = voters.find((id) => id !== leader) as string;
+  cluster.setLinks(20);
+
+  const removal = cluster.at(leader).removeNode(removed);
+  const reads: Promise<unknown>[] = [];
+  for (let round = 0; round < 100 && cluster.voters(leader).includes(removed); round++)
+    await cluster.world.pass(5);
+  for (let round = 0; round < 20; round++, await cluster.world.pass(2))
+    reads.push(
+      cluster
+        .at(removed)
+        .read('GET a', { consistency: 'stale' })
+        .then(({ rows }) => rows[0]?.[0], String),
+    );
+  expect(new Set(await cluster.world.settle(Promise.all(reads)))).toEqual(new Set([1]));
+  await cluster.world.settle(removal);
+});
