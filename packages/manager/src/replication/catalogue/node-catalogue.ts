@@ -177,8 +177,9 @@ export class NodeCatalogue implements CatalogueComponent {
   }
 
   async get(deadline: Deadline): Promise<Catalogue> {
-    const { declared } = this.#options;
+    const { clock, declared } = this.#options;
     const adoptions = this.#adoptions;
+    let requestDueMs = -Infinity;
     for (let attempt = 0; ; attempt++) {
       if (this.#failure !== null) throw this.#failure;
       const { current, known } = this;
@@ -194,7 +195,11 @@ export class NodeCatalogue implements CatalogueComponent {
           { retry: 'safe' },
         );
       }
-      if (this.#peers !== null && attempt % (responseMs / pollMs) === 0) this.#engine.request();
+      // A request may wake the other calls immediately. If they counted attempts instead of time, they would wake each other forever.
+      if (this.#peers !== null && clock.nowMs() >= requestDueMs) {
+        requestDueMs = clock.nowMs() + responseMs;
+        this.#engine.request();
+      }
       await this.#sleep(deadline);
     }
   }
