@@ -27,6 +27,8 @@ export class TrackedClock implements Clock {
   readonly nowMs = (): number => this.#clock.nowMs();
 
   readonly setTimer = (delayMs: number, fire: () => void): TimerHandle => {
+    // It stands for `setImmediate()`, which delays no exit. On a slow machine it may still be queued when the process ends.
+    if (delayMs === 0) return this.#clock.setTimer(0, fire);
     const timer = {
       dueMs: this.nowMs() + delayMs,
       fire,
