@@ -178,13 +178,15 @@ export class Observer {
     const holders = [...applied].filter(([id, index]) => id !== node && index >= status.commitIndex);
     // A move may have removed it just before the operator began. The rules of a move then apply, until the new log exists.
     const isMoved = !isSetAside && status.log !== null && !membersOf(configuration).includes(node);
+    // Its recovery crashed before the first commit, and the operator has repeated it elsewhere.
+    const isAbandoned = isSetAside && status.log === null && this.#recovering.has(`${group}/${node}`);
     if (lastCopy !== undefined) fail(invariants.descentProven, `no other replica has ${lastCopy}`);
     else if (
       this.history === 'forked' ||
       ((this.history === 'reverted' || this.allowsSetAside) && isSetAside)
     )
       return;
-    else if ((this.#replaceable.has(group) && !isMoved) || this.isSuperseded(node, group)) {
+    else if ((this.#replaceable.has(group) && !isMoved) || this.isSuperseded(node, group) || isAbandoned) {
       if (status.log !== null && !isSetAside)
         fail(invariants.generationKept, `it has no copy of the log ${status.log}`);
     } else if (replicas === 'all') fail(invariants.allKept, 'no node has a number of replicas');
