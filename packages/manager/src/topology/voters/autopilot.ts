@@ -214,7 +214,9 @@ export class Autopilot {
         role === 'spare'
           ? member?.state === 'Alive' && (isResponsive || !learners.includes(id))
           : id === context.nodeId || (isResponsive && !isGone);
-      const isOverdue = isForeign || (member?.state === 'Left' && role !== 'spare' && isLeaveBlocked());
+      // Gossip forgets a member that has left when this node restarts.
+      const hasLeft = member === undefined || member.state === 'Left';
+      const isOverdue = isForeign || (hasLeft && role !== 'spare' && isLeaveBlocked());
       const backlog = follower && isUp && !isUnheard ? backlogOf(follower, commitIndex) : undefined;
       return {
         id,

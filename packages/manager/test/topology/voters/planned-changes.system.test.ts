@@ -41,6 +41,19 @@ it('a voter that has left is replaced only when the next one waits to leave', as
   expect(cluster.warnings.filter((line) => line.includes('costs the quorum'))).toEqual([]);
 });
 
+it('a voter that has left is also replaced if all other nodes have restarted since', async () => {
+  const cluster = await formed(['s1'], { spareMs: 20_000 });
+  const others = ['n1', 'n3', 's1'];
+  await cluster.leave('n2');
+  await cluster.world.pass(5000);
+  for (const name of others) cluster.world.crash(name);
+  for (const name of others) await cluster.start(name);
+  await cluster.untilReady(...others);
+  await cluster.leave('n3');
+  expect(cluster.warnings.filter((line) => line.includes('costs the quorum'))).toEqual([]);
+  expect(await cluster.query('s1', 'SET key 2')).toBe('ok');
+});
+
 it('a leave that costs the quorum warns', async () => {
   const cluster = await formed([]);
   await cluster.until('n3 knows that all voters can vote', () => cluster.at('n3').survives().nodes === 1);
