@@ -68,6 +68,8 @@ export class Observer {
   readonly #superseded = new Set<string>();
   /** The replicas that were opened during a recovery and have not shown their log ID yet, as `group/node`. */
   readonly #recovering = new Set<string>();
+  /** The log ID that each replica has last shown, also before a restart, by `group/node`. */
+  readonly #lastLogs = new Map<string, string>();
   readonly #replaceable = new Set<number>();
   readonly #overwritten = new Set<number>();
   /** The latest replica, by group and node. */
@@ -178,8 +180,12 @@ export class Observer {
     const holders = [...applied].filter(([id, index]) => id !== node && index >= status.commitIndex);
     // A move may have removed it just before the operator began. The rules of a move then apply, until the new log exists.
     const isMoved = !isSetAside && status.log !== null && !membersOf(configuration).includes(node);
-    // Its recovery crashed before the first commit, and the operator has repeated it elsewhere.
-    const isAbandoned = isSetAside && status.log === null && this.#recovering.has(`${group}/${node}`);
+    // The host of a recovery crashed, and the operator has repeated it elsewhere. Until its next commit, the replica shows no log ID.
+    const replica = `${group}/${node}`;
+    const isAbandoned =
+      isSetAside &&
+      status.log === null &&
+      (this.#recovering.has(replica) || this.#superseded.has(`${group}/${this.#lastLogs.get(replica)}`));
     if (lastCopy !== undefined) fail(invariants.descentProven, `no other replica has ${lastCopy}`);
     else if (
       this.history === 'forked' ||
@@ -201,6 +207,7 @@ export class Observer {
       fail(this.forbidsDeletion, 'it has entries');
     if (isSetAside) generation.stopped.add(node);
     applied.delete(node);
+    this.#lastLogs.delete(replica);
     this.#replicasOf(group).delete(node);
   }
 
@@ -258,6 +265,7 @@ export class Observer {
     if (log === null || this.#superseded.has(`${group}/${log}`)) return;
     let generation = this.#current.get(group);
     const replica = `${group}/${nodeId}`;
+    this.#lastLogs.set(replica, log);
     if (generation?.log !== log) {
       if (committed === null) return;
       // Its recovery crashed before the first commit, and the operator has repeated it elsewhere.
