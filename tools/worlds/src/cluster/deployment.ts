@@ -207,7 +207,7 @@ export class Deployment {
       directory: this.newDirectory(),
       log: (level, message) => {
         this.note(`  ${machine.name} ${level}: ${message}`);
-        machine.hasRaftLog ||= message.includes('"LeaderChanged"');
+        machine.hasRaftLog ||= /"(?:Leader|Roster)Changed"/.test(message);
         if (message.startsWith('promoting a spare')) this.promotions++;
         if (level === 'error' && !this.expectsErrors)
           void this.fail(invariants.noErrors, `${machine.name}: ${message}`);
