@@ -137,11 +137,23 @@ export class SessionService implements Sessions {
     sessionCalls.check('sessions.list', {}, options);
     const deadline = this.#deadline(options);
     await this.#readRecords(deadline);
+    for (;;) {
+      const sessions = await this.#listOnce(deadline);
+      if (sessions !== null) return sessions;
+    }
+  }
+
+  /** Null: an owner has lost its slots before it responded, so the others have to be asked again. */
+  async #listOnce(deadline: Deadline<SessionsErrorCode>): Promise<readonly SessionInfo[] | null> {
+    const { table } = this.#options.engine;
     const found = new Map<string, SessionInfo>();
-    for (const ownerId of this.#options.engine.table.owners()) {
+    for (const ownerId of table.owners()) {
+      const isOwner = (): boolean => table.owners().has(ownerId);
       let cursor: ListCursor | null = { slot: 0, skip: 0 };
       while (cursor !== null) {
-        const page = decodePage(await this.#ask(ownerId, encodeListRequest(cursor), deadline));
+        const response = await this.#ask(ownerId, encodeListRequest(cursor), deadline, isOwner);
+        if (response === null) return null;
+        const page = decodePage(response);
         for (const { sessionId, epoch } of page.sessions) {
           if ((found.get(sessionId)?.epoch ?? 0) <= epoch)
             found.set(sessionId, { sessionId, ownerId, epoch });
@@ -156,14 +168,16 @@ export class SessionService implements Sessions {
   async get(sessionId: string, options: CallOptions = {}): Promise<SessionInfo | null> {
     sessionCalls.check('sessions.get', { sessionId }, options);
     const deadline = this.#deadline(options);
-    const slot = this.#options.engine.table.slotOf(sessionId);
+    const { table } = this.#options.engine;
+    const slot = table.slotOf(sessionId);
     await this.#readRecords(deadline);
     for (;;) {
-      const ownerId = this.#options.engine.table.ownerOf(slot);
+      const ownerId = table.ownerOf(slot);
       if (ownerId === null) return null;
-      const { isOwner, epoch, isFound } = decodeFound(
-        await this.#ask(ownerId, encodeFindRequest(slot, sessionId), deadline),
-      );
+      const question = encodeFindRequest(slot, sessionId);
+      const response = await this.#ask(ownerId, question, deadline, () => table.ownerOf(slot) === ownerId);
+      if (response === null) continue;
+      const { isOwner, epoch, isFound } = decodeFound(response);
       if (isOwner) return isFound ? { sessionId, ownerId, epoch } : null;
       // The slot has just moved, and this node will soon learn where.
       await this.#pause(deadline);
@@ -248,18 +262,28 @@ export class SessionService implements Sessions {
     deadline.check(code, this.#options.controlStore.latestFailure ?? undefined);
   }
 
+  /** Null as soon as the node is no longer the owner, because a failed node never responds. */
   async #ask(
     nodeId: string,
     question: Uint8Array,
     deadline: Deadline<SessionsErrorCode>,
-  ): Promise<Uint8Array> {
-    const { nodeId: self, engine, channel } = this.#options;
+    isOwner: () => boolean,
+  ): Promise<Uint8Array | null> {
+    const { nodeId: self, engine, channel, records } = this.#options;
     deadline.check('MANAGER_SESSION_TIMEOUT');
+    if (!isOwner()) return null;
     if (nodeId === self) return answerListing(question, engine.slots);
     const answer = toPromise<Uint8Array>((done) =>
       channel.call(nodeId, question, Math.max(1, deadline.leftMs), done),
     );
-    return deadline.limit(answer, 'MANAGER_SESSION_TIMEOUT');
+    let onReplaced = (): void => undefined;
+    const replaced = new Promise<null>((resolve) => (onReplaced = () => resolve(null)));
+    const watch = records.onChange(() => void (isOwner() || onReplaced()));
+    try {
+      return await deadline.limit(Promise.race([answer, replaced]), 'MANAGER_SESSION_TIMEOUT');
+    } finally {
+      watch.cancel();
+    }
   }
 
   #deadline({ timeoutMs = this.#options.timeoutMs, signal }: CallOptions): Deadline<SessionsErrorCode> {
