@@ -242,10 +242,6 @@ export class GroupQueries {
     const { consistency: level = 'read-your-writes', key, sessionId } = options;
     const required = options.minIndex ?? 0;
     const { actor: caller = this.#self, ownerId } = origin;
-    const { replica } = this.options;
-    // The router would choose a replica that is not fenced yet.
-    if (replica?.log.isFenced?.() === true && (level === 'linearizable' || !this.local.isFresh))
-      await replica.rejectIfFenced();
     if (this.#mayReadNow(options, origin)) {
       const result = await this.local.readNow(statement, level === 'linearizable', required, queryDeadline);
       if (result !== null) {
@@ -257,7 +253,8 @@ export class GroupQueries {
     const priority = ticketOf(deadline.signal)?.priority;
     const own = required === 0 ? origin.own : undefined;
     const read = ({ consistency, minIndex }: ReadNeeds): Promise<QueryResult> =>
-      origin.isRouted === true
+      // The router would choose a replica that is not fenced yet.
+      origin.isRouted === true || this.options.replica?.log.isFenced?.() === true
         ? this.local.read({ sql, params, consistency, minIndex, key, caller, isPinned: true }, deadline)
         : this.#readCoalesced(
             { sql, params, consistency, minIndex, key, priority, sessionId, ownerId, caller, own },
