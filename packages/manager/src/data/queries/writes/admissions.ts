@@ -69,6 +69,7 @@ export class Admissions {
   readonly #timers: CancellableClock;
   /** The checks of writes from the network, until their senders stop retrying. */
   readonly #retried = new Map<string, Check>();
+  #isStopped = false;
 
   constructor(options: AdmissionsOptions) {
     this.#options = options;
@@ -91,6 +92,7 @@ export class Admissions {
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#timers.stop();
     for (const check of this.#retried.values()) check.cancel();
     this.#retried.clear();
@@ -126,6 +128,8 @@ export class Admissions {
       throw error;
     });
     if (ticketOf(deadline.signal)?.isDisplaced === true && !check.isRunning) forget();
+    // The retry goes to the successor of this pipeline, and no timer would end the check.
+    if (this.#isStopped) forget();
     if (!hasEnded && check.isRunning)
       throw managerError('MANAGER_WRITE_PENDING', 'The dry run of the write has not ended yet.');
     if (!hasEnded) throw managerError('MANAGER_WRITES_BLOCKED', 'The write waits for its admission check.');
