@@ -147,7 +147,8 @@ export class Clients {
       if (blamesOlderRelease(error))
         void deployment.fail(invariants.sameRelease, `${id} failed: ${errorText(error)}`);
       // Each statement of a transaction may wait for another backup, before it ends in an ordinary conflict.
-      const isConflict = codeOf(error) === 'MANAGER_TRANSACTION_REFUSED';
+      const isConflict =
+        codeOf(error) === 'MANAGER_TRANSACTION_REFUSED' && !errorText(error).includes('timed out');
       const pausedMs = isConflict ? deployment.backupPausesMs - pausesBeforeMs : 0;
       const hasHung = deployment.world.nowMs - calledMs - pausedMs > 9000;
       if (hasHung && !mayLackData && !process.isStopping && deployment.wasCalmSince(calledMs))
