@@ -106,6 +106,7 @@ export const completeMembership = (membership: MembershipComponent): MembershipP
     member: (nodeId) => membership.members().find(({ id }) => id === nodeId),
     vouch: ignore,
     probeNext: ignore,
+    isExpected: () => true,
     forget: ignore,
     hide: ignore,
     setTag: ignore,

@@ -214,8 +214,8 @@ export class Autopilot {
         role === 'spare'
           ? member?.state === 'Alive' && (isResponsive || !learners.includes(id))
           : id === context.nodeId || (isResponsive && !isGone);
-      // Gossip forgets a member that has left when this node restarts.
-      const hasLeft = member === undefined || member.state === 'Left';
+      // After a restart of this node, the member list has neither those that have left nor those that are still down.
+      const hasLeft = member === undefined ? !membership.isExpected(id) : member.state === 'Left';
       const isOverdue = isForeign || (hasLeft && role !== 'spare' && isLeaveBlocked());
       const backlog = follower && isUp && !isUnheard ? backlogOf(follower, commitIndex) : undefined;
       return {

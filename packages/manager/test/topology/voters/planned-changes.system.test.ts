@@ -54,6 +54,21 @@ it('a voter that has left is also replaced if all other nodes have restarted sin
   expect(await cluster.query('s1', 'SET key 2')).toBe('ok');
 });
 
+it('a voter that is only slow to restart keeps its vote while another one waits to leave', async () => {
+  const cluster = await formed(['s1'], { spareMs: 20_000 });
+  const others = ['n1', 'n3', 's1'];
+  await cluster.world.pass(2000);
+  for (const name of ['n2', ...others]) cluster.world.crash(name);
+  for (const name of others) await cluster.start(name);
+  await cluster.untilReady(...others);
+  const sets = history(cluster, 'n1');
+  const left = cluster.at('n3').leave();
+  await cluster.world.pass(12_000);
+  await cluster.start('n2');
+  await cluster.world.settle(left);
+  expect(sets).toEqual(['n1,n2,n3']);
+});
+
 it('a leave that costs the quorum warns', async () => {
   const cluster = await formed([]);
   await cluster.until('n3 knows that all voters can vote', () => cluster.at('n3').survives().nodes === 1);
