@@ -44,8 +44,9 @@ it('a voter that has left is replaced only when the next one waits to leave', as
 it('a voter that has left is also replaced if all other nodes have restarted since', async () => {
   const cluster = await formed(['s1'], { spareMs: 20_000 });
   const others = ['n1', 'n3', 's1'];
+  await cluster.world.pass(2000);
   await cluster.leave('n2');
-  await cluster.world.pass(5000);
+  await cluster.world.pass(100);
   for (const name of others) cluster.world.crash(name);
   for (const name of others) await cluster.start(name);
   await cluster.untilReady(...others);
