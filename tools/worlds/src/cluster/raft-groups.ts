@@ -1,10 +1,17 @@
 /** Procedures that found a Raft group in a cluster that already exists, as in `failover.md` and `transactions.md`. */
+import type { ClusterStatus } from '@cluster/manager';
 import { invariants } from './invariants.ts';
 import { type Machine, namesOf } from './machine.ts';
 import { pick } from './mix.ts';
+import type { Manager } from './node-process.ts';
 import type { Operator } from './operator.ts';
 import type { Procedure } from './procedures.ts';
 import { createTable } from './workloads/sql.ts';
+
+/** A call that succeeds only once a Raft group is founded. */
+type GroupUse = (manager: Manager) => Promise<unknown>;
+
+const readControlStore: GroupUse = (manager) => manager.leases.holder('job');
 
 /** Starts machines in any order. Often one of them meets the others only later. */
 async function startApart(operator: Operator, machines: readonly Machine[]): Promise<void> {
@@ -24,10 +31,41 @@ async function startApart(operator: Operator, machines: readonly Machine[]): Pro
   if (late !== undefined) await operator.wait(prng.between(2000, 6000));
 }
 
-/** Restarts every node with the current settings, all together or one by one. */
-async function rollOut(operator: Operator): Promise<void> {
+/**
+ * A founding may wait for a voter that is gone for good. Once the health check names it, a node with its ID starts on an empty disk.
+ * The other voters may be ready meanwhile, so only a use of the group shows that it is founded.
+ */
+async function replaceLostVoters(
+  operator: Operator,
+  voters: readonly Machine[],
+  lost: readonly Machine[],
+  use: GroupUse,
+): Promise<void> {
+  if (lost.length === 0) return;
+  operator.deployment.world.perform({ type: 'calm' });
+  await operator.expect(invariants.recovers, 90_000, async () => {
+    const voter = pick(operator.prng, voters);
+    if ((await voter.call(use, 3000)).ok) return null;
+    const report = await voter.call((manager) => manager.healthCheck());
+    const detail = report.ok
+      ? report.value.checks.find(({ name }) => name === 'records')?.detail
+      : report.error;
+    const named = /is not founded until (.*?) can report/.exec(detail ?? '')?.[1]?.split(', ');
+    for (const machine of lost.filter(({ isEnabled, name }) => !isEnabled && named?.includes(name))) {
+      operator.did('replaceLostVoter', machine.name);
+      machine.wipe();
+      operator.start(machine);
+    }
+    await operator.repair();
+    return `the new Raft group does not respond, and ${voter.name} says: ${detail}`;
+  });
+}
+
+/** Restarts every node with the current settings, which name a new Raft group: all together or one by one. */
+async function rollOut(operator: Operator, status: ClusterStatus, use: GroupUse): Promise<void> {
   const { deployment, prng } = operator;
   const { members } = deployment;
+  const lost = operator.lostVotersIn(status);
   deployment.disturb();
   if (prng.chance(0.5)) {
     await Promise.all(members.map((machine) => machine.shutDown(false)));
@@ -38,18 +76,19 @@ async function rollOut(operator: Operator): Promise<void> {
       operator.start(machine);
       await operator.wait(prng.between(500, 2000));
     }
+  await replaceLostVoters(operator, members, lost, use);
   await operator.settle();
 }
 
 const addShard: Procedure = async (operator) => {
   const { deployment } = operator;
-  if ((await operator.whenReady()) === null) return;
+  const status = await operator.whenReady();
+  if (status === null) return;
   const { group, name } = deployment.configureShard();
   operator.did('addShard', name);
-  await rollOut(operator);
-  await operator.expectCall(invariants.serves, operator.anyMember(), `CREATE TABLE in ${name}`, (manager) =>
-    createTable(manager, group),
-  );
+  const use: GroupUse = (manager) => createTable(manager, group);
+  await rollOut(operator, status, use);
+  await operator.expectCall(invariants.serves, operator.anyMember(), `CREATE TABLE in ${name}`, use);
   deployment.databases = [...deployment.configuredDatabases];
   // They lack the table that the clients now expect.
   operator.backups.length = 0;
@@ -57,40 +96,13 @@ const addShard: Procedure = async (operator) => {
 
 const enableCoordination: Procedure = async (operator) => {
   const { deployment } = operator;
-  if (deployment.coordination !== 'off' || (await operator.whenReady()) === null) return;
+  const status = deployment.coordination === 'off' ? await operator.whenReady() : null;
+  if (status === null) return;
   operator.did('enableCoordination');
   deployment.coordination = 'configured';
-  await rollOut(operator);
+  await rollOut(operator, status, readControlStore);
   deployment.coordination = 'used';
 };
-
-/**
- * The reset waits for a voter that is gone for good. Once the health check names it, a node with its ID starts on an empty disk.
- * The other voters may be ready meanwhile, so only a read of the control store shows that the reset is complete.
- */
-async function replaceLostVoters(
-  operator: Operator,
-  voters: readonly Machine[],
-  lost: readonly Machine[],
-): Promise<void> {
-  operator.deployment.world.perform({ type: 'calm' });
-  await operator.expect(invariants.recovers, 90_000, async () => {
-    const voter = pick(operator.prng, voters);
-    if ((await voter.call((manager) => manager.leases.holder('job'), 3000)).ok) return null;
-    const report = await voter.call((manager) => manager.healthCheck());
-    const detail = report.ok
-      ? report.value.checks.find(({ name }) => name === 'records')?.detail
-      : report.error;
-    const named = /control store is not founded until (.*?) can report/.exec(detail ?? '')?.[1]?.split(', ');
-    for (const machine of lost.filter(({ isEnabled, name }) => !isEnabled && named?.includes(name))) {
-      operator.did('replaceLostVoter', machine.name);
-      machine.wipe();
-      operator.start(machine);
-    }
-    await operator.repair();
-    return `the control store does not respond after its reset, and ${voter.name} says: ${detail}`;
-  });
-}
 
 const resetControlStore: Procedure = async (operator) => {
   const { clients, deployment } = operator;
@@ -127,7 +139,7 @@ const resetControlStore: Procedure = async (operator) => {
   clients.isActive = true;
   await startApart(operator, voters);
   const haveAllStopped = voters.length === deployment.members.length;
-  if (lost.length > 0) await replaceLostVoters(operator, voters, lost);
+  await replaceLostVoters(operator, voters, lost, readControlStore);
   if (haveAllStopped || !deployment.workloads.includes('distributed')) return;
   // Until its lease ends, a node that has kept running prepares transactions that only the old store could decide.
   await operator.settle();
