@@ -341,12 +341,6 @@ export class Swim {
     this.#engine.probeNext(member);
   }
 
-  /** Whether another member is known and has not left. That includes a failed one, and one that was not found again since a restart. */
-  isExpected(member: string): boolean {
-    calls.check('isExpected', { member });
-    return this.#engine.expected().includes(member);
-  }
-
   /**
    * Removes a member that will not return, so that it is no longer dialled or expected in a key rotation. A live member stays listed, but
    * is not redialed as a seed once it is gone. It changes only this member's list, so call it on every member.

@@ -26,6 +26,7 @@ const closingOrder = [
   'diskProblems',
   'backupServer',
   'catalogueFile',
+  'leftMembers',
   'databaseClaims',
   // Unlocked after all that it contains, so that the next manager cannot open a database that is still closing.
   'dataDirectory',

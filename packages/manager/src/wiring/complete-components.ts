@@ -29,6 +29,7 @@ export interface NodeComponents extends Required<
     | 'catalogue'
     | 'datacenterOf'
     | 'foundingProblem'
+    | 'leftMembers'
     | 'markDraining'
     | 'markStarted'
     | 'messenger'
@@ -106,7 +107,6 @@ export const completeMembership = (membership: MembershipComponent): MembershipP
     member: (nodeId) => membership.members().find(({ id }) => id === nodeId),
     vouch: ignore,
     probeNext: ignore,
-    isExpected: () => true,
     forget: ignore,
     hide: ignore,
     setTag: ignore,
@@ -206,6 +206,7 @@ export const completeComponents = (given: Components): NodeComponents => ({
   quorumLog: () => given.quorum?.log && completeLog(given.quorum.log),
   coordination: given.coordination ? completeCoordination(given.coordination) : null,
   revocations: given.revocations ?? null,
+  leftMembers: given.leftMembers ?? null,
   namesakes: given.namesakes ?? null,
   tombstones: given.tombstones ?? {
     initial: { storageId: '', tombstones: [] },

@@ -16,6 +16,7 @@ import type { ShardTargets } from '../replication/targets/shard-targets.ts';
 export type TakeBackup = (options: BackupRequest) => AsyncIterable<Uint8Array>;
 import type { Namesakes } from '../topology/removals/namesakes.ts';
 import type { TombstoneFile } from '../topology/removals/tombstone-file.ts';
+import type { LeftMembers } from '../topology/voters/left-members.ts';
 import type { CatalogueComponent } from '../replication/catalogue/ports.ts';
 
 /** All parts of a running manager. */
@@ -42,6 +43,8 @@ export interface Components {
   readonly revocations?: RevocationsComponent | null;
   /** Absent: this node announces no storage ID, and keeps tombstones in memory only. */
   readonly tombstones?: TombstoneFile;
+  /** Absent or null: a leave is forgotten with the member. @internal */
+  readonly leftMembers?: LeftMembers | null;
   /** Absent or null: handshakes carry no storage IDs. @internal */
   readonly namesakes?: Namesakes | null;
   /** The datacenter of a node, by gossip. `''`: not known. */

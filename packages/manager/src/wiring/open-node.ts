@@ -75,6 +75,7 @@ import { EventLoopWatch } from '../base/event-loop-watch.ts';
 import { LatencyWatch } from '../base/latency-watch.ts';
 import { guardAdmission } from '../topology/removals/admission-adapter.ts';
 import { openTombstoneFile } from '../topology/removals/tombstone-file.ts';
+import { LeftMembers } from '../topology/voters/left-members.ts';
 import { raftChannel } from '../replication/raft-channel.ts';
 import { openRevocations } from '../replication/coordination/revocations.ts';
 import { Relays } from '../operations/health/relays.ts';
@@ -230,6 +231,8 @@ async function openNode(
   if (!claimsLater) await claim();
   if (parts.placement !== undefined) await folder.raiseFormat?.();
   const tombstones = await openTombstoneFile(folder.disk, logger, bootId);
+  const leftMembers = config.autopilot === undefined ? null : await LeftMembers.open(folder.disk, logger);
+  closers.leftMembers = () => leftMembers?.stop();
   const directory = new MemberDirectory(config.peers);
   const transport = await ports.startTransport(
     {
@@ -476,6 +479,7 @@ async function openNode(
     coordination,
     revocations,
     tombstones,
+    leftMembers,
     namesakes,
     balancer: balancerComponent(balancer, paths, clock),
     paths,

@@ -526,6 +526,7 @@ export class Runtime {
                 requireRoster,
                 catalogue,
                 bootstrap,
+                leftMembers: components.leftMembers,
                 isLeaveBlocked: () => departure.blocked.length > 0,
                 isRemoved: (id) => removals.isRemoved(id),
                 isOpen: isStaying,

@@ -10,8 +10,6 @@ const writeDelayMs = 500;
 // A write costs in proportion to the list, so a long one is written less often. Any one of its members is enough to rejoin.
 const writeDelayMsPerPeer = 100;
 const writeDelayMsMax = 10_000;
-// A member that has left is expected again after a crash, unless its leave was saved.
-const leaveSpeedup = 10;
 const savedEvents: ReadonlySet<MemberEventType> = new Set(['Joined', 'Updated', 'Dead', 'Left', 'Reaped']);
 
 export class PeerSaver {
@@ -19,7 +17,6 @@ export class PeerSaver {
   readonly #peers: () => readonly SavedPeer[];
   readonly #writer: LatestWriter<readonly SavedPeer[]>;
   #timer: TimerHandle | null = null;
-  #dueMs = 0;
   #closed = false;
   /** The length of the last list. */
   #saved = 0;
@@ -32,14 +29,9 @@ export class PeerSaver {
   }
 
   handleEvent(notice: MemberEventType): void {
-    if (this.#closed || !savedEvents.has(notice)) return;
-    const { clock } = this.#context.ports;
-    const usualMs = Math.min(writeDelayMsMax, Math.max(writeDelayMs, writeDelayMsPerPeer * this.#saved));
-    const delayMs = notice === 'Left' ? usualMs / leaveSpeedup : usualMs;
-    if (this.#timer !== null && this.#dueMs <= clock.nowMs() + delayMs) return;
-    this.#timer?.cancel();
-    this.#dueMs = clock.nowMs() + delayMs;
-    this.#timer = clock.setTimer(delayMs, () => {
+    if (this.#closed || this.#timer !== null || !savedEvents.has(notice)) return;
+    const delayMs = Math.min(writeDelayMsMax, Math.max(writeDelayMs, writeDelayMsPerPeer * this.#saved));
+    this.#timer = this.#context.ports.clock.setTimer(delayMs, () => {
       this.#timer = null;
       this.#write(this.#peers());
     });

@@ -60,6 +60,10 @@ const blocks: readonly string[] = [
         'the last 256, for 30 days, or as long as the node is running or revoked. They are also stored in `tombstones.json`',
       ],
       [
+        'voters and spares that have left',
+        'with `voters.expect`, the last 256, until they return. They are also stored in `_cluster.left`',
+      ],
+      [
         'storage IDs from handshakes',
         'the latest of each node name, for the last 4,096 names that connected',
       ],

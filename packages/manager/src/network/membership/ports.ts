@@ -57,8 +57,6 @@ export interface MembershipComponent {
   vouch?(nodeId: string, address: Address): void;
   /** The member may be down: it is probed next. */
   probeNext?(nodeId: string): void;
-  /** False for a member that has left, even if it was reaped or this node has restarted since. */
-  isExpected?(nodeId: string): boolean;
   /** Forgets a member that is dead or has left, because it will not come back. A seed is no longer redialed, unless `redial` is set. */
   forget?(nodeId: string, options?: { readonly redial: boolean }): void;
   /** Leaves these members out of the list and of the events, as if they had been reaped. Replaces the previous set. */

@@ -87,7 +87,6 @@ export function membershipComponent(
     join: (seeds, signal) => swim.join(seeds, { signal }),
     vouch: (id, address) => swim.vouch(id, address),
     probeNext: (id) => swim.probeNext(id),
-    isExpected: (id) => swim.isExpected(id),
     forget: (id, options) => swim.forget(id, options),
     hide: (ids) => {
       const before = hidden;

@@ -19,6 +19,7 @@ import { AutopilotEngine, type LeaderView, type ObservedServer } from './autopil
 import type { Backlog } from './catch-up.ts';
 import type { Liveness } from './downtimes.ts';
 import { type HostSources, placedSpares } from './hosts.ts';
+import type { LeftMembers } from './left-members.ts';
 import { bestSpare, type Change, type Server } from './plan.ts';
 import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
 
@@ -28,6 +29,7 @@ export interface AutopilotOptions extends HostSources {
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
+  readonly leftMembers: LeftMembers | null;
   readonly replicas: Replicas;
   readonly reports: VoterReports;
   readonly requireRoster: RequireRoster;
@@ -155,6 +157,12 @@ export class Autopilot {
       isEligible: (id, done) => void complete(() => mayPromote(options, id), done),
       change: (change, done) => void complete(() => this.#change(change), done),
     });
+    options.leftMembers?.watch(
+      options.membership,
+      (member) =>
+        member.id !== nodeId &&
+        (isManaged(member) || replicas.data?.log.status().voters.includes(member.id) === true),
+    );
     handleControl(messenger, controlMessages.autopilot, (isWithdrawn, { from }) => {
       if (bootstrap.isForeign(from)) return false;
       this.#isWithdrawn ||= isWithdrawn;
@@ -184,7 +192,7 @@ export class Autopilot {
   }
 
   #view(): LeaderView | null {
-    const { catalogue, context, isLeaveBlocked, membership, replicas } = this.#options;
+    const { catalogue, context, isLeaveBlocked, leftMembers, membership, replicas } = this.#options;
     const status = replicas.data?.log.status();
     if (status?.role !== 'leader') return null;
     const { commitIndex, followers, learners, membersIndex, staging, term, voters } = status;
@@ -214,8 +222,7 @@ export class Autopilot {
         role === 'spare'
           ? member?.state === 'Alive' && (isResponsive || !learners.includes(id))
           : id === context.nodeId || (isResponsive && !isGone);
-      // After a restart of this node, the member list has neither those that have left nor those that are still down.
-      const hasLeft = member === undefined ? !membership.isExpected(id) : member.state === 'Left';
+      const hasLeft = member === undefined ? leftMembers?.has(id) === true : member.state === 'Left';
       const isOverdue = isForeign || (hasLeft && role !== 'spare' && isLeaveBlocked());
       const backlog = follower && isUp && !isUnheard ? backlogOf(follower, commitIndex) : undefined;
       return {

@@ -55,20 +55,35 @@ it('a voter that has left is also replaced if all other nodes have restarted sin
   expect(await cluster.query('s1', 'SET key 2')).toBe('ok');
 });
 
-it('a voter that is only slow to restart keeps its vote while another one waits to leave', async () => {
-  const cluster = await formed(['s1'], { spareMs: 20_000 });
-  const others = ['n1', 'n3', 's1'];
-  await cluster.world.pass(2000);
-  for (const name of ['n2', ...others]) cluster.world.crash(name);
-  for (const name of others) await cluster.start(name);
-  await cluster.untilReady(...others);
-  const sets = history(cluster, 'n1');
-  const left = cluster.at('n3').leave();
-  await cluster.world.pass(12_000);
-  await cluster.start('n2');
-  await cluster.world.settle(left);
-  expect(sets).toEqual(['n1,n2,n3']);
-});
+it.each([
+  { history: 'crashed', hasLeftBefore: false, othersLeave: false },
+  { history: 'crashed while the others left', hasLeftBefore: false, othersLeave: true },
+  { history: 'left, returned and crashed', hasLeftBefore: true, othersLeave: false },
+])(
+  'a voter that has $history keeps its vote while another one waits to leave',
+  async ({ hasLeftBefore, othersLeave }) => {
+    const cluster = await formed(['s1'], { spareMs: 20_000 });
+    const others = ['n1', 'n3', 's1'];
+    if (hasLeftBefore) {
+      await cluster.leave('n2');
+      await cluster.start('n2');
+      await cluster.untilReady(...names);
+    }
+    await cluster.world.pass(2000);
+    cluster.world.crash('n2');
+    for (const name of others)
+      if (othersLeave) await cluster.leave(name);
+      else cluster.world.crash(name);
+    for (const name of others) await cluster.start(name);
+    await cluster.untilReady(...others);
+    const sets = history(cluster, 'n1');
+    const left = cluster.at('n3').leave();
+    await cluster.world.pass(12_000);
+    await cluster.start('n2');
+    await cluster.world.settle(left);
+    expect(sets).toEqual(['n1,n2,n3']);
+  },
+);
 
 it('a leave that costs the quorum warns', async () => {
   const cluster = await formed([]);
