@@ -31,6 +31,7 @@ export const workloads: readonly Workload[] = [...basicWorkloads, ...sessionWork
 
 /** These need the control store. */
 export const coordinatedWorkloads: readonly Workload[] = [
+  'interactive',
   'distributed',
   'locks',
   'once',
