@@ -177,11 +177,15 @@ async function checkHistory(operator: Operator): Promise<void> {
   const replicas = deployment.members.filter(({ name }) =>
     status.nodes.some(({ id, health }) => id === name && health?.role !== 'none'),
   );
+  // A node that has not reported may be a gateway, which has no file to scan.
+  const scanned = replicas.filter(({ name }) =>
+    status.nodes.some(({ id, health }) => id === name && health),
+  )[1];
   const reads = replicas.flatMap((machine) =>
     deployment.databases.map(async (database) => {
       const read = history.begin(`${machine.name} reads ${database.name}`);
       const result = await machine.call(async (manager) => {
-        if (machine !== replicas[1]) return scan(manager, database);
+        if (machine !== scanned) return scan(manager, database);
         await manager.barrier({ group: database.group });
         return scanReplica(machine, database);
       });
