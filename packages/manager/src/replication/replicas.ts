@@ -212,7 +212,7 @@ export class Replicas {
   /** Where a call runs. No caller can know which nodes store a placed shard, so every node takes its calls. */
   route(group: number, kind: CallKind): CallRoute {
     const mayForward = this.#isPlaced(group);
-    const replica = kind === 'pinned' && !mayForward ? this.of(group) : this.serving(group);
+    const replica = kind === 'pinned' && !mayForward ? this.usable(group) : this.serving(group);
     if (kind !== 'transaction') return { replica, mayForward };
     return { replica: replica?.handoff.takesTransactions === true ? replica : null, mayForward: true };
   }
@@ -223,10 +223,15 @@ export class Replicas {
     return this.#isPlaced(group) ? voters : [...voters, ...learners];
   }
 
-  /** As `of`, and null too for a placed shard that is moving to this node, or away from it. */
+  /**
+   * As `of`, and null too for a placed shard that is moving to this node, or away from it. Other shards follow the main group, and Raft
+   * does not tell a replica of its removal unless it campaigns.
+   */
   usable(group: number): Replica | null {
     const replica = this.of(group);
-    if (replica === null || !this.#isPlaced(group)) return replica;
+    if (replica === null) return null;
+    if (!this.#isPlaced(group))
+      return this.data === null && replica.log.status().role === 'learner' ? null : replica;
     const { handoff, log } = replica;
     const isLeaving = handoff.isComplete && log.status().role !== 'leader';
     return isLeaving || log.position().standing !== 'voter' || this.#isSuperseded(replica) ? null : replica;

@@ -89,16 +89,17 @@ export class ControlStoreGroup {
   current(): LogStore | null {
     const opened = this.#opened;
     if (opened === null) return null;
-    const { lastIndex, standing } = opened.log.status();
-    if (this.#isOmitted(standing)) return null;
+    const status = opened.log.status();
+    if (this.#isOmitted(status)) return null;
+    const { lastIndex, standing } = status;
     return standing !== 'none' || (lastIndex === 0 && this.#options.isAboutToFound()) ? opened.store : null;
   }
 
   /** Null while it is opening, and if this node is not a member. */
   get log(): CompleteLog | null {
     const log = this.#opened?.log;
-    const standing = log?.status().standing;
-    return log === undefined || standing === 'none' || this.#isOmitted(standing) ? null : log;
+    const status = log?.status();
+    return log === undefined || status?.standing === 'none' || this.#isOmitted(status) ? null : log;
   }
 
   /** The members of the group, as far as this node knows. */
@@ -111,7 +112,7 @@ export class ControlStoreGroup {
   get status(): CompleteStatus | null | undefined {
     if (this.#opened === null) this.open();
     const status = this.#opened?.log.status();
-    if (this.#isOmitted(status?.standing)) return undefined;
+    if (this.#isOmitted(status)) return undefined;
     return status ?? (this.#failure === null ? null : undefined);
   }
 
@@ -152,9 +153,12 @@ export class ControlStoreGroup {
     await opened?.log.stop();
   }
 
-  /** A learner is not told of its removal. */
-  #isOmitted(standing: CompleteStatus['standing'] | undefined): boolean {
-    return standing !== 'voter' && this.#options.isOnlyHost?.() === true;
+  /** Only a replica that campaigns is told of its removal. A learner does not, nor does a voter whose disk was replaced. */
+  #isOmitted(status: CompleteStatus | undefined): boolean {
+    const { data, isOnlyHost } = this.#options;
+    if (status === undefined || status.standing === 'none') return isOnlyHost?.() === true;
+    if (status.standing === 'voter' && status.role !== 'learner') return false;
+    return isOnlyHost?.() === true || data.position().standing === 'none';
   }
 
   /** The main group may still work, so this node continues, and uses the control store replicas of other members. */

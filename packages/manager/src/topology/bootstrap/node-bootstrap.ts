@@ -286,11 +286,20 @@ export class NodeBootstrap {
     engine.probe(leaderId, (theirs) => {
       const { situation } = engine;
       const ours = { ...reportOf({ situation, stored: situation.stored }), hasLeader: false };
-      if (!engine.isRunning || theirs === null || situation.log?.standing !== 'learner') return;
+      if (!engine.isRunning || theirs === null || !this.#isLearner) return;
       if (!wasRemoved(ours, theirs, storedIdOf(situation.log))) return;
       this.#options.localLogs.standAside();
       engine.refresh();
     });
+  }
+
+  /** That includes a voter that does not campaign, because its disk was replaced. */
+  get #isLearner(): boolean {
+    const standing = this.#engine.situation.log?.standing;
+    return (
+      standing === 'learner' ||
+      (standing === 'voter' && this.#options.replicas.openLog?.status().role === 'learner')
+    );
   }
 
   /** A learner that has a leader and does not catch up may have been replaced while it was down. */
@@ -298,7 +307,7 @@ export class NodeBootstrap {
     const { context, replicas } = this.#options;
     const lagsBehind = (): string | null => {
       const { log } = this.#engine.situation;
-      if (!this.#engine.isRunning || log?.standing !== 'learner') return null;
+      if (!this.#engine.isRunning || log === null || !this.#isLearner) return null;
       if (log.id !== null && replicas.data?.freshness.isCaughtUp !== false) return null;
       return replicas.openLog?.status().leaderId ?? null;
     };
