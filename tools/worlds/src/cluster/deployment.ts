@@ -206,6 +206,7 @@ export class Deployment {
       databases: this.mix.stateless ? [] : [...this.configuredDatabases],
       directory: this.newDirectory(),
       log: (level, message) => {
+        if (message.includes('discarding the empty Raft log')) machine.discardedLogAtMs = this.world.nowMs;
         this.note(`  ${machine.name} ${level}: ${message}`);
         machine.hasRaftLog ||= /"(?:Leader|Roster)Changed"/.test(message);
         if (message.startsWith('promoting a spare')) this.promotions++;

@@ -28,6 +28,8 @@ export class Machine {
   stoppedAtMs = Infinity;
   /** Its log output has shown it as a member, so its disk has a Raft log even if it is a spare now. */
   hasRaftLog = false;
+  /** When it last gave up a cluster of its own, which was empty. */
+  discardedLogAtMs = -Infinity;
   /** The latest process, which may have ended. */
   process: NodeProcess | null = null;
   /** Why the latest process has exited by itself. */

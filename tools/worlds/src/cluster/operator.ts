@@ -35,6 +35,12 @@ const recoveryMs = 90_000;
 /** A failure can still show for this long after all nodes are ready, as when the lease of a crashed process expires. */
 const aftermathMs = 1000;
 const callsMs = 45_000;
+const discardMs = 3000;
+
+interface SeenLeader {
+  readonly nodeId: string;
+  readonly atMs: number;
+}
 
 export class Operator {
   readonly deployment: Deployment;
@@ -51,7 +57,7 @@ export class Operator {
   hasUnfinishedRestart = false;
   lastAction = '';
   readonly #unreadySinceMs = new Map<Machine, number>();
-  readonly #leaders = new Map<number, string>();
+  readonly #leaders = new Map<number, SeenLeader>();
 
   constructor(deployment: Deployment, clients: Clients, prng: Prng) {
     this.deployment = deployment;
@@ -110,12 +116,24 @@ export class Operator {
     if (!result.ok) return null;
     for (const { id, health } of result.value.nodes) {
       if (health?.role !== 'leader' || !health.ready || this.deployment.expectsErrors) continue;
-      const first = this.#leaders.get(health.term) ?? id;
-      if (first !== id && this.deployment.isFormed)
-        await this.deployment.fail(invariants.oneLeader, `${first} and ${id} lead term ${health.term}`);
-      if (this.deployment.isFormed) this.#leaders.set(health.term, id);
+      if (this.deployment.isFormed) await this.#noteLeader(id, health.term);
     }
     return result.value;
+  }
+
+  /** `bootstrap.md`: a node that works alone leads an empty log of its own, and discards it soon after it has met the cluster. */
+  async #noteLeader(nodeId: string, term: number): Promise<void> {
+    const { machines, world } = this.deployment;
+    const atMs = world.nowMs;
+    const first = this.#leaders.get(term) ?? { nodeId, atMs };
+    this.#leaders.set(term, first);
+    if (first.nodeId === nodeId) return;
+    await this.wait(discardMs);
+    const ledOwnLog = (leader: SeenLeader): boolean =>
+      Math.abs((machines.get(leader.nodeId)?.discardedLogAtMs ?? Infinity) - leader.atMs) <= discardMs;
+    if (ledOwnLog(first)) this.#leaders.set(term, { nodeId, atMs });
+    else if (!ledOwnLog({ nodeId, atMs }))
+      await this.deployment.fail(invariants.oneLeader, `${first.nodeId} and ${nodeId} lead term ${term}`);
   }
 
   /** A restored cluster continues at the term of its backup. */
