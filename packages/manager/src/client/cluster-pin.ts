@@ -32,6 +32,8 @@ export interface ClusterPinOptions {
   readonly directory: Pick<MemberDirectory, 'isConfigured' | 'nodes'>;
   /** How long a node may take to respond to a poll. */
   readonly attemptTimeoutMs: number;
+  /** Resolves the configured names again, and adds the nodes at their addresses to the directory. */
+  readonly rediscover?: (() => Promise<void>) | undefined;
 }
 
 interface Identity {
@@ -192,7 +194,11 @@ export class ClusterPin {
     const isOnlyAnnounced = !found.some(({ nodeId }) => directory.isConfigured(nodeId));
     // A new client has no cluster to wait for.
     const mustWait = isOnlyAnnounced && pinned !== null;
-    if (mustWait && clock.nowMs() - (this.#onlyAnnouncedSinceMs ??= clock.nowMs()) < announcedAfterMs) return;
+    if (mustWait && clock.nowMs() - (this.#onlyAnnouncedSinceMs ??= clock.nowMs()) < announcedAfterMs) {
+      // The announced nodes may have moved to a configured name or address since the client connected. The next poll shows that.
+      this.#options.rediscover?.().catch(() => undefined);
+      return;
+    }
     this.#pin(logId, this.#isOnlyAnnounced ? this.#former : pinned);
     this.#isOnlyAnnounced = isOnlyAnnounced;
   }

@@ -124,7 +124,6 @@ export class ClusterClient extends PortableClient {
       { directory, logger, metrics: registry },
     );
     const messenger = messengerComponent(transport, registry, {});
-    const pin = new ClusterPin({ clock: systemClock, logger, messenger, directory, attemptTimeoutMs });
     const closed = new AbortController();
     setMaxListeners(0, closed.signal);
     const discover = (): Promise<void> =>
@@ -134,12 +133,21 @@ export class ClusterClient extends PortableClient {
         signal: closed.signal,
         onFound: (nodeId, address) => directory.configure(nodeId, address),
       });
+    const rediscover = seeds.length > 0 ? discover : undefined;
+    const pin = new ClusterPin({
+      clock: systemClock,
+      logger,
+      messenger,
+      directory,
+      attemptTimeoutMs,
+      rediscover,
+    });
     const stopFollowing = followAddresses(
       transport,
       directory,
       systemClock,
       (nodeId) => pin.admit(nodeId),
-      seeds.length > 0 ? discover : undefined,
+      rediscover,
     );
     const renewal = new CertificateRenewal({
       what: 'of this client',

@@ -114,6 +114,40 @@ test('a new client leaves an announced cluster once a configured node reports an
   await expect(pin.admit('copy')).rejects.toThrow('copy belongs to a different cluster');
 });
 
+test.each([
+  ['follows a recovered cluster at its configured name within seconds', true],
+  ['still waits for an announced cluster that its configured name does not list', false],
+])('a client %s', async (_, isListed) => {
+  const clock = new ManualClock();
+  const logIds = new Map([['n1', 'aa']]);
+  const configured = new Set(['n1']);
+  const request = (to: string): Promise<Uint8Array> => {
+    const logId = logIds.get(to);
+    return logId === undefined
+      ? Promise.reject(new Error('The node is down.'))
+      : Promise.resolve(controlMessages.clusterIdentity.response.encode({ logId, hasLeader: true }));
+  };
+  const pin = new ClusterPin({
+    clock,
+    logger: { log: () => undefined },
+    messenger: { isConnected: () => true, onPeer: () => undefined, request, requestTimeoutMs: 5000 },
+    directory: { nodes: ['n1', 'n4'], isConfigured: (id) => configured.has(id) },
+    attemptTimeoutMs: 1000,
+    rediscover: async () => void (isListed && configured.add('n4')),
+  });
+  const isAdmitted = (): Promise<boolean> =>
+    pin.admit('n4').then(
+      () => true,
+      () => false,
+    );
+  await pin.admit('n1');
+  logIds.clear();
+  logIds.set('n4', 'bb');
+  expect(await isAdmitted()).toBe(false);
+  await clock.advance(1000);
+  expect(await isAdmitted()).toBe(isListed);
+});
+
 test('a node without a log ID is used only while no node of the pinned cluster is connected', async () => {
   const clock = new ManualClock();
   const logIds = new Map([['n1', 'aa']]);
