@@ -230,8 +230,8 @@ export class Replicas {
   usable(group: number): Replica | null {
     const replica = this.of(group);
     if (replica === null) return null;
-    if (!this.#isPlaced(group))
-      return this.data === null && replica.log.status().role === 'learner' ? null : replica;
+    const isGateway = this.data === null && this.failure === null;
+    if (!this.#isPlaced(group)) return isGateway && replica.log.status().role === 'learner' ? null : replica;
     const { handoff, log } = replica;
     const isLeaving = handoff.isComplete && log.status().role !== 'leader';
     return isLeaving || log.position().standing !== 'voter' || this.#isSuperseded(replica) ? null : replica;

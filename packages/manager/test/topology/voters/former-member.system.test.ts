@@ -1,6 +1,7 @@
 // A replica that is removed before it has got that entry never campaigns, so Raft does not tell it. It keeps its last leader.
 import { Raft } from '@cluster/raft';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { managerError } from '../../../src/base/errors.ts';
 import { SimulatedCluster } from '../../simulated-cluster.ts';
 
 const names = ['n1', 'n2', 'n3'];
@@ -53,11 +54,14 @@ it.each([
     const cluster = new SimulatedCluster(...names);
     const { world } = cluster;
     await cluster.startAll(names, { voters: names, raft });
+    const value = 'x'.repeat(900);
+    const outcomes = new Set<unknown>();
     for (let at = 0; at < 40; at++)
       if (groups.includes(shard)) {
-        expect((await once(cluster, 'n1', `key${at}`)).code).toBe('ok');
-        expect((await setInShard(cluster, 'n1', 'x'.repeat(900))).code).toBe('ok');
-      } else expect(await cluster.query('n1', `SET key ${'x'.repeat(900)}`)).toBe('ok');
+        outcomes.add((await once(cluster, 'n1', `key${at}`)).code);
+        outcomes.add((await setInShard(cluster, 'n1', value)).code);
+      } else outcomes.add(await cluster.query('n1', `SET key ${value}`));
+    expect([...outcomes]).toEqual(['ok']);
     await world.settle(cluster.at('n1').removeNode('n3'));
     world.crash('n3');
     cluster.wipe('n3');
@@ -74,3 +78,21 @@ it.each([
     await expectServes(cluster, 'n3');
   },
 );
+
+it('a learner whose main log has failed keeps using its replica of a shard', async () => {
+  const cluster = new SimulatedCluster(...names, 'n4');
+  const { world } = cluster;
+  const database = cluster.createDatabase('n4');
+  const { createDatabase } = cluster;
+  cluster.createDatabase = (name) => (name === 'n4' ? database : createDatabase(name));
+  await cluster.startAll(names, { voters: names });
+  await cluster.start('n4', { voters: [], join: cluster.seeds('n1'), bootstrap: 'never' });
+  await world.settle(cluster.at('n1').addNode({ id: 'n4' }, { voter: false }));
+  await world.pass(4000);
+  database.stateMachine.apply = (_batch, done) =>
+    done({ ok: false, error: managerError('MANAGER_LOG_FAILED', 'The disk has failed.') });
+  expect(await cluster.query('n1', 'SET key 1')).toBe('ok');
+  await world.pass(1000);
+  expect((await cluster.outcome(cluster.at('n4').barrier())).code).toBe('MANAGER_LOG_FAILED');
+  expect((await cluster.outcome(cluster.at('n4').barrier({ group: shard }))).code).toBe('ok');
+});
