@@ -13,7 +13,10 @@ const membersMax = 256;
 /** Oldest first. */
 const schema = z.object({ members: z.array(z.string()) });
 
-/** If the file is lost or cannot be written, a voter that has left is replaced like a failed one. */
+/**
+ * The file is only a hint for when to replace a voter that is down. A leave that it lacks means waiting for `replaceAfterMs`. A return
+ * that it lacks, because this node or its disk was down, means replacing that voter for the next leave.
+ */
 export class LeftMembers {
   readonly #disk: Disk;
   readonly #logger: Logger;
