@@ -36,6 +36,8 @@ const recoveryMs = 90_000;
 const aftermathMs = 1000;
 const callsMs = 45_000;
 const discardMs = 3000;
+/** A node reports its role in a discarded log until the files are deleted. */
+const deletionMs = 200;
 
 interface SeenLeader {
   readonly nodeId: string;
@@ -129,8 +131,10 @@ export class Operator {
     this.#leaders.set(term, first);
     if (first.nodeId === nodeId) return;
     await this.wait(discardMs);
-    const ledOwnLog = (leader: SeenLeader): boolean =>
-      Math.abs((machines.get(leader.nodeId)?.discardedLogAtMs ?? Infinity) - leader.atMs) <= discardMs;
+    const ledOwnLog = (leader: SeenLeader): boolean => {
+      const afterMs = (machines.get(leader.nodeId)?.discardedLogAtMs ?? Infinity) - leader.atMs;
+      return afterMs >= -deletionMs && afterMs <= discardMs;
+    };
     if (ledOwnLog(first)) this.#leaders.set(term, { nodeId, atMs });
     else if (!ledOwnLog({ nodeId, atMs }))
       await this.deployment.fail(invariants.oneLeader, `${first.nodeId} and ${nodeId} lead term ${term}`);

@@ -9,10 +9,12 @@ import { invariants } from './invariants.ts';
 import type { Machine } from './machine.ts';
 import type { Mix } from './mix.ts';
 import { runNemesis } from './nemesis.ts';
+import type { Manager } from './node-process.ts';
 import type { Operator } from './operator.ts';
 import { actions, type Round } from './plan.ts';
 import { isRedundant, reconfigure } from './procedures.ts';
 import { dataDirOf } from './shell.ts';
+import { codeOf } from './workloads/operation.ts';
 import { createTable, createTableSql, scan, scanReplica } from './workloads/sql.ts';
 
 /** A node under the usual load handles a fifth of this. */
@@ -169,6 +171,23 @@ async function checkRecords(operator: Operator): Promise<void> {
     });
 }
 
+/** `addNode` does not wait for a learner to catch up, and the shards add it after the main group. Until then it has no replica. */
+async function barrierAt(
+  operator: Operator,
+  { name }: Machine,
+  manager: Manager,
+  group: number,
+): Promise<void> {
+  const barrier = (): Promise<number> => manager.barrier({ group });
+  const waitIfMissing = (error: unknown): null => {
+    if (codeOf(error) !== 'MANAGER_NOT_VOTER') throw error;
+    return null;
+  };
+  const isLearner = operator.learners.has(name) && group !== 0;
+  if (!isLearner || (await operator.until(5000, () => barrier().catch(waitIfMissing))) === null)
+    await barrier();
+}
+
 /** Adds a read of every replica to the history, and checks it. The faults have ended, so each read must succeed. */
 async function checkHistory(operator: Operator): Promise<void> {
   const { clients, deployment } = operator;
@@ -186,7 +205,7 @@ async function checkHistory(operator: Operator): Promise<void> {
       const read = history.begin(`${machine.name} reads ${database.name}`);
       const result = await machine.call(async (manager) => {
         if (machine !== scanned) return scan(manager, database);
-        await manager.barrier({ group: database.group });
+        await barrierAt(operator, machine, manager, database.group);
         return scanReplica(machine, database);
       });
       if (!result.ok) return deployment.fail(invariants.serves, `${read.id}: ${result.error}`);
