@@ -88,6 +88,11 @@ export class Freshness {
     return this.#appliesInTime(log.position()) || this.#isRecent(longWrites?.keptUpMs);
   }
 
+  /** Whether the replica has yet to apply its first barrier since its start or its last disconnection. */
+  get awaitsBarrier(): boolean {
+    return !this.#isCaughtUp && this.#options.maxStalenessMs > 0;
+  }
+
   #appliesInTime({ appliedIndex, commitIndex }: LogPosition): boolean {
     if (!this.#isCaughtUp) return false;
     const { clock, maxStalenessMs } = this.#options;

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { PlacedCluster } from '../../placed-cluster.ts';
 import { SimulatedCluster } from '../../simulated-cluster.ts';
 
 test('a stale read goes to another member while the removal of its replica is not committed yet', async () => {
@@ -25,4 +26,24 @@ test('a stale read goes to another member while the removal of its replica is no
     );
   expect(new Set(await cluster.world.settle(Promise.all(reads)))).toEqual(new Set([1]));
   await cluster.world.settle(removal);
+});
+
+test('a stale read goes to another member while a new replica is not confirmed or has not caught up', async () => {
+  const voters = ['n1', 'n2', 'n3'];
+  const cluster = await PlacedCluster.started(3, { count: 1, replicas: 'all' }, { voters });
+  await cluster.start('n4', { voters: [], join: cluster.seeds(...voters), bootstrap: 'never' });
+  const read = (group: number): Promise<unknown> =>
+    cluster
+      .at('n4')
+      .read('COUNT', { consistency: 'stale', group })
+      .then(({ rows }) => rows[0]?.[0], String);
+  await cluster.until('n4 forwards reads', async () => (await cluster.world.settle(read(3))) === 0);
+  cluster.setLinks(20);
+
+  const added = cluster.at('n1').addNode({ id: 'n4' });
+  const reads: Promise<unknown>[] = [];
+  for (let round = 0; round < 100; round++, await cluster.world.pass(10)) reads.push(read(0), read(3));
+  await cluster.world.settle(added);
+  expect(cluster.voters('n4')).toBe('n1,n2,n3,n4');
+  expect(new Set(await cluster.world.settle(Promise.all(reads)))).toEqual(new Set([0]));
 });

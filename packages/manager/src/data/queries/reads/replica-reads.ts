@@ -116,13 +116,23 @@ export class ReplicaReads {
       return await this.#readHere(replica, read, deadline);
     } catch (error) {
       const staysHere = options.local !== true && !mayForward && replicas.of(group) === replica;
-      // A replica that has just moved here may not be fresh yet. One that has received its removal is not, although it is still in use.
-      const isMoving = mayForward || replica.log.position().standing === 'none';
+      const isMoving = mayForward || this.#isArrivingOrLeaving(replica);
       const isBehind = options.local !== true && isInterruption(error) && deadline.leftMs > 0 && isMoving;
       if (!isBehind && (staysHere || !replica.isBypassed)) throw error;
       if (minIndex > 0 && level === 'stale') read.consistency = 'linearizable';
       return readElsewhere();
     }
+  }
+
+  /**
+   * A new replica is not fresh until it has caught up and the main group has confirmed it, which takes a leader. Nor is one that has
+   * received its removal, although it is still in use.
+   */
+  #isArrivingOrLeaving({ freshness, log }: Replica): boolean {
+    if (log.position().standing === 'none') return true;
+    const hasLeaders =
+      log.status().leaderId !== null && this.#options.replicas.mainLog?.status().leaderId != null;
+    return hasLeaders && (freshness.awaitsBarrier || log.mayBeReplaced?.() === true);
   }
 
   /** The rows of a database for the application, or for another process. */
