@@ -36,6 +36,7 @@ export const limits: readonly Limit[] = [
   limit('sql/src/node/apply/worker/engine.ts', 'sessionWindow =', 256, 16, 'results of a write session'),
   limit('sql/src/node/apply/worker/engine.ts', 'resultsRemoved =', 32, 2),
   limit('removals/namesakes.ts', 'admittedMax =', 4096, 6, 'storage IDs from handshakes'),
+  limit('voters/left-members.ts', 'membersMax =', 256, 2, 'voters and spares that have left'),
   limit('base/event-loop-watch.ts', 'stallsMax =', 256, 4),
   // Caches, and what is remembered of departed peers.
   limit('leases/src/store/keys.ts', 'cachedMax =', 256, 4),
