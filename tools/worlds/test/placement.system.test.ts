@@ -2,8 +2,10 @@ import { expect, test } from 'vitest';
 import { buildPlacement } from '../src/placement/build.ts';
 import { type PlacementMutant, placementMutants } from '../src/placement/mutants.ts';
 import { planOf } from '../src/placement/plan.ts';
+import { findSeed } from './find-seed.ts';
 
-const { drawPlan, runPlacement } = await buildPlacement();
+const program = await buildPlacement();
+const { drawPlan, runPlacement } = program;
 
 const small = { ...drawPlan(1), shards: 2, racks: 1, database: 'lists', workloads: [] } as const;
 
@@ -58,10 +60,8 @@ test('a host whose shards outgrow its disk is relieved, and the moves settle', a
   expect(world.counters.get('replica.filesRemoved')).toBeGreaterThan(0);
 });
 
-test('a host that has missed 200 elections restores the quorum, unless its epochs were pruned', async () => {
+// A host without a snapshot knows of no committed entry after its restart, and needs no epoch. So not every seed shows the bug.
+test('a host that has missed many elections restores the quorum, unless its epochs were pruned', async () => {
   const mutant = placementMutants['neededEpochsPruned'] as PlacementMutant;
-  const plan = { ...drawPlan(2), ...mutant.plan };
-  expect((await runPlacement(2, false, plan)).world.broke).toBeNull();
-  const { world } = await (await buildPlacement(mutant)).runPlacement(2, false, plan);
-  expect(mutant.breaks).toContain(world.broke?.invariant);
+  expect(await findSeed(mutant, await buildPlacement(mutant), program)).not.toBeNull();
 });
