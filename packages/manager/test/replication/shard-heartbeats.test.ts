@@ -5,7 +5,8 @@ const names = ['n1', 'n2', 'n3'];
 let cluster: PlacedCluster;
 
 beforeAll(async () => {
-  const config = { raft: {}, maxStalenessMs: 5000, trace: { steps: 0 } };
+  // A leadership transfer would wake a shard up.
+  const config = { raft: {}, maxStalenessMs: 5000, leadership: { balance: false }, trace: { steps: 0 } };
   cluster = await PlacedCluster.started(3, { count: 3, replicas: 3 }, config);
   await cluster.world.pass(2000);
 });

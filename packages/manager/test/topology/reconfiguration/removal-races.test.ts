@@ -68,7 +68,12 @@ describe("while `shards.replicas` changes from 'all' to a number", () => {
 
   it('a retry waits for the shards that still list the node, and its timeout names them', async () => {
     const cluster = await leftMainGroup();
-    expect(await errorOf(cluster, cluster.at('n2').removeNode('n1', { timeoutMs: 200 }))).toMatchObject({
+    const retry = () => errorOf(cluster, cluster.at('n2').removeNode('n1', { timeoutMs: 200 }));
+    // The control store removes n1 first. If n1 leads it, that takes a leadership transfer.
+    let error = await retry();
+    for (let left = 10; left > 0 && (error as ClusterError).message === 'The call timed out.'; left--)
+      error = await retry();
+    expect(error).toMatchObject({
       code: 'MANAGER_CHANGE_UNFINISHED',
       message: expect.stringContaining('n1 has left the main group, but it is still a member of'),
       stateChanged: true,
