@@ -93,14 +93,19 @@ test('the client of a fenced cluster finds the one that has won', async () => {
   expect(await cluster.query('n1', 'GET a')).toBe(1);
 });
 
-test('a new client leaves an announced cluster once a configured node reports another', async () => {
-  const logIds = new Map([['copy', 'aa']]);
-  const request = (to: string): Promise<Uint8Array> => {
+/** A node without a log ID in the map is down. */
+const respondingWith =
+  (logIds: ReadonlyMap<string, string>) =>
+  (to: string): Promise<Uint8Array> => {
     const logId = logIds.get(to);
     return logId === undefined
       ? Promise.reject(new Error('The node is down.'))
       : Promise.resolve(controlMessages.clusterIdentity.response.encode({ logId, hasLeader: true }));
   };
+
+test('a new client leaves an announced cluster once a configured node reports another', async () => {
+  const logIds = new Map([['copy', 'aa']]);
+  const request = respondingWith(logIds);
   const pin = new ClusterPin({
     clock: new ManualClock(),
     logger: { log: () => undefined },
@@ -121,12 +126,7 @@ test.each([
   const clock = new ManualClock();
   const logIds = new Map([['n1', 'aa']]);
   const configured = new Set(['n1']);
-  const request = (to: string): Promise<Uint8Array> => {
-    const logId = logIds.get(to);
-    return logId === undefined
-      ? Promise.reject(new Error('The node is down.'))
-      : Promise.resolve(controlMessages.clusterIdentity.response.encode({ logId, hasLeader: true }));
-  };
+  const request = respondingWith(logIds);
   const pin = new ClusterPin({
     clock,
     logger: { log: () => undefined },
