@@ -168,16 +168,14 @@ it('write transactions at all nodes are serializable, with foreign keys on or of
 it('a batch is one command without a lock, and a large result makes it an interactive transaction', async () => {
   const node = cluster.node('a');
   await node.read('SELECT 1');
-  const [commands, locks] = [
-    vi.spyOn(node.database as SqliteDatabase, 'encodeWrite'),
-    vi.spyOn(node.transactions, 'begin'),
-  ];
+  const proposed = (): number => node.getAllMetrics().loadBalancer.writes_proposed;
+  const [before, locks] = [proposed(), vi.spyOn(node.transactions, 'begin')];
   onTestFinished(() => void vi.restoreAllMocks());
   await client.batch(
     Array.from({ length: 3000 }, (_, at) => ({ sql: 'INSERT INTO t (a) VALUES (?)', args: [at] })),
     'write',
   );
-  expect([commands.mock.calls.length, locks.mock.calls.length]).toEqual([1, 0]);
+  expect([proposed() - before, locks.mock.calls.length]).toEqual([1, 0]);
   const results = await client.batch(
     ['DELETE FROM t WHERE a = 0', 'SELECT a, zeroblob(500) FROM t', 'SELECT name FROM sqlite_schema'],
     'write',
