@@ -47,3 +47,26 @@ test('a stale read goes to another member while a new replica is not confirmed o
   expect(cluster.voters('n4')).toBe('n1,n2,n3,n4');
   expect(new Set(await cluster.world.settle(Promise.all(reads)))).toEqual(new Set([0]));
 });
+
+test('a stale read on the only voter is safe to retry while that voter catches up after a restart', async () => {
+  const cluster = new SimulatedCluster('n1');
+  cluster.hasShard = false;
+  await cluster.start('n1', { voters: ['n1'] });
+  await cluster.query('n1', 'SET a 1');
+  cluster.world.crash('n1');
+  await cluster.start('n1', { voters: ['n1'] });
+  const reads: Promise<unknown>[] = [];
+  for (let round = 0; round < 1000; round++, await cluster.world.pass(1))
+    reads.push(
+      cluster
+        .at('n1')
+        .read('GET a', { consistency: 'stale' })
+        .then(
+          ({ rows }) => rows[0]?.[0],
+          ({ code }) => code,
+        ),
+    );
+  expect(new Set(await cluster.world.settle(Promise.all(reads)))).toEqual(
+    new Set(['MANAGER_REPLICA_BEHIND', 1]),
+  );
+});

@@ -116,7 +116,8 @@ export class ReplicaReads {
       return await this.#readHere(replica, read, deadline);
     } catch (error) {
       const staysHere = options.local !== true && !mayForward && replicas.of(group) === replica;
-      const isMoving = mayForward || this.#isArrivingOrLeaving(replica);
+      const hasOthers = (): boolean => replicas.locate(group).peers().length > 0;
+      const isMoving = mayForward || (this.#isArrivingOrLeaving(replica) && hasOthers());
       const isBehind = options.local !== true && isInterruption(error) && deadline.leftMs > 0 && isMoving;
       if (!isBehind && (staysHere || !replica.isBypassed)) throw error;
       if (minIndex > 0 && level === 'stale') read.consistency = 'linearizable';
