@@ -10,7 +10,7 @@
  * A node that reports no log ID is fenced, or has not found its cluster yet, and may forward calls to the copy. It is used only while the
  * client has no connection to a node of its own cluster. A node before 0.10 cannot report one, and is always used.
  */
-import type { Clock, ClusterError, Logger } from '@cluster/core';
+import type { Address, Clock, ClusterError, Logger } from '@cluster/core';
 import { Deadline } from '../base/deadline.ts';
 import { managerError } from '../base/errors.ts';
 import type { MemberDirectory } from '../network/membership/directory.ts';
@@ -29,11 +29,11 @@ export interface ClusterPinOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly messenger: Pick<MessengerComponent, 'isConnected' | 'onPeer' | 'request' | 'requestTimeoutMs'>;
-  readonly directory: Pick<MemberDirectory, 'isConfigured' | 'nodes'>;
+  readonly directory: Pick<MemberDirectory, 'configure' | 'isConfigured' | 'lookup' | 'nodes'>;
   /** How long a node may take to respond to a poll. */
   readonly attemptTimeoutMs: number;
-  /** Resolves the configured names again, and adds the nodes at their addresses to the directory. */
-  readonly rediscover?: (() => Promise<void>) | undefined;
+  /** Resolves the configured names again, and reports the node at each address. */
+  readonly rediscover?: ((onFound: (nodeId: string, address: Address) => void) => Promise<void>) | undefined;
 }
 
 interface Identity {
@@ -196,11 +196,19 @@ export class ClusterPin {
     const mustWait = isOnlyAnnounced && pinned !== null;
     if (mustWait && clock.nowMs() - (this.#onlyAnnouncedSinceMs ??= clock.nowMs()) < announcedAfterMs) {
       // The announced nodes may have moved to a configured name or address since the client connected. The next poll shows that.
-      this.#options.rediscover?.().catch(() => undefined);
+      this.#options.rediscover?.((nodeId, address) => this.#found(nodeId, address)).catch(() => undefined);
       return;
     }
     this.#pin(logId, this.#isOnlyAnnounced ? this.#former : pinned);
     this.#isOnlyAnnounced = isOnlyAnnounced;
+  }
+
+  /** A connection at another address stays open, and may lead to a copy's node with the same ID. It must not count as configured. */
+  #found(nodeId: string, address: Address): void {
+    const { directory, messenger } = this.#options;
+    const dialled = directory.lookup(nodeId);
+    const isThere = dialled?.host === address.host && dialled.port === address.port;
+    if (isThere || !messenger.isConnected(nodeId)) directory.configure(nodeId, address);
   }
 
   #pin(logId: string, former: string | null): void {

@@ -126,13 +126,8 @@ export class ClusterClient extends PortableClient {
     const messenger = messengerComponent(transport, registry, {});
     const closed = new AbortController();
     setMaxListeners(0, closed.signal);
-    const discover = (): Promise<void> =>
-      discoverNodes(seeds, {
-        tls,
-        timeoutMs: attemptTimeoutMs,
-        signal: closed.signal,
-        onFound: (nodeId, address) => directory.configure(nodeId, address),
-      });
+    const discover = (onFound = directory.configure.bind(directory)): Promise<void> =>
+      discoverNodes(seeds, { tls, timeoutMs: attemptTimeoutMs, signal: closed.signal, onFound });
     const rediscover = seeds.length > 0 ? discover : undefined;
     const pin = new ClusterPin({
       clock: systemClock,

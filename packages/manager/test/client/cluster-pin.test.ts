@@ -2,11 +2,20 @@ import { ManualClock } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
 import type { PortableClient } from '../../src/client/client.ts';
 import { ClusterPin } from '../../src/client/cluster-pin.ts';
+import { MemberDirectory } from '../../src/network/membership/directory.ts';
 import { controlMessages } from '../../src/network/messaging/control-messages.ts';
 import { followingClient } from '../simulated-client.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
 const voters = ['n1', 'n2', 'n3'];
+
+/** A client's directory, in which each node's host is its ID. */
+function directoryOf(configured: readonly string[], announced: readonly string[] = []): MemberDirectory {
+  const addresses = (ids: readonly string[]) => ids.map((id) => [id, { host: id, port: 7947 }] as const);
+  const directory = new MemberDirectory(Object.fromEntries(addresses(configured)), true);
+  directory.learnAddresses(new Map(addresses(announced)));
+  return directory;
+}
 
 /** A production cluster with a gateway and a client, and the cluster `copy`, which has served a write. */
 async function twoClusters(configured: readonly string[]) {
@@ -110,7 +119,7 @@ test('a new client leaves an announced cluster once a configured node reports an
     clock: new ManualClock(),
     logger: { log: () => undefined },
     messenger: { isConnected: () => true, onPeer: () => undefined, request, requestTimeoutMs: 5000 },
-    directory: { nodes: ['n1', 'copy'], isConfigured: (id) => id === 'n1' },
+    directory: directoryOf(['n1'], ['copy']),
     attemptTimeoutMs: 1000,
   });
   await pin.admit('copy');
@@ -120,20 +129,20 @@ test('a new client leaves an announced cluster once a configured node reports an
 });
 
 test.each([
-  ['follows a recovered cluster at its configured name within seconds', true],
-  ['still waits for an announced cluster that its configured name does not list', false],
-])('a client %s', async (_, isListed) => {
+  ['follows a recovered cluster at its configured name within seconds', 'n4', true],
+  ['still waits for an announced cluster that its configured name does not list', null, false],
+  ['still waits for an announced node if its configured name lists that ID elsewhere', 'elsewhere', false],
+])('a client %s', async (_, host, isFollowed) => {
   const clock = new ManualClock();
   const logIds = new Map([['n1', 'aa']]);
-  const configured = new Set(['n1']);
   const request = respondingWith(logIds);
   const pin = new ClusterPin({
     clock,
     logger: { log: () => undefined },
     messenger: { isConnected: () => true, onPeer: () => undefined, request, requestTimeoutMs: 5000 },
-    directory: { nodes: ['n1', 'n4'], isConfigured: (id) => configured.has(id) },
+    directory: directoryOf(['n1'], ['n4']),
     attemptTimeoutMs: 1000,
-    rediscover: async () => void (isListed && configured.add('n4')),
+    rediscover: async (onFound) => void (host !== null && onFound('n4', { host, port: 7947 })),
   });
   const isAdmitted = (): Promise<boolean> =>
     pin.admit('n4').then(
@@ -145,7 +154,7 @@ test.each([
   logIds.set('n4', 'bb');
   expect(await isAdmitted()).toBe(false);
   await clock.advance(1000);
-  expect(await isAdmitted()).toBe(isListed);
+  expect(await isAdmitted()).toBe(isFollowed);
 });
 
 test('a node without a log ID is used only while no node of the pinned cluster is connected', async () => {
@@ -164,7 +173,7 @@ test('a node without a log ID is used only while no node of the pinned cluster i
         ),
       requestTimeoutMs: 5000,
     },
-    directory: { nodes: ['n1', 'fenced', 'joining'], isConfigured: () => true },
+    directory: directoryOf(['n1', 'fenced', 'joining']),
     attemptTimeoutMs: 1000,
   });
   await pin.admit('n1');
@@ -215,7 +224,7 @@ function recordingPin() {
     clock: new ManualClock(),
     logger: { log: () => undefined },
     messenger: { isConnected: () => true, onPeer: () => undefined, request, requestTimeoutMs: 5000 },
-    directory: { nodes: ['n1'], isConfigured: () => true },
+    directory: directoryOf(['n1']),
     attemptTimeoutMs: 1000,
   });
   return { sent, send: (bytes: Uint8Array) => pin.request('n1', controlMessages.sessionCall.id, bytes, {}) };
