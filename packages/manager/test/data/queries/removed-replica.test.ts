@@ -70,3 +70,23 @@ test('a stale read on the only voter is safe to retry while that voter catches u
     new Set(['MANAGER_REPLICA_BEHIND', 1]),
   );
 });
+
+test('a stale read fails with the lag of its replica if no other member responds', async () => {
+  const voters = ['n1', 'n2', 'n3'];
+  const cluster = new SimulatedCluster(...voters);
+  cluster.hasShard = false;
+  await cluster.startAll(voters, { voters });
+  await cluster.untilReady(...voters);
+  const leader = await cluster.world.settle(cluster.at('n1').leadership.waitForLeader());
+  const follower = voters.find((id) => id !== leader) as string;
+  cluster.setLinks(20);
+  await cluster.start(follower);
+  await cluster.world.settle(cluster.at(follower).leadership.waitForLeader());
+  cluster.world.partition([[follower], voters.filter((id) => id !== follower)]);
+
+  const read = () =>
+    cluster.outcome(cluster.at(follower).read('GET a', { consistency: 'stale', timeoutMs: 500 }));
+  expect((await read()).code).toBe('MANAGER_REPLICA_BEHIND');
+  await cluster.world.pass(30_000);
+  expect(await read()).toEqual({ code: 'MANAGER_REPLICA_BEHIND', tookMs: 0 });
+});

@@ -1,4 +1,5 @@
 /** `read()` and `rows()`: on the local replica, or on that of another member. */
+import { ClusterError } from '@cluster/core';
 import { throwIfAborted, Ticket, withTicket } from '@cluster/core/support';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
 import { type ManagerMetrics, shardCounter } from '../../../base/metrics.ts';
@@ -116,12 +117,17 @@ export class ReplicaReads {
       return await this.#readHere(replica, read, deadline);
     } catch (error) {
       const staysHere = options.local !== true && !mayForward && replicas.of(group) === replica;
-      const hasOthers = (): boolean => replicas.locate(group).peers().length > 0;
-      const isMoving = mayForward || (this.#isArrivingOrLeaving(replica) && hasOthers());
+      const isMoving = mayForward || this.#isArrivingOrLeaving(replica);
       const isBehind = options.local !== true && isInterruption(error) && deadline.leftMs > 0 && isMoving;
       if (!isBehind && (staysHere || !replica.isBypassed)) throw error;
       if (minIndex > 0 && level === 'stale') read.consistency = 'linearizable';
-      return readElsewhere();
+      if (mayForward || replica.isBypassed) return readElsewhere();
+      // If no other member can serve the read either, the reason is still the lag of this replica.
+      return readElsewhere().catch((failure: unknown) =>
+        Promise.reject(
+          ClusterError.is(failure) && failure.code === 'MANAGER_QUERY_TIMEOUT' ? error : failure,
+        ),
+      );
     }
   }
 
@@ -129,10 +135,12 @@ export class ReplicaReads {
    * A new replica is not fresh until it has caught up and the main group has confirmed it, which takes a leader. Nor is one that has
    * received its removal, although it is still in use.
    */
-  #isArrivingOrLeaving({ freshness, log }: Replica): boolean {
+  #isArrivingOrLeaving({ freshness, group, log }: Replica): boolean {
+    const { replicas } = this.#options;
+    const locator = replicas.locate(group);
+    if (locator.peers().length === 0) return false;
     if (log.position().standing === 'none') return true;
-    const hasLeaders =
-      log.status().leaderId !== null && this.#options.replicas.mainLog?.status().leaderId != null;
+    const hasLeaders = locator.report().leaderId !== null && replicas.mainLog?.status().leaderId != null;
     return hasLeaders && (freshness.awaitsBarrier || log.mayBeReplaced?.() === true);
   }
 
