@@ -16,7 +16,7 @@ const comparable = (output: string): readonly string[] =>
     .replaceAll(/^n\d: slow .*\n/gm, '')
     .replaceAll(/^n\d(?:, n\d)*: (?:eventLoop|paths): .*\n/gm, '')
     // Either survivor may lead, and `exchangeDigits` changes their order.
-    .replace(/^n\d: (followers: n\d is) \d+/m, '$1')
+    .replace(/^n\d: (followers: n\d has not responded for) .+/m, '$1')
     .replace(/^n\d, n\d: members/m, 'members')
     .replaceAll(/ +/g, ' ')
     .replaceAll(/-{4,}/g, '-')
