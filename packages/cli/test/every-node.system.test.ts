@@ -268,9 +268,13 @@ const table: readonly Row[] = [
   {
     input: 'a cancellation',
     through: ['query', 'read', 'rows', ...ofClient],
-    call: (entry, place) => {
+    call: async (entry, place) => {
       const cancel = new AbortController();
-      setImmediate(() => cancel.abort());
+      // Both callbacks run in the same phase of the event loop, so no result can arrive between the call and its cancellation.
+      await new Promise((resolve) => {
+        setImmediate(resolve);
+        setImmediate(() => cancel.abort());
+      });
       return entry(place, `${counting(5000)} SELECT n FROM c`, { signal: cancel.signal });
     },
   },
