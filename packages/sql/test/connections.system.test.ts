@@ -184,6 +184,29 @@ it('a batch is one command without a lock, and a large result makes it an intera
   expect((await client.execute('DELETE FROM t RETURNING zeroblob(500)')).rows).toHaveLength(2999);
 });
 
+it('a rollback fails if it has seen a lost commit that came through another view of its node', async () => {
+  const node = cluster.node('a');
+  let lose: ((error: Error) => void) | undefined;
+  // The transactions of gateways have their own view too. This one's commits never reach the Raft log.
+  const stalling = new Proxy(node, {
+    get(target, name) {
+      if (name === 'query') return () => new Promise((_, reject) => (lose = reject));
+      const value: unknown = Reflect.get(target, name);
+      return typeof value === 'function' ? value.bind(target) : value;
+    },
+  });
+  const first = await libsqlClient(stalling, patient).transaction('write');
+  await first.execute('INSERT INTO t (a) VALUES (1)');
+  const commit = first.commit().catch(() => 'lost');
+
+  const second = await client.transaction('write');
+  expect((await second.execute('SELECT a FROM t')).rows).toHaveLength(1);
+  const rollback = second.rollback();
+  lose?.(new Error('The commit was lost.'));
+  await expect(rollback).rejects.toMatchObject({ code: 'SQLITE_BUSY' });
+  expect([await commit, await column('SELECT a FROM t')]).toEqual(['lost', []]);
+});
+
 it('a read transaction keeps its snapshot, and cannot write once its reads are outdated', async () => {
   const [reading, deferred] = [await client.transaction('read'), await client.transaction('deferred')];
   for (const transaction of [reading, deferred]) await transaction.execute('SELECT count(*) FROM t');

@@ -42,6 +42,8 @@ export interface InteractiveTransactionsOptions {
   readonly mayKeepLock: () => boolean;
   /** How long a transaction waits for the lock, in milliseconds. */
   readonly waitMaxMs: number;
+  /** Another instance whose transactions run on the same connection, so that each may see the other's pending commits. */
+  readonly sharesConnectionWith?: InteractiveTransactions | undefined;
   /** Called after an internal error, which has stopped these transactions. Default: the error is thrown. */
   readonly onBug?: ((error: unknown) => void) | undefined;
   /** Machines with injected bugs, for testing the invariant checkers. */
@@ -95,8 +97,9 @@ export class InteractiveTransactions {
       },
       onBug,
     });
+    const { sharesConnectionWith: other } = options;
     this.#node = {
-      pending: new PendingCommits(),
+      pending: other === undefined ? new PendingCommits() : other.#node.pending,
       dispatch: (input, error) =>
         this.#driver.dispatchWith(input, error && { error, subject: `transaction ${input.id}` }),
       enter: (client, kind, done) => this.#enter(client, kind, done),

@@ -109,6 +109,7 @@ export class ClusterAccess {
       clock,
       tracer: local?.host?.tracer,
       waitMaxMs: lockWaitMaxMs,
+      sharesConnectionWith: local?.writeQueues[0],
       onBug: local?.host?.onBug,
       acquire: (done) => void complete(() => this.#acquire(), done),
       lockHolder: () => local?.lockHolder ?? null,

@@ -39,7 +39,7 @@ export class LocalReplica {
   /** The node that the database belongs to; null without a manager. */
   host: DatabaseHost | null = null;
   /** One for each view of the manager that has opened a connection. */
-  readonly writeQueues: Pick<InteractiveTransactions, 'writeLock'>[] = [];
+  readonly writeQueues: InteractiveTransactions[] = [];
   readonly #parts: LocalReplicaParts;
   /** The ids of the scripts that were executed here and are being committed, by transaction. */
   readonly #sealed = new Map<number, number>();
