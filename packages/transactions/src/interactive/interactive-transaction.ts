@@ -37,6 +37,8 @@ export interface TransactionNode {
   readonly pending: PendingCommits;
   dispatch(input: InteractiveInput, error?: ClusterError): void;
   enter(client: string, kind: string, done: Done<WriteGrant<HeldLock>>): void;
+  /** To be called when a transaction of this kind uses the connection. */
+  running(kind: string): void;
   barrier(done: Done<void>): void;
   hasCaughtUpFor(transaction: number): boolean;
 }
@@ -105,6 +107,7 @@ export class InteractiveTransaction {
   /** To be called when a statement is sent to the database. @returns a function to call when the statement has its result. */
   startStatement(): () => void {
     this.#hasRun = true;
+    this.#node.running(this.#execution.kind);
     const view = this.#currentView();
     return () => {
       if (this.#isOpen) this.#view = view;
@@ -256,6 +259,7 @@ export class InteractiveTransaction {
   #seal(): void {
     const grant = this.#grant as WriteGrant<HeldLock>;
     const view = this.#currentView();
+    this.#node.running(this.#execution.kind);
     const commit = (this.#commit = this.#node.pending.add());
     this.#execution.seal(grant.lock.id, (outcome) => {
       if (!this.#isOpen) return;

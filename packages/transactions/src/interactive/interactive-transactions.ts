@@ -53,6 +53,12 @@ export interface InteractiveTransactionsOptions {
   };
 }
 
+/** What the instances on one connection share. */
+interface SharedConnection {
+  readonly pending: PendingCommits;
+  lastGrant: { readonly lock: HeldLock; readonly kind: string } | null;
+}
+
 /** Runs the interactive transactions of one replica. */
 export class InteractiveTransactions {
   readonly #options: InteractiveTransactionsOptions;
@@ -66,7 +72,7 @@ export class InteractiveTransactions {
   #caughtUpFor = 0;
   /** The lock that this node took last. */
   #lock: HeldLock | null = null;
-  #lastGrant: { readonly lock: HeldLock; readonly kind: string } | null = null;
+  readonly #connection: SharedConnection;
 
   constructor(options: InteractiveTransactionsOptions) {
     this.#options = options;
@@ -98,8 +104,11 @@ export class InteractiveTransactions {
       onBug,
     });
     const { sharesConnectionWith: other } = options;
+    this.#connection =
+      other === undefined ? { pending: new PendingCommits(), lastGrant: null } : other.#connection;
     this.#node = {
-      pending: other === undefined ? new PendingCommits() : other.#node.pending,
+      pending: this.#connection.pending,
+      running: (kind) => this.#running(kind),
       dispatch: (input, error) =>
         this.#driver.dispatchWith(input, error && { error, subject: `transaction ${input.id}` }),
       enter: (client, kind, done) => this.#enter(client, kind, done),
@@ -162,11 +171,17 @@ export class InteractiveTransactions {
     );
   }
 
+  /** A transaction that has lost the lock may still run. One of another kind hides the commits that are acknowledged but not applied yet. */
+  #running(kind: string): void {
+    const last = this.#connection.lastGrant;
+    if (last !== null && last.kind !== kind) last.lock.isIntact = false;
+  }
+
   #enter(client: string, kind: string, done: Done<WriteGrant<HeldLock>>): void {
     this.#queue.enter(client, kind, (outcome) => {
       if (!outcome.ok) return done(outcome);
-      const [grant, last] = [outcome.value, this.#lastGrant];
-      this.#lastGrant = { lock: grant.lock, kind };
+      const [grant, last] = [outcome.value, this.#connection.lastGrant];
+      this.#connection.lastGrant = { lock: grant.lock, kind };
       if (last?.lock !== grant.lock || last.kind === kind) return done(outcome);
       // It cannot run on top of commits of another kind, and a follower gets their results before it applies them.
       this.barrier((caughtUp) => {
