@@ -168,7 +168,7 @@ it('write transactions at all nodes are serializable, with foreign keys on or of
 it('a batch is one command without a lock, and a large result makes it an interactive transaction', async () => {
   const node = cluster.node('a');
   await node.read('SELECT 1');
-  const proposed = (): number => node.getAllMetrics().loadBalancer.writes_proposed;
+  const proposed = (): number => node.getAllMetrics().loadBalancer['writes_proposed'] ?? NaN;
   const [before, locks] = [proposed(), vi.spyOn(node.transactions, 'begin')];
   onTestFinished(() => void vi.restoreAllMocks());
   await client.batch(
