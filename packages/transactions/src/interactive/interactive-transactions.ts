@@ -56,7 +56,8 @@ export interface InteractiveTransactionsOptions {
 /** What the instances on one connection share. */
 interface SharedConnection {
   readonly pending: PendingCommits;
-  lastGrant: { readonly lock: HeldLock; readonly kind: string } | null;
+  /** Per instance, because one that has lost its lock still admits transactions until its time slice ends. */
+  readonly lastGrants: Map<InteractiveTransactions, { readonly lock: HeldLock; readonly kind: string }>;
 }
 
 /** Runs the interactive transactions of one replica. */
@@ -105,7 +106,7 @@ export class InteractiveTransactions {
     });
     const { sharesConnectionWith: other } = options;
     this.#connection =
-      other === undefined ? { pending: new PendingCommits(), lastGrant: null } : other.#connection;
+      other === undefined ? { pending: new PendingCommits(), lastGrants: new Map() } : other.#connection;
     this.#node = {
       pending: this.#connection.pending,
       running: (kind) => this.#running(kind),
@@ -173,15 +174,16 @@ export class InteractiveTransactions {
 
   /** A transaction that has lost the lock may still run. One of another kind hides the commits that are acknowledged but not applied yet. */
   #running(kind: string): void {
-    const last = this.#connection.lastGrant;
-    if (last !== null && last.kind !== kind) last.lock.isIntact = false;
+    for (const last of this.#connection.lastGrants.values())
+      if (last.kind !== kind) last.lock.isIntact = false;
   }
 
   #enter(client: string, kind: string, done: Done<WriteGrant<HeldLock>>): void {
     this.#queue.enter(client, kind, (outcome) => {
       if (!outcome.ok) return done(outcome);
-      const [grant, last] = [outcome.value, this.#connection.lastGrant];
-      this.#connection.lastGrant = { lock: grant.lock, kind };
+      const { lastGrants } = this.#connection;
+      const [grant, last] = [outcome.value, lastGrants.get(this)];
+      lastGrants.set(this, { lock: grant.lock, kind });
       if (last?.lock !== grant.lock || last.kind === kind) return done(outcome);
       // It cannot run on top of commits of another kind, and a follower gets their results before it applies them.
       this.barrier((caughtUp) => {
