@@ -134,14 +134,15 @@ class SplitRun {
 
   #hasWon(side: readonly string[]): boolean {
     // With lease-majority, a losing side can fence some of the winners before it has detected all of them (see QUORUM.md).
-    const active =
-      this.#strategy === 'lease-majority' ? side.filter((name) => !this.#stoodDown.has(name)) : side;
+    const active = this.#strategy === 'lease-majority' ? side.filter((name) => this.#holds(name)) : side;
     return (
       active.length > 0 &&
-      this.#names.every((name) =>
-        active.includes(name) ? this.#holds(name) : this.#stoodDown.has(name) && this.#takenOver.has(name),
-      )
+      this.#names.every((name) => (active.includes(name) ? this.#holds(name) : this.#hasLost(name)))
     );
+  }
+
+  #hasLost(name: string): boolean {
+    return this.#stoodDown.has(name) && this.#takenOver.has(name) && !this.#holds(name);
   }
 
   #holds(name: string): boolean {
@@ -153,10 +154,11 @@ class SplitRun {
     const [world, strategy] = [this.#world, this.#strategy];
     const staticQuorum = Math.floor(this.#names.length / 2) + 1;
     const usesGossip = strategy === 'keep-majority' || strategy === 'lease-majority';
-    const engine = new QuorumEngine(parseQuorumConfig({ name, strategy, staticQuorum }), {
+    let boot = 1;
+    const engine: QuorumEngine = new QuorumEngine(parseQuorumConfig({ name, strategy, staticQuorum }), {
       clock,
       tracer,
-      boot: '1',
+      boot: String(boot),
       roster: fixedRoster(this.#names),
       channel: ports.messages('quorum'),
       membership: usesGossip ? this.#startGossip(ports) : undefined,
@@ -165,7 +167,11 @@ class SplitRun {
           done({ ok: true, value: this.#ledger.take(request, world.nowMs, world.nowMs - leaseOutlastMs) }),
       },
       owner: {
-        standDown: () => void this.#stoodDown.add(name),
+        standDown: (reason) => {
+          this.#stoodDown.add(name);
+          // Sides that compete for the lease can all time out. An owner rejoins, and they decide again.
+          if (reason === 'no_lease') clock.setTimer(leaseOutlastMs, () => engine.rejoin(String(++boot)));
+        },
         takeOver: (names) => {
           for (const other of names) {
             this.#takenOver.add(other);
