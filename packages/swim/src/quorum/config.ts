@@ -55,7 +55,9 @@ const shape = z.strictObject({
     'lease-majority: how long a side without a majority waits before it asks for the lease.',
   ),
   leaseTimeoutMs: ms(20, 600_000, 12_000)
-    .describe('lease-majority: a side that has not acquired the lease within this time stands down.')
+    .describe(
+      'lease-majority: a side that has not acquired the lease within this time stands down. On a node that holds quorum, each further missing member restarts the timeout.',
+    )
     .meta({ advice: 'Set it above quorumTtlMs, for which the other side may still hold the lease.' }),
   shrink: z
     .boolean()

@@ -32,6 +32,8 @@ export type PartitionEvent =
       readonly needsLease: boolean;
       readonly majority: boolean;
     }
+  /** This node still holds the lease, and has lost further members. Their leases have to expire too. */
+  | { readonly type: 'LEASE_REQUEST_GREW' }
   /** Only our side holds the lease now. */
   | { readonly type: 'LEASE_WON' }
   /** The other side continues without this node. */
@@ -187,13 +189,14 @@ export const partitionMachine = setup({
         },
         asking: {
           description:
-            'This side asks for the lease without the missing members. It gets the lease when theirs has expired.',
+            'This side asks for the lease without the missing members. It gets the lease when theirs has expired. While this node holds the lease, each further loss restarts the timeout.',
           entry: 'askLease',
           after: {
             leaseTimeout: { target: '#partitionDowned', actions: standDown('no_lease') },
           },
           on: {
             LEASE_WON: 'upheld',
+            LEASE_REQUEST_GREW: { target: 'asking', reenter: true },
             SIDE_CHANGED: { guard: 'nobodyIsMissing', target: 'whole', actions: 'reportHealed' },
           },
         },

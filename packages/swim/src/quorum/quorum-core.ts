@@ -318,6 +318,8 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
       const lost = state.missing.filter((name) => !before.includes(name)).length;
       const returned = before.length + lost - missing;
       this.#machine.send({ type: 'SIDE_CHANGED', missing, lost, returned }, nowMs, out);
+      if (lost > 0 && this.#machine.in('rostered.asking') && this.holdsQuorum(nowMs))
+        this.#machine.send({ type: 'LEASE_REQUEST_GREW' }, nowMs, out);
     }
     const holds = this.holdsQuorum(nowMs);
     const isRegained = holds && !state.held;
