@@ -51,9 +51,13 @@ async function started() {
     dead.add(name);
     notify();
   };
+  const regain = (name: string) => {
+    dead.delete(name);
+    notify();
+  };
   engine.start();
   await pass(3);
-  return { engine, coordinator, decisions, pass, lose };
+  return { engine, coordinator, decisions, pass, lose, regain };
 }
 
 /** Each loss comes before the lease of the previous member has expired. It ends 13 s after the first request for the lease. */
@@ -81,4 +85,17 @@ test('further losses do not restart the timeout of a node without the lease', as
   await node.pass(5);
   await loseThree(node);
   expect(node.decisions).toEqual(['no_lease']);
+});
+
+test('flapping members do not postpone the timeout forever', async () => {
+  const { decisions, pass, lose, regain } = await started();
+  lose('n6');
+  for (let swap = 0; swap < 6; swap++) {
+    const [back, lost] = swap % 2 === 0 ? (['n6', 'n5'] as const) : (['n5', 'n6'] as const);
+    await pass(3);
+    lose(lost);
+    await pass(1);
+    regain(back);
+  }
+  expect(decisions).toEqual(['no_lease']);
 });

@@ -4,8 +4,17 @@ import { hunt } from './hunt.ts';
 import { describeSeeds } from './seeds.ts';
 
 const { splitInvariants, splitMutants, splitWorldWith } = await bundledWorlds();
+const splitWorld = splitWorldWith({ name: 'sound' });
 
 await describeSeeds('quorum-split', 1, 25);
+
+test.each([289, 1249, 3199, 4249])(
+  'lease-majority decides without a rejoin while gossip is still detecting members: seed %i',
+  (seed) => {
+    const { coverage } = splitWorld.run(seed, { trace: false, started: () => undefined });
+    expect(coverage).toMatchObject({ 'lease-majority': 1, rejoin: 0 });
+  },
+);
 
 test.each([
   { mutant: splitMutants.detectionIgnored, invariant: splitInvariants.takeOver },

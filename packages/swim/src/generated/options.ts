@@ -26,7 +26,7 @@ export type QuorumConfigInput = {
   unstableRatio?: QuorumConfigInputValues['unstableRatio'];
   /** lease-majority: how long a side without a majority waits before it asks for the lease. Default `2000` ms, 0 to 60000. */
   minorityDelayMs?: QuorumConfigInputValues['minorityDelayMs'];
-  /** lease-majority: a side that has not acquired the lease within this time stands down. On a node that holds quorum, each further missing member restarts the timeout. Set it above quorumTtlMs, for which the other side may still hold the lease. Default `12000` ms, 20 to 600000. */
+  /** lease-majority: a side that has not acquired the lease within this time stands down. On a node that holds quorum, the timeout restarts when more members are missing than at its start. Set it above quorumTtlMs, for which the other side may still hold the lease. Default `12000` ms, 20 to 600000. */
   leaseTimeoutMs?: QuorumConfigInputValues['leaseTimeoutMs'];
   /** Removes unreachable members from the roster, one at a time. Needs a roster that is changed through consensus. Default `false`. */
   shrink?: QuorumConfigInputValues['shrink'];

@@ -56,7 +56,7 @@ const shape = z.strictObject({
   ),
   leaseTimeoutMs: ms(20, 600_000, 12_000)
     .describe(
-      'lease-majority: a side that has not acquired the lease within this time stands down. On a node that holds quorum, each further missing member restarts the timeout.',
+      'lease-majority: a side that has not acquired the lease within this time stands down. On a node that holds quorum, the timeout restarts when more members are missing than at its start.',
     )
     .meta({ advice: 'Set it above quorumTtlMs, for which the other side may still hold the lease.' }),
   shrink: z

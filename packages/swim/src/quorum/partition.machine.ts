@@ -32,7 +32,7 @@ export type PartitionEvent =
       readonly needsLease: boolean;
       readonly majority: boolean;
     }
-  /** This node still holds the lease, and has lost further members. Their leases have to expire too. */
+  /** This node still holds the lease, and misses more members than when it asked. Their leases have to expire too. */
   | { readonly type: 'LEASE_REQUEST_GREW' }
   /** Only our side holds the lease now. */
   | { readonly type: 'LEASE_WON' }
@@ -189,7 +189,7 @@ export const partitionMachine = setup({
         },
         asking: {
           description:
-            'This side asks for the lease without the missing members. It gets the lease when theirs has expired. While this node holds the lease, each further loss restarts the timeout.',
+            'This side asks for the lease without the missing members. It gets the lease when theirs has expired. While this node holds the lease, the timeout restarts when more members are missing than at its start.',
           entry: 'askLease',
           after: {
             leaseTimeout: { target: '#partitionDowned', actions: standDown('no_lease') },

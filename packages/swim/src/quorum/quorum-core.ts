@@ -318,7 +318,8 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
       const lost = state.missing.filter((name) => !before.includes(name)).length;
       const returned = before.length + lost - missing;
       this.#machine.send({ type: 'SIDE_CHANGED', missing, lost, returned }, nowMs, out);
-      if (lost > 0 && this.#machine.in('rostered.asking') && this.holdsQuorum(nowMs))
+      // Only a new maximum counts, so that flapping members cannot postpone the timeout forever.
+      if (missing > state.missingWhenAsked && this.#machine.in('rostered.asking') && this.holdsQuorum(nowMs))
         this.#machine.send({ type: 'LEASE_REQUEST_GREW' }, nowMs, out);
     }
     const holds = this.holdsQuorum(nowMs);
@@ -406,6 +407,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
       case 'weigh':
         return this.#computeVerdict(nowMs, out);
       case 'askLease':
+        state.missingWhenAsked = state.missing.length;
         return this.#requestLease(nowMs, out);
       case 'fenceMissing':
         return this.#fenceMissing(nowMs, out);

@@ -12,6 +12,8 @@ export const emptyState = () => ({
   viewAlive: noNames,
   leaseAskedAtMs: -Infinity,
   leaseEpoch: 0,
+  /** lease-majority: how many members were missing when `leaseTimeoutMs` last started. */
+  missingWhenAsked: 0,
   missing: noNames,
   side: noNames,
   isExpendable: false,

@@ -110,7 +110,7 @@ class SplitRun {
       const states = [...this.#engines].map(([name, { partition }]) => `${name} ${partition}`);
       world.fail(splitInvariants.resolved, `${this.#strategy}, ${sides.join(' | ')}: ${states.join(', ')}`);
     }
-    return { steps: world.steps, coverage: pickCounts(world, strategies) };
+    return { steps: world.steps, coverage: pickCounts(world, [...strategies, 'rejoin']) };
   }
 
   #mayWin(side: readonly string[]): boolean {
@@ -154,11 +154,11 @@ class SplitRun {
     const [world, strategy] = [this.#world, this.#strategy];
     const staticQuorum = Math.floor(this.#names.length / 2) + 1;
     const usesGossip = strategy === 'keep-majority' || strategy === 'lease-majority';
-    let boot = 1;
+    let hasRejoined = false;
     const engine: QuorumEngine = new QuorumEngine(parseQuorumConfig({ name, strategy, staticQuorum }), {
       clock,
       tracer,
-      boot: String(boot),
+      boot: '1',
       roster: fixedRoster(this.#names),
       channel: ports.messages('quorum'),
       membership: usesGossip ? this.#startGossip(ports) : undefined,
@@ -169,8 +169,11 @@ class SplitRun {
       owner: {
         standDown: (reason) => {
           this.#stoodDown.add(name);
-          // Sides that compete for the lease can all time out. An owner rejoins, and they decide again.
-          if (reason === 'no_lease') clock.setTimer(leaseOutlastMs, () => engine.rejoin(String(++boot)));
+          // Sides that compete for the lease can all time out. An owner rejoins, and the second decision must succeed.
+          if (reason !== 'no_lease' || hasRejoined) return;
+          hasRejoined = true;
+          world.counters.add('rejoin');
+          clock.setTimer(leaseOutlastMs, () => engine.rejoin('2'));
         },
         takeOver: (names) => {
           for (const other of names) {
