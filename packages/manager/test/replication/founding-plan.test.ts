@@ -74,6 +74,33 @@ test.each([
   expect(nextStep(electorate, { founding, reports: new Map(Object.entries(reports)) })).toEqual(step);
 });
 
+test.each([
+  {
+    what: 'half of the voters, with its leader',
+    others: [holding(first), holding(first, false)],
+    step: { type: 'discard' },
+  },
+  {
+    what: 'half of the voters, without a leader',
+    others: [holding(first, false), holding(first, false)],
+    step: null,
+  },
+  { what: 'its leader alone', others: [holding(first), empty], step: null },
+])(
+  'the leftover of a spare that replaces a failed voter, when the recorded log is on $what',
+  ({ others: [a, b], step }) => {
+    const electorate = {
+      nodeId: 'd',
+      isLeader: false,
+      voters: [...voters, 'd'],
+      learners: [],
+      initialVoters: voters,
+    };
+    const reports = new Map(Object.entries({ a, b, d: holding(second, false) }));
+    expect(nextStep(electorate, { founding: closed, reports })).toEqual(step);
+  },
+);
+
 test('foundings are read as they were recorded', () => {
   const foundings = new Map<number, Founding>([
     [2, closed],

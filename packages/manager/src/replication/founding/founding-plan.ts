@@ -55,8 +55,18 @@ export function nextStep(electorate: Electorate, survey: GroupSurvey): FoundingS
     const mayBootstrap = founders.includes(nodeId) && !isDone && isAbsent(electorate, reports);
     return mayBootstrap ? { type: 'bootstrap', founders } : null;
   }
-  const isReplaced = isMajority(voters, (id) => reports.get(id)?.log === founding.log);
-  return own.log !== null && own.log !== founding.log && isReplaced ? { type: 'discard' } : null;
+  const isLeftOver = own.log !== null && own.log !== founding.log;
+  return isLeftOver && isEstablished(founding.log, voters, reports) ? { type: 'discard' } : null;
+}
+
+/**
+ * Whether no other log can be adopted in place of this one. Half of the voters are enough if one of them leads it: a spare with a
+ * leftover is promoted before the failed voter is removed, and that removal waits until the spare has joined the group.
+ */
+function isEstablished(log: string, voters: readonly string[], reports: GroupSurvey['reports']): boolean {
+  const holders = voters.filter((id) => reports.get(id)?.log === log);
+  if (2 * holders.length !== voters.length) return 2 * holders.length > voters.length;
+  return holders.some((id) => reports.get(id)?.isLeader === true);
 }
 
 /** No voter has an entry of the group, and no member leads it. A learner may keep the log of a group that was reset. */
