@@ -86,9 +86,15 @@ test.each([
     step: null,
   },
   { what: 'its leader alone', others: [holding(first), empty], step: null },
+  {
+    what: 'half of the voters, with its leader, and the other log has a leader too',
+    others: [holding(first), holding(first, false)],
+    own: holding(second),
+    step: null,
+  },
 ])(
   'the leftover of a spare that replaces a failed voter, when the recorded log is on $what',
-  ({ others: [a, b], step }) => {
+  ({ others: [a, b], own = holding(second, false), step }) => {
     const electorate = {
       nodeId: 'd',
       isLeader: false,
@@ -96,7 +102,7 @@ test.each([
       learners: [],
       initialVoters: voters,
     };
-    const reports = new Map(Object.entries({ a, b, d: holding(second, false) }));
+    const reports = new Map(Object.entries({ a, b, d: own }));
     expect(nextStep(electorate, { founding: closed, reports })).toEqual(step);
   },
 );

@@ -60,13 +60,14 @@ export function nextStep(electorate: Electorate, survey: GroupSurvey): FoundingS
 }
 
 /**
- * Whether no other log can be adopted in place of this one. Half of the voters are enough if one of them leads it: a spare with a
- * leftover is promoted before the failed voter is removed, and that removal waits until the spare has joined the group.
+ * Whether no other log can be adopted in place of this one. Half of the voters are enough if only this log has a leader: a spare with
+ * a leftover is promoted before the failed voter is removed, and that removal waits until the spare has joined the group.
  */
 function isEstablished(log: string, voters: readonly string[], reports: GroupSurvey['reports']): boolean {
   const holders = voters.filter((id) => reports.get(id)?.log === log);
   if (2 * holders.length !== voters.length) return 2 * holders.length > voters.length;
-  return holders.some((id) => reports.get(id)?.isLeader === true);
+  const leaders = [...reports.values()].filter(({ isLeader }) => isLeader);
+  return leaders.length > 0 && leaders.every((leader) => leader.log === log);
 }
 
 /** No voter has an entry of the group, and no member leads it. A learner may keep the log of a group that was reset. */
