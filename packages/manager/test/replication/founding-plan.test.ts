@@ -74,38 +74,40 @@ test.each([
   expect(nextStep(electorate, { founding, reports: new Map(Object.entries(reports)) })).toEqual(step);
 });
 
+const [leading, following] = [holding(first), holding(first, false)];
+const leftover = holding(second, false);
+
 test.each([
   {
-    what: 'half of the voters, with its leader',
-    others: [holding(first), holding(first, false)],
+    what: 'is discarded if half of the voters have the recorded log, and one leads it',
+    reports: { a: leading, b: following, d: leftover },
     step: { type: 'discard' },
   },
   {
-    what: 'half of the voters, without a leader',
-    others: [holding(first, false), holding(first, false)],
+    what: 'stays while the recorded log has no leader',
+    reports: { a: following, b: following, d: leftover },
     step: null,
   },
-  { what: 'its leader alone', others: [holding(first), empty], step: null },
   {
-    what: 'half of the voters, with its leader, and the other log has a leader too',
-    others: [holding(first), holding(first, false)],
-    own: holding(second),
+    what: 'stays if only the leader has the recorded log',
+    reports: { a: leading, b: empty, d: leftover },
     step: null,
   },
-])(
-  'the leftover of a spare that replaces a failed voter, when the recorded log is on $what',
-  ({ others: [a, b], own = holding(second, false), step }) => {
-    const electorate = {
-      nodeId: 'd',
-      isLeader: false,
-      voters: [...voters, 'd'],
-      learners: [],
-      initialVoters: voters,
-    };
-    const reports = new Map(Object.entries({ a, b, d: own }));
-    expect(nextStep(electorate, { founding: closed, reports })).toEqual(step);
+  {
+    what: 'stays if it has a leader too',
+    reports: { a: leading, b: following, d: holding(second) },
+    step: null,
   },
-);
+])('the leftover of a spare that replaces a failed voter $what', ({ reports, step }) => {
+  const electorate = {
+    nodeId: 'd',
+    isLeader: false,
+    voters: [...voters, 'd'],
+    learners: [],
+    initialVoters: voters,
+  };
+  expect(nextStep(electorate, { founding: closed, reports: new Map(Object.entries(reports)) })).toEqual(step);
+});
 
 test('foundings are read as they were recorded', () => {
   const foundings = new Map<number, Founding>([
