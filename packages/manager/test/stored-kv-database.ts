@@ -3,6 +3,7 @@ import { type ByteSource, packPlain, toPromise, unpackPlain } from '@cluster/cor
 import { complete } from '@cluster/core/support';
 import type { World } from '@cluster/sim';
 import type { Holder, SessionRecord, StateMachine } from '@cluster/transactions';
+import type { DatabaseHost } from '@cluster/transactions/database';
 import { KvDatabase } from '@cluster/transactions/testing';
 
 type Disk = ReturnType<World['diskOf']>;
@@ -29,6 +30,8 @@ export class StoredKvDatabase extends KvDatabase {
   survives = (_command: string, _index: number): boolean => true;
   /** False: opening the database fails. */
   opens = (): boolean => true;
+  /** What the manager offers to a shard's database. */
+  host: DatabaseHost | null = null;
   #sessions = new Map<number, SessionRecord>();
 
   /** The file `<dir>/state` exists once the replica has opened. */
@@ -36,6 +39,10 @@ export class StoredKvDatabase extends KvDatabase {
     super();
     this.#disk = disk;
     this.#path = `${dir}/state`;
+  }
+
+  attachShard(host: DatabaseHost): void {
+    this.host = host;
   }
 
   override readonly stateMachine: StateMachine = {

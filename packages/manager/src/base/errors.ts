@@ -335,6 +335,13 @@ export function logMissing(what: string, failure: ClusterError | null): ClusterE
   return managerError('MANAGER_LOG_FAILED', message, { cause: failure });
 }
 
+/** The refusal of a call at a fenced node. */
+export const splitBrain = (): ClusterError =>
+  managerError(
+    'MANAGER_SPLIT_BRAIN',
+    'This node refuses reads and writes: it has met a different cluster that takes precedence.',
+  );
+
 /** Methods of the public API that this version does not implement, by name. There are none now. */
 export const notAvailable: Readonly<Record<string, string>> = {};
 

@@ -11,7 +11,7 @@ import type { Database } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
 import type { CompleteContext } from '../base/context.ts';
 import type { Deadline } from '../base/deadline.ts';
-import { logMissing, managerError } from '../base/errors.ts';
+import { logMissing, managerError, splitBrain } from '../base/errors.ts';
 import type { KnownVoters } from '../network/membership/known-voters.ts';
 import { handleControl } from '../network/messaging/control.ts';
 import { controlMessages } from '../network/messaging/control-messages.ts';
@@ -245,6 +245,14 @@ export class Replicas {
     const found = this.#groups.get(group);
     if (found === undefined) return null;
     return found.locator.isDetached && found.log?.isFenced?.() !== true ? null : this.usable(group);
+  }
+
+  /**
+   * For a call that is about to be forwarded: the hosts of a placed shard may not be fenced yet, and would acknowledge it.
+   * @throws ClusterError `MANAGER_SPLIT_BRAIN`
+   */
+  assertUnfenced(): void {
+    if (this.#data.log?.isFenced?.() === true) throw splitBrain();
   }
 
   /** The replica for a call that another node has sent here. @throws ClusterError that makes the sender try another member. */

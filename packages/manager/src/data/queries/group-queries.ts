@@ -252,14 +252,17 @@ export class GroupQueries {
     const deadline = queryDeadline.ofRead();
     const priority = ticketOf(deadline.signal)?.priority;
     const own = required === 0 ? origin.own : undefined;
-    const read = ({ consistency, minIndex }: ReadNeeds): Promise<QueryResult> =>
+    const read = ({ consistency, minIndex }: ReadNeeds): Promise<QueryResult> => {
+      const { assertUnfenced, replica } = this.options;
       // The router would choose a replica that is not fenced yet.
-      origin.isRouted === true || this.options.replica?.log.isFenced?.() === true
+      if (replica === null && consistency !== 'stale') assertUnfenced();
+      return origin.isRouted === true || replica?.log.isFenced?.() === true
         ? this.local.read({ sql, params, consistency, minIndex, key, caller, isPinned: true }, deadline)
         : this.#readCoalesced(
             { sql, params, consistency, minIndex, key, priority, sessionId, ownerId, caller, own },
             deadline,
           );
+    };
     if (level !== 'read-your-writes') return read({ consistency: level, minIndex: required });
     if (origin.own === undefined) return read({ consistency: 'stale', minIndex: required });
     const result = await origin.own.read(required, read);

@@ -125,6 +125,7 @@ export class NodeQueries {
     if (!mayForward) return here();
     const index = await here().catch((error: unknown) => {
       if (replica?.isBypassed === false) throw error;
+      replicas.assertUnfenced();
       return replicas.requireRemote(group, 'barrier').barrier(deadline);
     });
     // The next read may run on any host.

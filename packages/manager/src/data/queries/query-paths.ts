@@ -219,6 +219,7 @@ export class QueryPaths {
           replicas.databases.some((shard) => shard.group !== mainGroup) &&
           hasSpaceElsewhere(membership, nodeId, voters()),
       },
+      assertUnfenced: () => replicas.assertUnfenced(),
       waitsForReplica: standsInForHost,
       isStopped: () => replicas.isStopped,
       onRouted: () => this.heartbeats.routed(),

@@ -11,7 +11,7 @@ import type { Replicas } from '../../replication/replicas.ts';
 interface OpenNode {
   readonly nodeId: string;
   readonly messenger: MessengerComponent;
-  readonly replicas: Pick<Replicas, 'locate'>;
+  readonly replicas: Pick<Replicas, 'assertUnfenced' | 'locate'>;
 }
 
 export class GatewayChannels {
@@ -41,6 +41,7 @@ export class GatewayChannels {
 
   async #forward(group: number, to: string, payload: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     if (this.#node === null) throw managerError('MANAGER_NOT_RUNNING', 'The manager is not running.');
+    this.#node.replicas.assertUnfenced();
     const [{ messenger }, call] = [this.#node, { timeoutMs, failFast: true }];
     if (group === mainGroup)
       return messenger.request(to, controlMessages.gatewayTransaction.id, payload, call);

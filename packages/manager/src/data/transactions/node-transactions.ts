@@ -75,7 +75,7 @@ export interface NodeTransactionsOptions {
   readonly participants: Readonly<Record<string, Participant>>;
   /** Replicated databases of this node. */
   readonly shards: readonly Shard[];
-  readonly replicas: Pick<Replicas, 'locate' | 'of' | 'route' | 'serving' | 'usable'>;
+  readonly replicas: Pick<Replicas, 'assertUnfenced' | 'locate' | 'of' | 'route' | 'serving' | 'usable'>;
   /** The default timeout of a transaction. */
   readonly timeoutMs: number;
   readonly onSettled: (key: PartKey, outcome: TransactionOutcome) => void;
@@ -178,6 +178,7 @@ export class NodeTransactions {
       messenger,
       dispatcher,
       finishTimeoutMs,
+      assertUnfenced: () => replicas.assertUnfenced(),
       onHostFailed: (name, host) => {
         const group = this.#groupOf(name);
         if (group !== undefined) replicas.locate(group).failed(host);

@@ -25,6 +25,8 @@ export interface TransportParticipantsOptions {
   readonly dispatcher: Pick<Dispatcher, 'send'>;
   /** How long another node may take to confirm that it has applied an outcome. */
   readonly finishTimeoutMs: number;
+  /** As in `Replicas`. */
+  readonly assertUnfenced: () => void;
   /** Called when a node is lost, or has no replica. Returns whether another node can act for the participant. */
   readonly onHostFailed: (participant: string, host: string) => boolean;
 }
@@ -75,6 +77,7 @@ export class TransportParticipants implements RemoteParticipants {
     this.#branches.set(partName(key), branch);
     void complete(async () => {
       this.#assertIntact(key);
+      this.#options.assertUnfenced();
       let hasResponse = false;
       const work = { ...key, statement, timeoutMs };
       const options = { timeoutMs, failFast: true };

@@ -77,10 +77,3 @@ export const stillRunning = (nodeId: string): ClusterError =>
       advice: 'To keep the data of this cluster, stop every voter of the other one, and then remove them.',
     },
   );
-
-/** The refusal of a write or a membership change at a fenced node. */
-export const splitBrain = (): ClusterError =>
-  managerError(
-    'MANAGER_SPLIT_BRAIN',
-    'This node refuses reads and writes: it has met a different cluster that takes precedence.',
-  );

@@ -1,12 +1,12 @@
 /** `addNode` and `removeNode`: membership changes that span the Raft groups, the quorum roster, the certificates and the gossip pool. */
 import { type CallOptions, ClusterError } from '@cluster/core';
 import { withStandardNames } from '@cluster/core/support';
-import { splitBrain, twoClusters } from '../bootstrap/diagnostics.ts';
+import { twoClusters } from '../bootstrap/diagnostics.ts';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
 import type { CompleteContext } from '../../base/context.ts';
 import type { RevocationsComponent } from '../../replication/coordination/ports.ts';
 import { Deadline } from '../../base/deadline.ts';
-import { controlStoreMissing, managerError } from '../../base/errors.ts';
+import { controlStoreMissing, managerError, splitBrain } from '../../base/errors.ts';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import type { NodeMembership } from '../../network/membership/node-membership.ts';
 import type { MembershipPort } from '../../network/membership/ports.ts';

@@ -84,6 +84,7 @@ function setUp(
   });
   Object.defineProperty(replica.freshness, 'isFresh', { get: () => state.fresh });
   const service = new GroupQueries({
+    assertUnfenced: () => undefined,
     nodeId: 'n1',
     clock,
     group: options.group ?? 0,

@@ -21,7 +21,7 @@ async function twoClusters(...others: readonly string[]) {
     });
     await cluster.world.pass(6000);
   };
-  return { cluster, meet, shard, voters };
+  return { cluster, group: group as number, learners, meet, shard, voters };
 }
 
 const refused = expect.stringMatching(/^MANAGER_/);
@@ -47,4 +47,41 @@ it('hosts without a main quorum stop serving their shards when they meet another
   expect(await shard('ADD a 1')).toBe(2);
   await meet();
   expect([await shard('ADD a 1'), await shard('GET a')]).toEqual([refused, refused]);
+});
+
+it('a fenced voter forwards no call to the hosts of a shard that are not fenced yet', async () => {
+  const others = ['n6', 'n7', 'n8', 'n9'];
+  const { cluster, group, learners, shard, voters } = await twoClusters(...others);
+  const voter = voters.find((id) => !cluster.hostsOf(group).includes(id)) as string;
+  for (const id of [...voters, ...learners].filter((one) => one !== voter))
+    for (const other of others) {
+      cluster.world.cut(id, other);
+      cluster.world.cut(other, id);
+    }
+  await cluster.outcome(cluster.join(voter, 'n6'));
+  await cluster.until(
+    'the voter is fenced',
+    async () => (await cluster.query(voter, 'SET b 1')) === 'MANAGER_SPLIT_BRAIN',
+  );
+  const [manager, options] = [cluster.at(voter), { group, timeoutMs: 500 }];
+  const calls = {
+    transaction: async () => {
+      const transaction = await manager.transactions.begin({ timeoutMs: 500 });
+      await transaction.query('ADD a 1', { participant: `shard-${group}` });
+      await transaction.commit();
+    },
+    write: () => manager.query('ADD a 1', options),
+    propose: () => manager.propose(new TextEncoder().encode('ADD a 1'), options),
+    query: () => manager.query('GET a', { ...options, consistency: 'linearizable' }),
+    read: () => manager.read('GET a', options),
+    rows: () => manager.rows('GET a', options).next(),
+    barrier: () => manager.barrier(options),
+    interactiveTransaction: async () =>
+      cluster.databaseOf(voter, group).host?.channel.forward(learners[0] as string, new Uint8Array(), 500),
+  };
+  for (const [name, call] of Object.entries(calls))
+    await expect(cluster.world.settle<unknown>(call()), name).rejects.toMatchObject({
+      code: 'MANAGER_SPLIT_BRAIN',
+    });
+  expect(await shard('GET a')).toBe(1);
 });

@@ -189,6 +189,7 @@ export class ReplicaReads {
       }
       // A forwarded request is never forwarded again.
       if (reader?.sender.startsWith('node/') === true) throw replicas.notServing(group);
+      replicas.assertUnfenced();
       const isRetried = replicas.route(group, 'pinned').mayForward;
       const stream = {
         sql,
@@ -252,6 +253,7 @@ export class ReplicaReads {
   ): Promise<QueryRows> {
     const { messenger, replicas } = this.#options;
     const { forwardedRead, groupRead } = controlMessages;
+    if (consistency !== 'stale') replicas.assertUnfenced();
     return replicas
       .requireRemote(group, 'read')
       .failover.call(deadline, { seeksLeader: consistency !== 'stale', isHedged: false }, async (to) => {

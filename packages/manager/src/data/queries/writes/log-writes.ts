@@ -104,6 +104,7 @@ export class LogWrites {
     const awaitsAddNode =
       context.config.voters?.length === 0 && replicas.openLog?.status().voters.length === 0;
     if (awaitsAddNode) throw logMissing('propose', null);
+    replicas.assertUnfenced();
     return replicas.requireRemote(group, 'propose');
   }
 

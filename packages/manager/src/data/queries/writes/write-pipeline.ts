@@ -40,6 +40,8 @@ export interface WritePipelineOptions {
   readonly replicas: () => readonly string[];
   /** The error for a write when no voters are known. */
   readonly noVoters: (what: string) => ClusterError;
+  /** As in `Replicas`. */
+  readonly assertUnfenced: () => void;
   /** What gossip says about the disks of the voters: see `disk-space.ts`. */
   readonly disks?: {
     growthRefusal(write: Write): ClusterError | null;
@@ -97,7 +99,10 @@ export class WritePipeline {
   async #write(write: Write, firstDeadline: Deadline): Promise<QueryResult> {
     const { disks, metrics, replica } = this.#options;
     const { actor, database, idempotencyKey, params, session, sql } = write;
-    if (replica === null || replica.isBypassed) return this.#forward(write, firstDeadline);
+    if (replica === null || replica.isBypassed) {
+      this.#options.assertUnfenced();
+      return this.#forward(write, firstDeadline);
+    }
     let deadline = firstDeadline;
     let source: CommandSource;
     try {
