@@ -74,28 +74,33 @@ test.each([
   expect(nextStep(electorate, { founding, reports: new Map(Object.entries(reports)) })).toEqual(step);
 });
 
-const [leading, following] = [holding(first), holding(first, false)];
-const leftover = holding(second, false);
+const recorded = holding(first, false);
+const leftover = (...of: string[]) => ({ ...holding(second, false), voters: of });
 
 test.each([
   {
-    what: 'is discarded if half of the voters have the recorded log, and one leads it',
-    reports: { a: leading, b: following, d: leftover },
+    what: 'is discarded if its voters have the recorded log',
+    reports: { a: recorded, b: recorded, d: leftover('a', 'b', 'c', 'd') },
     step: { type: 'discard' },
   },
   {
-    what: 'stays while the recorded log has no leader',
-    reports: { a: following, b: following, d: leftover },
+    what: 'is discarded if its other voters are no longer members',
+    reports: { a: recorded, b: recorded, d: leftover('d', 'x', 'y') },
+    step: { type: 'discard' },
+  },
+  {
+    what: 'stays if fewer than half of the voters have the recorded log',
+    reports: { a: recorded, b: empty, d: leftover('a', 'd') },
     step: null,
   },
   {
-    what: 'stays if only the leader has the recorded log',
-    reports: { a: leading, b: empty, d: leftover },
+    what: 'stays if it would have a quorum with a voter that does not respond',
+    reports: { a: holding(first), b: recorded, d: leftover('c', 'd') },
     step: null,
   },
   {
-    what: 'stays if it has a leader too',
-    reports: { a: leading, b: following, d: holding(second) },
+    what: 'stays if it would have a quorum after an election',
+    reports: { a: holding(first), b: recorded, c: leftover('c', 'd'), d: leftover('c', 'd') },
     step: null,
   },
 ])('the leftover of a spare that replaces a failed voter $what', ({ reports, step }) => {

@@ -43,7 +43,7 @@ export function isSettled(
 
 /** @returns null if this node has to wait. */
 export function nextStep(electorate: Electorate, survey: GroupSurvey): FoundingStep | null {
-  const { nodeId, isLeader, voters } = electorate;
+  const { nodeId, isLeader } = electorate;
   const { founding, reports } = survey;
   const next = isLeader ? (adoption(electorate, survey) ?? newFounding(electorate, survey)) : null;
   if (next !== null) return { type: 'record', founding: next };
@@ -56,18 +56,23 @@ export function nextStep(electorate: Electorate, survey: GroupSurvey): FoundingS
     return mayBootstrap ? { type: 'bootstrap', founders } : null;
   }
   const isLeftOver = own.log !== null && own.log !== founding.log;
-  return isLeftOver && isEstablished(founding.log, voters, reports) ? { type: 'discard' } : null;
+  const hasRecorded = (id: string): boolean => reports.get(id)?.log === founding.log;
+  return isLeftOver && isReplaced(electorate, own, hasRecorded) ? { type: 'discard' } : null;
 }
 
 /**
- * Whether no other log can be adopted in place of this one. Half of the voters are enough if only this log has a leader: a spare with
- * a leftover is promoted before the failed voter is removed, and that removal waits until the spare has joined the group.
+ * Whether the recorded log has replaced the local one. Half of the voters are enough if the local log can never have a quorum again: a
+ * spare with a leftover is promoted before the failed voter is removed, and that removal waits until the spare has joined the group.
  */
-function isEstablished(log: string, voters: readonly string[], reports: GroupSurvey['reports']): boolean {
-  const holders = voters.filter((id) => reports.get(id)?.log === log);
-  if (2 * holders.length !== voters.length) return 2 * holders.length > voters.length;
-  const leaders = [...reports.values()].filter(({ isLeader }) => isLeader);
-  return leaders.length > 0 && leaders.every((leader) => leader.log === log);
+function isReplaced(
+  { learners, voters }: Electorate,
+  own: FoundingReport,
+  hasRecorded: (id: string) => boolean,
+): boolean {
+  const holders = voters.filter(hasRecorded).length;
+  if (2 * holders !== voters.length) return 2 * holders > voters.length;
+  const members = new Set([...voters, ...learners]);
+  return !isMajority(own.voters, (id) => members.has(id) && !hasRecorded(id));
 }
 
 /** No voter has an entry of the group, and no member leads it. A learner may keep the log of a group that was reset. */
