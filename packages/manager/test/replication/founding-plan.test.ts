@@ -103,6 +103,12 @@ test.each([
     reports: { a: holding(first), b: recorded, c: leftover('c', 'd'), d: leftover('c', 'd') },
     step: null,
   },
+  {
+    what: 'stays if it has a leader that it does not know as a voter',
+    reports: { a: recorded, b: recorded, c: holding(second), d: leftover('x', 'y') },
+    step: null,
+  },
+  { what: 'stays if it knows no voters', reports: { a: recorded, b: recorded, d: leftover() }, step: null },
 ])('the leftover of a spare that replaces a failed voter $what', ({ reports, step }) => {
   const electorate = {
     nodeId: 'd',

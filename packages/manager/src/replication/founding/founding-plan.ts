@@ -56,21 +56,25 @@ export function nextStep(electorate: Electorate, survey: GroupSurvey): FoundingS
     return mayBootstrap ? { type: 'bootstrap', founders } : null;
   }
   const isLeftOver = own.log !== null && own.log !== founding.log;
-  const hasRecorded = (id: string): boolean => reports.get(id)?.log === founding.log;
-  return isLeftOver && isReplaced(electorate, own, hasRecorded) ? { type: 'discard' } : null;
+  return isLeftOver && isReplaced(electorate, founding.log, own, reports) ? { type: 'discard' } : null;
 }
 
 /**
- * Whether the recorded log has replaced the local one. Half of the voters are enough if the local log can never have a quorum again: a
- * spare with a leftover is promoted before the failed voter is removed, and that removal waits until the spare has joined the group.
+ * Whether the recorded log has replaced the local one. Half of the voters are enough if the voters of the local log cannot form a quorum:
+ * a spare with a leftover is promoted before the failed voter is removed, and that removal waits until the spare has joined the group.
  */
 function isReplaced(
   { learners, voters }: Electorate,
+  recorded: string,
   own: FoundingReport,
-  hasRecorded: (id: string) => boolean,
+  reports: GroupSurvey['reports'],
 ): boolean {
+  const hasRecorded = (id: string): boolean => reports.get(id)?.log === recorded;
   const holders = voters.filter(hasRecorded).length;
   if (2 * holders !== voters.length) return 2 * holders > voters.length;
+  // The local replica may lag, and not know the current voters of its log.
+  const hasLeader = [...reports.values()].some(({ isLeader, log }) => isLeader && log === own.log);
+  if (hasLeader || own.voters.length === 0) return false;
   const members = new Set([...voters, ...learners]);
   return !isMajority(own.voters, (id) => members.has(id) && !hasRecorded(id));
 }
