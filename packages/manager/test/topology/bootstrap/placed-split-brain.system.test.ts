@@ -80,8 +80,6 @@ it('a fenced voter forwards no call to the hosts of a shard that are not fenced 
       cluster.databaseOf(voter, group).host?.channel.forward(learners[0] as string, new Uint8Array(), 500),
   };
   for (const [name, call] of Object.entries(calls))
-    await expect(cluster.world.settle<unknown>(call()), name).rejects.toMatchObject({
-      code: 'MANAGER_SPLIT_BRAIN',
-    });
+    expect([name, (await cluster.outcome(call())).code]).toEqual([name, 'MANAGER_SPLIT_BRAIN']);
   expect(await shard('GET a')).toBe(1);
 });
