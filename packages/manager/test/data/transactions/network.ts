@@ -72,7 +72,10 @@ export class Network {
       dispatcher,
       participants,
       shards: [],
-      replicas: { locate: () => ({ candidates: () => [], failed: () => undefined }) } as never,
+      replicas: {
+        assertUnfenced: () => undefined,
+        locate: () => ({ candidates: () => [], failed: () => undefined }),
+      } as never,
       timeoutMs,
       onSettled: ({ participant }, outcome) => void settled.push(`${participant} ${outcome}`),
       onBug: (error) => {
