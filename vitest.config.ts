@@ -78,7 +78,7 @@ export default defineConfig(({ mode }) => ({
           reporters: ['default', tool('count-reporter.ts')],
           // Tests with processes and sockets often wait: on two cores three files at a time keep both busy.
           maxWorkers: Math.max(3, availableParallelism() - 1),
-          experimental: { fsModuleCache: true },
+          fsModuleCache: true,
           sequence: { sequencer: Sequencer },
           projects: projects.map((test) => ({ extends: true, test })),
         },

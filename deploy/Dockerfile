@@ -1,7 +1,7 @@
 # The `cluster` command in a container. Build it in a directory that holds what `pnpm tarballs` has written:
 #   docker build --file deploy/Dockerfile --tag db:1 release
-# The lockfile pins every dependency. To pin Node too, add `--build-arg NODE_IMAGE=node:24-slim@sha256:<digest>`.
-ARG NODE_IMAGE=node:24-slim
+# The lockfile pins every dependency. To pin Node too, add `--build-arg NODE_IMAGE=node:26-slim@sha256:<digest>`.
+ARG NODE_IMAGE=node:26-slim
 FROM $NODE_IMAGE AS install
 WORKDIR /app
 COPY image/package.json image/package-lock.json cluster-manager-*.tgz ./

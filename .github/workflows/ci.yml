@@ -15,10 +15,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        phase: [fast, system, lts]
+        phase: [fast, system]
     # .ci/run installs Debian's packages, and the system tests create network namespaces and mounts.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -28,9 +28,5 @@ jobs:
           persist-credentials: false
       - name: Let root read the history of the runner's checkout
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-node@v6
-        with:
-          node-version: 26
-          package-manager-cache: false
-      - name: Run one phase of CI, with the image's Node 20 as the default
-        run: NODE_LTS="$(command -v node)" PATH="/usr/local/bin:$PATH" .ci/run ${{ matrix.phase }}
+      - name: Run one phase of CI
+        run: .ci/run ${{ matrix.phase }}

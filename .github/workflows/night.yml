@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 330
     # The tests need Debian's packages, and create network namespaces and mounts.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -32,7 +32,7 @@ jobs:
       - name: Run the nightly tests
         env:
           NIGHT_SEED: ${{ inputs.seed }}
-        run: npx --yes pnpm@12.21.0 night --minutes 300 ${NIGHT_SEED:+--seed "$NIGHT_SEED"}
+        run: npx --yes pnpm@12.31.0 night --minutes 300 ${NIGHT_SEED:+--seed "$NIGHT_SEED"}
       - uses: actions/upload-artifact@v4
         if: always()
         with:

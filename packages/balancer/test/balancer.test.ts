@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ListRecorder, MetricsRegistry, plainEqual, replay, Tracer, unpackPlain } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { Balancer, BalancerCore, parseBalancerConfig, type Route, strategyNames } from '../src/index.ts';
@@ -334,8 +334,8 @@ describe('a recorded balancer', () => {
     fc.record({ do: fc.constant('endpoints' as const), nodes: fc.subarray(ids) }),
   );
 
-  it('replays from any checkpoint to the same picks and the same state', () => {
-    fc.assert(
+  it('replays from any checkpoint to the same picks and the same state', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
         const clock = new VirtualClock();
         const recorder = new ListRecorder();

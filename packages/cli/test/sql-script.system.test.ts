@@ -7,7 +7,7 @@ import { gzipSync } from 'node:zlib';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import { TestCluster } from '@cluster/manager/testing/cluster';
 import { importCsv, importSql, sqlite } from '@cluster/sql';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Context } from '../src/node/context.ts';
 import { runCli } from '../src/node/program.ts';
@@ -220,7 +220,7 @@ describe('the CSV round trip', () => {
   }
 
   it('is exact for values of the declared type', async () => {
-    const property = fc.asyncProperty(tables(Object.entries(typed), 3), async (table) => {
+    const property = fc.property(tables(Object.entries(typed), 3), async (table) => {
       const { before, after, warnings } = await roundTrip(table);
       expect(after).toEqual(before);
       expect(warnings).not.toMatch(inexact);
@@ -232,14 +232,11 @@ describe('the CSV round trip', () => {
     const columns = [...Object.keys(typed), '', 'ANY', 'MONEY', 'TIME', 'UUID', 'BYTEA'].map(
       (type) => [type, any] as const,
     );
-    const property = fc.asyncProperty(tables(columns, 1), async (table) => {
+    const property = fc.property(tables(columns, 1), async (table) => {
       const { before, after, warnings } = await roundTrip(table);
       return inexact.test(warnings) || isDeepStrictEqual(after, before);
     });
-    expect(await fc.check(property, { numRuns: 150 })).toMatchObject({
-      failed: false,
-      counterexample: null,
-    });
+    await fc.assert(property, { numRuns: 150 });
   }, 120_000);
 });
 

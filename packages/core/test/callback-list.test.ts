@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { CallbackList } from '../src/index.ts';
 
-it('holds what a Set holds, in the same order', () => {
-  fc.assert(
+it('holds what a Set holds, in the same order', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.nat(8), { freq: 2 }), { size: 'medium' }), (steps) => {
       const list = new CallbackList();
       const set = new Set<number>();

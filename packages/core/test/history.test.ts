@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   decodeTrace,
@@ -145,7 +145,7 @@ describe('a ring with a history', () => {
     back: fc.nat(6),
   });
 
-  it('has the true state of a core at each of its steps, and accounts for every step', () => {
+  it('has the true state of a core at each of its steps, and accounts for every step', async () => {
     const sizes = [fc.integer({ min: 1, max: 12 }), fc.integer({ min: 1, max: 12 })] as const;
     const actions = fc.array(action, { maxLength: 120, size: 'max' });
     const property = fc.property(...sizes, actions, (capacity, rareStepsMax, list) => {
@@ -174,7 +174,7 @@ describe('a ring with a history', () => {
       // A first gap that leaves no state behind is not marked.
       expect(counts.reduce((sum, count) => sum + count, (stepsOf(dumped)[0]?.seq ?? 1) - 1)).toBe(seq);
     });
-    fc.assert(property, { numRuns: 150 });
+    await fc.assert(property, { numRuns: 150 });
   });
 
   it('forgets values and machines that came and went', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type AnyMachineSnapshot, type AnyStateMachine, assign, setup } from 'xstate';
 import { describe, expect, it } from 'vitest';
 import {
@@ -402,8 +402,8 @@ describe('entity isolation in a machine table', () => {
     expect(() => doors.add('a', 0, out)).toThrow('door a is not in the table yet');
   });
 
-  it('safely shares one snapshot between all entities in a state, on random machines', () => {
-    fc.assert(
+  it('safely shares one snapshot between all entities in a state, on random machines', async () => {
+    await fc.assert(
       fc.property(
         machinePlan(false),
         fc.array(fc.tuple(fc.constantFrom('x', 'y', 'z'), randomEvent), { minLength: 5, maxLength: 30 }),

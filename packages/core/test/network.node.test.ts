@@ -208,7 +208,7 @@ describe('TCP streams', () => {
     try {
       structuredClone(second, { transfer: [second.buffer as ArrayBuffer] });
     } catch {
-      // From Node 21 on, shared memory is refused instead of copied.
+      // Node refuses to transfer shared memory.
     }
     expect([first, await receive('third')].map(untext)).toEqual(['first', 'third']);
   });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   ClusterError,
@@ -46,8 +46,8 @@ const { plain } = fc.letrec<{ plain: unknown }>((tie) => ({
 }));
 
 describe('plain data', () => {
-  it('round-trips through text and bytes, for any contents', () => {
-    fc.assert(
+  it('round-trips through text and bytes, for any contents', async () => {
+    await fc.assert(
       fc.property(plain, (value) => {
         const text = stringifyPlain(value);
         expect(text).not.toContain('\n');
@@ -59,8 +59,8 @@ describe('plain data', () => {
     );
   });
 
-  it('is equal exactly when its serialised text is', () => {
-    fc.assert(
+  it('is equal exactly when its serialised text is', async () => {
+    await fc.assert(
       fc.property(plain, plain, (a, b) => {
         expect(plainEqual(a, b)).toBe(stringifyPlain(a) === stringifyPlain(b));
       }),
@@ -163,8 +163,8 @@ describe('plain data', () => {
 });
 
 describe('base64', () => {
-  it('encodes and decodes like the platform', () => {
-    fc.assert(
+  it('encodes and decodes like the platform', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         const text = toBase64(bytes);
         expect(text).toBe(Buffer.from(bytes).toString('base64'));

@@ -1,5 +1,5 @@
 /** Random statecharts for the stepper's contract: nested, parallel, final, history, guards, assign, raise, after, always. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { assign, cancel, raise, setup, type AnyStateMachine } from 'xstate';
 
 export interface RandomEvent {

@@ -1,5 +1,5 @@
 /** The stepper relies on undocumented behaviour of xstate: here it is compared with xstate's own `transition()`. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type AnyMachineSnapshot, type AnyStateMachine, initialTransition, transition } from 'xstate';
 import { describe, expect, it } from 'vitest';
 import { Stepper, type StepAction, stateName } from '@cluster/core';
@@ -141,8 +141,8 @@ const withoutActiveStates: MachinePlan = {
 const event = { type: 'A', value: 0 } as const;
 
 describe('the stepper', () => {
-  it('matches xstate’s transition() on random machines and events', () => {
-    fc.assert(
+  it('matches xstate’s transition() on random machines and events', async () => {
+    await fc.assert(
       fc.property(machinePlan(true), events, fc.nat({ max: 3 }), (plan, inputs, start) => {
         const machine = buildMachine(plan);
         const stepper = new Stepper(machine);
@@ -171,9 +171,9 @@ describe('the stepper', () => {
       expect({ what, often: times > 20 }).toEqual({ what, often: true });
   });
 
-  it('plans the common steps, and they match xstate', () => {
+  it('plans the common steps, and they match xstate', async () => {
     const took = { planned: 0, moved: 0, assigned: 0, armed: 0, ignored: 0, left: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(usualMachinePlan, events, (plan, inputs) => {
         const machine = buildMachine(plan);
         const planned = new PlannedSteps(machine, { self: undefined, system: undefined });
@@ -217,8 +217,8 @@ describe('the stepper', () => {
       expect({ what, often: times > 20 }).toEqual({ what, often: true });
   });
 
-  it('resumes from a saved snapshot with identical behaviour', () => {
-    fc.assert(
+  it('resumes from a saved snapshot with identical behaviour', async () => {
+    await fc.assert(
       fc.property(
         machinePlan(true),
         fc.array(randomEvent, { minLength: 2, maxLength: 10 }),

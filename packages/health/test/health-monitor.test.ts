@@ -1,5 +1,5 @@
 import { type Done, ListRecorder, plainEqual, replay, Tracer, unpackPlain } from '@cluster/core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HealthCore, HealthMonitor, parseHealthConfig, type Prober } from '../src/index.ts';
 import { unreachable, workbench } from './support/bench.ts';
@@ -278,8 +278,8 @@ describe('a recorded monitor', () => {
     fc.record({ do: fc.constant('unwatch' as const), peer: fc.constantFrom('a', 'b', 'c/d') }),
   );
 
-  it('replays from any checkpoint to the same probes and the same state', () => {
-    fc.assert(
+  it('replays from any checkpoint to the same probes and the same state', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 100 }), (steps) => {
         const clock = new VirtualClock();
         const recorder = new ListRecorder();

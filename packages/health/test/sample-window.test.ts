@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SampleWindow, scoreOf } from '../src/index.ts';
 
@@ -35,8 +35,8 @@ function naive(size: number, outcomes: Outcomes) {
 }
 
 describe('the sample window', () => {
-  it('matches the statistics of a naive implementation for any input', () => {
-    fc.assert(
+  it('matches the statistics of a naive implementation for any input', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 120 }),
         fc.array(outcome, { maxLength: 300 }),
@@ -77,10 +77,10 @@ describe('the path score', () => {
   const latency = fc.double({ min: 0, max: 5000, noNaN: true });
   const loss = fc.double({ min: 0, max: 1, noNaN: true });
 
-  it('is 1 for a perfect path, and 0 to 1 for any', () => {
+  it('is 1 for a perfect path, and 0 to 1 for any', async () => {
     expect(scoreOf(0, 0, 0).score).toBe(1);
     expect(scoreOf(0, 0, 1).score).toBe(0);
-    fc.assert(
+    await fc.assert(
       fc.property(latency, latency, loss, (ms, jitterMs, lossRatio) => {
         const { score } = scoreOf(ms, jitterMs, lossRatio);
         expect(score).toBeGreaterThanOrEqual(0);
@@ -89,8 +89,8 @@ describe('the path score', () => {
     );
   });
 
-  it('never rises with latency, jitter or loss', () => {
-    fc.assert(
+  it('never rises with latency, jitter or loss', async () => {
+    await fc.assert(
       fc.property(
         latency,
         latency,

@@ -10,7 +10,7 @@ function echo(bytes: Uint8Array): Uint8Array {
   try {
     structuredClone(bytes, { transfer: [bytes.buffer as ArrayBuffer] });
   } catch {
-    // From Node 21 on, shared memory is refused instead of copied.
+    // Node refuses to transfer shared memory.
   }
   return encode(`${text} ${bytes.length}`);
 }

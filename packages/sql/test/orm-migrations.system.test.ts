@@ -8,7 +8,8 @@ import { createClient } from '@libsql/client';
 import { LibsqlDialect } from '@libsql/kysely-libsql';
 import { EntitySchema } from '@mikro-orm/core';
 import { MikroORM } from '@mikro-orm/libsql';
-import { Kysely, type Migration, Migrator, sql } from 'kysely';
+import { Kysely, sql } from 'kysely';
+import { type Migration, Migrator } from 'kysely/migration';
 import { afterAll, expect, it, vi } from 'vitest';
 import type { NodeReport } from './killed-leaders.ts';
 
@@ -101,15 +102,13 @@ async function deployMikroOrm(filename: string, version: 1 | 2): Promise<void> {
   });
   const books = new EntitySchema<{ id: number; author: Author }>({
     name: 'Book',
-    properties: { id, author: { kind: 'm:1', entity: 'Author', deleteRule: 'cascade' } },
+    properties: { id, author: { kind: 'm:1', entity: () => authors, deleteRule: 'cascade' } },
   });
   // For a URL as `dbName`, MikroORM would create a directory.
   const orm = await MikroORM.init({
     entities: [authors, books],
     dbName: ':memory:',
     driverOptions: { connection: { filename } },
-    // The driver of MikroORM 6 closes its stream after the first write of a transaction. Version 7 needs Node.js 22.
-    implicitTransactions: false,
   });
   const migration = await orm.schema.getUpdateSchemaSQL({ dropTables: false });
   expect(migration.includes('drop table `author`')).toBe(version === 2);

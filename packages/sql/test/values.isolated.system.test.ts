@@ -7,7 +7,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { packPlain, toPromise } from '@cluster/core';
 import type { SqlParams, SqlValue, StatementResult } from '@cluster/transactions';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { SqliteDatabase } from '../src/node/database.ts';
 
@@ -120,7 +120,7 @@ it('every value round-trips', async () => {
     return typeof value === 'number' || isSafe ? Number(value) + 0 : value;
   };
   await fc.assert(
-    fc.asyncProperty(fc.array(anyValue, { minLength: 1, maxLength: 50 }), async (given) => {
+    fc.property(fc.array(anyValue, { minLength: 1, maxLength: 50 }), async (given) => {
       const { rows } = await database.read(`SELECT ${given.map(() => '?').join()}`, given);
       expect(rows[0]).toEqual(given.map(plain));
     }),

@@ -1,7 +1,7 @@
 /** Metadata of a few members whose packets are delivered manually, in virtual time. */
 import type { Sink, TimerEffect } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseSwimConfig, type SwimConfigInput } from '@cluster/swim';
 import {
@@ -485,16 +485,16 @@ describe('the metadata wire format', () => {
     }),
   );
 
-  it('round-trips messages', () => {
-    fc.assert(
+  it('round-trips messages', async () => {
+    await fc.assert(
       fc.property(message, (one) => {
         expect(decodeMetadata(encodeMetadata(one))).toEqual(one);
       }),
     );
   });
 
-  it('returns a reason for truncated or bit-flipped input, and never throws', () => {
-    fc.assert(
+  it('returns a reason for truncated or bit-flipped input, and never throws', async () => {
+    await fc.assert(
       fc.property(message, fc.nat(), fc.nat({ max: 255 }), (one, at, byte) => {
         const encoded = encodeMetadata(one);
         expect(typeof decodeMetadata(encoded.slice(0, at % encoded.length))).toBe('string');

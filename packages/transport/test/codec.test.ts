@@ -1,5 +1,5 @@
 import { Packr } from 'msgpackr';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as z from 'zod';
 import { ClusterError } from '@cluster/core';
 import { ObjectCodec } from '@cluster/transport/codec';
@@ -229,10 +229,10 @@ describe('bytes from a hostile peer', () => {
     expect(refuse(Uint8Array.from(bytes))).toMatch(/^TRANSPORT_CODEC_REFUSED/);
   });
 
-  it('are either rejected or decoded, and leave the codec unchanged', () => {
+  it('are either rejected or decoded, and leave the codec unchanged', async () => {
     const valid = codec.encode('Order', example);
     const edits = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(edits, (changes) => {
         const bytes = valid.slice();
         for (const [at, value] of changes) bytes[at % bytes.length] = value;

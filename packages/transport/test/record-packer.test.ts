@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import * as z from 'zod';
 import { ObjectCodec, RecordPacker } from '@cluster/transport/codec';
@@ -51,9 +51,9 @@ const { value: anyValue } = fc.letrec<{ value: unknown }>((tie) => ({
 }));
 
 describe('records are byte-identical to those of released versions', () => {
-  it('for random values', () => {
+  it('for random values', async () => {
     const packer = packerOf();
-    fc.assert(
+    await fc.assert(
       fc.property(anyValue, (value) => expectAsReleased(value, packer)),
       { numRuns: 1500 },
     );

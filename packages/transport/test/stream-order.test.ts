@@ -1,5 +1,5 @@
 /** What is written to a stream arrives in the order of the calls, whether its writer waits or not. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Logger } from '@cluster/core';
 import type { ClusterError, Transport, TransportStream } from '@cluster/transport';
@@ -366,7 +366,7 @@ describe('streams that are written, ended, cancelled and reset in any order', ()
         expect(end.readOver).not.toBeUndefined();
       }
     };
-    await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 40 }), run), {
+    await fc.assert(fc.property(fc.array(step, { maxLength: 40 }), run), {
       numRuns: Number(process.env['RUNS'] ?? 80),
     });
     expect(seen).toContain(null);

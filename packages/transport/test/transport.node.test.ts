@@ -82,7 +82,7 @@ describe('two nodes over TLS', () => {
         try {
           return structuredClone(body, { transfer: [body.buffer] });
         } catch {
-          // From Node 21 on, shared memory is refused instead of copied.
+          // Node refuses to transfer shared memory.
           return body;
         }
       };

@@ -14,7 +14,7 @@ const costsFile = '.ci/costs.json';
 /** Two cores have twice as many CPU seconds as a phase has seconds, less a tenth for vitest itself. */
 export const cpuSecondsIn = (seconds: number): number => seconds * 1.8;
 
-/** The fast tests and the system tests of CI. The checks and the run on the newest Node take the rest of its 35 minutes. */
+/** The fast tests and the system tests of CI. The checks and the demo take the rest of its 35 minutes. */
 const budgetCpuSeconds = cpuSecondsIn(350 + 1350);
 
 /** Assumed for what has not been recorded. */

@@ -65,7 +65,7 @@ function bundleAndRun(type: keyof typeof flags, out: string): string {
   return execFileSync(process.execPath, ['app.js', join(data, 'sql')], { cwd: out, env, encoding: 'utf8' });
 }
 
-it('the SQLite binding is not a dependency, because it declares Node 22', () => {
+it('the SQLite binding is not a dependency, because it has an install script', () => {
   expect(existsSync(join(project.directory, 'node_modules/@photostructure'))).toBe(false);
 });
 

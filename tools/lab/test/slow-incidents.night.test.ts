@@ -95,7 +95,7 @@ describe.skipIf(executablePath === undefined || lacksNamespaces || lacksCompiler
       for (const id of cluster.ids) cluster.write(id, 'fault', '');
       await expect.poll(problems, patiently).toEqual([]);
       await Promise.all(['n1', 'n2'].flatMap((id) => [network.cut('n3', id), network.cut(id, 'n3')]));
-      await expect.poll(status, patiently).toMatch(/^n3 +dead/m);
+      await expect.poll(() => status(), patiently).toMatch(/^n3 +dead/m);
       await network.heal();
       await cluster.untilReady();
       await expect.poll(problems, patiently).toEqual([]);

@@ -28,7 +28,7 @@ async function checkWith(xstate: string): Promise<Report> {
     format: 'esm',
     write: false,
     external: ['node:*'],
-    target: 'node20',
+    target: 'node26',
   });
   const input = outputFiles[0]?.text ?? '';
   expect(input).toContain(`xstate@${versionOf(xstate)}/`);

@@ -1,5 +1,5 @@
 /** Histories for tests: hand-written, generated, or recorded from an in-memory register; and a brute-force checker. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Operation, OperationKind, OperationStatus, Value } from '../src/history/operation.ts';
 
 export interface Brief {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { countLostWrites, longestInterruptionMs } from '../src/history/measures.ts';
 import { formatOperation, parseHistory } from '../src/history/operation.ts';
@@ -8,8 +8,8 @@ const line = (change: Record<string, unknown>): string =>
   JSON.stringify({ ...operation('put', 1, 2, { value: 'a' }), ...change });
 
 describe('a history as text', () => {
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(recordedHistory(20), (history) => {
         expect(parseHistory(history.map(formatOperation).join(''))).toEqual(history);
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkHistory } from '../src/checker/check-history.ts';
 import { checkRegister } from '../src/checker/linearizability.ts';
@@ -9,9 +9,9 @@ const bounds = { stepsMax: 1_000_000 };
 const verdictOf = (operations: readonly Operation[]): string => checkRegister(operations, bounds).type;
 
 describe('the linearizability checker', () => {
-  it('agrees with brute force on generated histories, and reaches both verdicts often', () => {
+  it('agrees with brute force on generated histories, and reaches both verdicts often', async () => {
     const met = { linearizable: 0, violation: 0, unknown: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(inventedHistory, (history) => {
         const { type } = checkRegister(history, bounds);
         met[type]++;
@@ -22,9 +22,9 @@ describe('the linearizability checker', () => {
     expect(Math.min(met.linearizable, met.violation)).toBeGreaterThan(2000);
   });
 
-  it('agrees with brute force on recorded histories with one response changed', () => {
+  it('agrees with brute force on recorded histories with one response changed', async () => {
     const met = { linearizable: 0, violation: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(
         recordedHistory(7),
         fc.nat(),
@@ -44,8 +44,8 @@ describe('the linearizability checker', () => {
     expect(Math.min(met.linearizable, met.violation)).toBeGreaterThan(200);
   });
 
-  it('accepts every history that a register has produced, including long ones and operations without a response', () => {
-    fc.assert(
+  it('accepts every history that a register has produced, including long ones and operations without a response', async () => {
+    await fc.assert(
       fc.property(recordedHistory(400, 60), (history) => {
         expect(checkRegister(history, bounds).type).toBe('linearizable');
       }),
@@ -53,9 +53,9 @@ describe('the linearizability checker', () => {
     );
   });
 
-  it('rejects a recorded history in which one read was changed to a value that was never written', () => {
+  it('rejects a recorded history in which one read was changed to a value that was never written', async () => {
     let edits = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(recordedHistory(60), fc.nat(), (history, pick) => {
         const reads = history.flatMap(({ op, status }, at) => (op === 'get' && status === 'ok' ? [at] : []));
         const at = reads[pick % reads.length];
@@ -69,9 +69,9 @@ describe('the linearizability checker', () => {
     expect(edits).toBeGreaterThan(500);
   });
 
-  it('rejects any change to a read when operations do not overlap', () => {
+  it('rejects any change to a read when operations do not overlap', async () => {
     let edits = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(recordedHistory(30, 4), fc.nat(), fc.nat(), (history, pick, from) => {
         const answered = history.filter(({ status }) => status !== 'info');
         const sequential = checkRegister(answered, bounds).type === 'linearizable' ? answered : [];
@@ -192,8 +192,8 @@ describe('search limits', () => {
     });
   });
 
-  it('needs few steps for thirty clients that constantly contend for one key with unique values', () => {
-    fc.assert(
+  it('needs few steps for thirty clients that constantly contend for one key with unique values', async () => {
+    await fc.assert(
       fc.property(recordedHistory(300, 150), fc.nat(), (history, pick) => {
         const short = { stepsMax: 200_000 };
         expect(checkRegister(history, short).type).toBe('linearizable');

@@ -74,7 +74,7 @@ export async function bundle<Name extends string>({
     outExtension: { '.js': '.mjs' },
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     format: 'esm',
     // esbuild has `module` by default, until others are named. Without it, all of xstate would be in each bundle.
     conditions: ['@cluster/source', 'module'],

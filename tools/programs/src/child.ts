@@ -64,7 +64,7 @@ export function obeyParent(stop: () => Promise<unknown>, handle?: (message: neve
   const obey = async (message: { readonly kind: string }): Promise<void> => {
     if (message.kind !== 'stop') return void (await handle?.(message as never));
     await stop();
-    process.disconnect();
+    process.disconnect?.();
   };
   process.on('message', (message: { readonly kind: string }) => void obey(message).catch(failWith));
 }

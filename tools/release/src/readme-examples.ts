@@ -65,7 +65,7 @@ export async function writeExamples(
       // The placeholder hosts in the examples do not exist.
       const code = text.replaceAll(/'(?:10\.0\.0\.\d|db\.internal):(\d+)'/g, "'127.0.0.1:$1'");
       const setUp = given[name];
-      const program = await transform(code, { loader: 'ts', format: 'esm', target: 'node20' });
+      const program = await transform(code, { loader: 'ts', format: 'esm', target: 'node26' });
       if (setUp !== undefined) writeFileSync(join(folder, `${name}-given.mjs`), setUp);
       const first = setUp === undefined ? '' : `import './${name}-given.mjs';\n`;
       writeFileSync(join(folder, `${name}.mjs`), `${first}${program.code}`);

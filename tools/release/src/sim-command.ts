@@ -18,7 +18,7 @@ export async function writeSimCommand(
     conditions: ['@cluster/source'],
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     logLevel: 'error',
   });
 }

@@ -1,6 +1,6 @@
 /**
- * Copies the SQLite binding into the SQL package. It declares Node 22 but runs on Node 20, where Yarn 1, and npm and pnpm with strict
- * engine checks, would refuse it as a dependency (docs/decisions/0023-sqlite-binding.md).
+ * Copies the SQLite binding into the SQL package. As a dependency it would have an install script, which every user would have to approve
+ * or deny (docs/decisions/0023-sqlite-binding.md).
  */
 import { cpSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -24,7 +24,7 @@ export async function vendorBinding(root: string, folder: string): Promise<void>
     absWorkingDir: source,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     logLevel: 'error',
   });
   cpSync(createRequire(entry).resolve('node-gyp-build/LICENSE'), join(target, 'LICENSE-node-gyp-build'));

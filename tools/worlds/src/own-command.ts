@@ -13,7 +13,7 @@ Runs the world that FILE exports once for each seed; default 1..500. The traces 
 DIR; default .cluster/failures.
 `;
 
-/** Node 20 runs no TypeScript, and later versions only a part of it. */
+/** Node runs only the TypeScript whose types can be erased. */
 const removeTypes = `
   import { readFileSync } from 'node:fs';
   import { createRequire } from 'node:module';

@@ -5,7 +5,7 @@
  * searches for one that does. In the end, only those faults are left that the bug needs.
  */
 import { type ScriptedFault, SimulationFailure, type World } from '@cluster/sim';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Selection } from './selection.ts';
 import type { WorldKind } from './world-kind.ts';
 
@@ -46,10 +46,10 @@ export function shrink(
     return false;
   };
   const all = Array.from({ length: whole.offered }, (_, i) => i);
-  fc.check(
-    fc.property(fc.subarray(all), (chosen) => holds(chosen)),
-    { numRuns: 1, examples: [[all]], seed: 1 },
-  );
+  const subsets = fc.subarray(all);
+  let failing: fc.Value<number[]> | undefined = new fc.Value(all, undefined);
+  while (failing !== undefined)
+    failing = subsets.shrink(failing.value, failing.context).find(({ value }) => !holds(value));
   const { kept, chosen } = best;
   const prepare = (world: World): void => new Selection(chosen).attach(world);
   const script = kept.toSorted((a, b) => a.atMs - b.atMs);

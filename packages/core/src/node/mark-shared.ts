@@ -3,7 +3,7 @@ import type { markAsUntransferable } from 'node:worker_threads';
 /** Loaded when it is needed, because it takes 0.4 MiB. */
 let mark: typeof markAsUntransferable | undefined;
 
-/** Marks this memory as untransferable to other threads. Node 20 then copies it instead, and later versions throw. */
+/** Marks this memory as untransferable to other threads. An attempt to transfer it then throws. */
 export function markShared(memory: ArrayBufferLike): void {
   (mark ??= process.getBuiltinModule('node:worker_threads').markAsUntransferable)(memory);
 }

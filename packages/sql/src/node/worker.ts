@@ -31,7 +31,7 @@ if (parentPort !== null) {
   run(JSON.parse(process.argv[2] ?? '') as ThreadData, {
     send: process.send.bind(process),
     onRequest: (take) => process.on('message', take),
-    close: () => process.disconnect(),
+    close: () => process.disconnect?.(),
   });
 } else throw new Error('This program runs as a thread or a process of @cluster/sql.');
 

@@ -67,7 +67,7 @@ export class LabelFront {
   #accept(outside: Stream): void {
     const { innerHost, port } = this.#options;
     this.#follow(outside);
-    outside.once('data', (first) => {
+    outside.once('data', (first: Buffer) => {
       outside.pause();
       const inner = this.#relabel(first);
       if (inner === null) return outside.destroy();

@@ -16,10 +16,7 @@ export const releaseCommand: MakeCommand = ({ out, err }, done) =>
     .description('build and check the installable packages; nothing is published')
     .option('--out <directory>', 'directory for the packages; its contents are replaced', 'release')
     .option('--no-check', 'do not check them with publint and attw')
-    .option(
-      '--try',
-      'install them in an empty project, and run their examples and a SQL cluster on Node 20 to 26',
-    )
+    .option('--try', 'install them in an empty project, and run their examples and a SQL cluster')
     .option('--no-cache', 'rebuild even if no input has changed')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .option('--unpacked', 'write only release/package, which npm packs for an installation from git')

@@ -1,6 +1,6 @@
 import { ClusterError } from '@cluster/core';
 import { ObjectCodec } from '@cluster/transport/codec';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
@@ -70,7 +70,7 @@ describe('the message codec', () => {
     expect(decoded).toEqual(expected);
   });
 
-  it('accepts what the schemas accept, and returns what they return', () => {
+  it('accepts what the schemas accept, and returns what they return', async () => {
     const texts = ['', 'a', 'n1', 'stale', 'Custom', 'x'.repeat(31), 'ü'.repeat(40), 'x'.repeat(300)];
     const others = [
       null,
@@ -98,7 +98,7 @@ describe('the message codec', () => {
           maxLength: 2,
         })
         .map((changes) => ({ ...examples[kind], ...Object.fromEntries(changes), kind }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...messageKinds, 'Custom' as const).chain(change), (value) => {
         const message = value as ClusterMessageInput;
         const expected = messageSchemas[message.kind].safeParse(message);
@@ -266,7 +266,7 @@ describe('bytes of a hostile peer', () => {
     expect(refuse(proto)).toMatch(/^MANAGER_MESSAGE_REFUSED/);
   });
 
-  it('never do anything but be refused or decode, and leave the codec as it was', () => {
+  it('never do anything but be refused or decode, and leave the codec as it was', async () => {
     const valid = messageKinds.map((kind) => ({ kind, bytes: codec.encode(examples[kind]) }));
     const counts = { accepted: 0, refused: 0 };
     const attempt = (kind: MessageKind, bytes: Uint8Array): void => {
@@ -275,7 +275,7 @@ describe('bytes of a hostile peer', () => {
       else if (outcome.startsWith('MANAGER_MESSAGE_REFUSED')) counts.refused++;
       else throw new Error(outcome);
     };
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...valid),
         fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }),
@@ -288,9 +288,12 @@ describe('bytes of a hostile peer', () => {
       ),
       { numRuns: 5000 },
     );
-    fc.assert(fc.property(fc.constantFrom(...messageKinds), fc.uint8Array({ maxLength: 64 }), attempt), {
-      numRuns: 5000,
-    });
+    await fc.assert(
+      fc.property(fc.constantFrom(...messageKinds), fc.uint8Array({ maxLength: 64 }), attempt),
+      {
+        numRuns: 5000,
+      },
+    );
     expect(counts.accepted).toBeGreaterThan(100);
     expect(counts.refused).toBeGreaterThan(5000);
     for (const { kind, bytes } of valid) expect(codec.encode(examples[kind])).toEqual(bytes);

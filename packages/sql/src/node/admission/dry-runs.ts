@@ -238,12 +238,10 @@ export class DryRuns {
   }
 
   #checkPlans(texts: readonly string[]): Promise<boolean | null> {
-    return (
-      this.#options
-        .read<boolean | null>((thread, done) => thread.call('judge', texts as string[], done))
-        // A failed reader thread must not block writes.
-        .catch(() => null)
-    );
+    return this.#options
+      .read<boolean | null>((thread, done) => thread.call('judge', texts as string[], done))
+      // A failed reader thread must not block writes.
+      .catch(() => null);
   }
 
   #isKnown(text: string): boolean {

@@ -38,7 +38,7 @@ export async function framedConnection(
   const socket = connect({ ...address, noDelay: true });
   await once(socket, 'connect');
   let rest: Buffer = Buffer.alloc(0);
-  socket.on('data', (bytes) => {
+  socket.on('data', (bytes: Buffer) => {
     rest = rest.length === 0 ? bytes : Buffer.concat([rest, bytes]);
     while (rest.length >= 5) {
       const length = lengthOf(rest);

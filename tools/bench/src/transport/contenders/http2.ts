@@ -1,5 +1,5 @@
 /** One bidirectional stream of node:http2 that carries frames, over the same mutual TLS, with windows of 16 MiB. */
-import { connect, createSecureServer, type ServerHttp2Session } from 'node:http2';
+import { connect, createSecureServer, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Contender } from '../contender.ts';
 import { duplexStream, frameLink, serveFrames } from './framing.ts';
 import { listening, tlsOptions } from './raw.ts';
@@ -12,7 +12,7 @@ export const http2: Contender = {
   listen: ({ tls }, receive) => {
     const server = createSecureServer({ ...tlsOptions(tls), requestCert: true, settings });
     server.on('session', (session: ServerHttp2Session) => session.setLocalWindowSize(windowBytes));
-    server.on('stream', (stream) => {
+    server.on('stream', (stream: ServerHttp2Stream) => {
       stream.respond({ ':status': 200 });
       serveFrames(duplexStream(stream), receive);
     });

@@ -15,20 +15,6 @@ type Muxer = ReturnType<ReturnType<ReturnType<typeof createFactory>>['createStre
 type YamuxStream = Awaited<ReturnType<Muxer['createStream']>>;
 type Bytes = Uint8Array | { subarray(): Uint8Array };
 
-// It is written for Node 22.
-interface Resolvers<T> {
-  readonly promise: Promise<T>;
-  readonly resolve: (value: T) => void;
-  readonly reject: (reason: unknown) => void;
-}
-(Promise as unknown as { withResolvers?: unknown }).withResolvers ??= <T>(): Resolvers<T> => {
-  let settle: Omit<Resolvers<T>, 'promise'> | undefined;
-  const promise = new Promise<T>((resolve, reject) => {
-    settle = { resolve, reject };
-  });
-  return { promise, ...(settle as Omit<Resolvers<T>, 'promise'>) };
-};
-
 interface Log {
   (): void;
   readonly trace: () => void;
