@@ -243,11 +243,16 @@ describe('the CSV round trip', () => {
 describe('a result beyond the size limit', () => {
   const lines = Array.from({ length: 3000 }, (_, n) => `${n},${'x'.repeat(400)}\n`).join('');
   const select = ['sql', '--csv', ...local, 'SELECT * FROM t'];
-  beforeEach(async () => void (await importCsv(node, 't', `n,text\n${lines}`)));
+  beforeEach(async () => {
+    await importCsv(node, 't', `n,text\n${lines}`);
+  });
 
   it('is streamed as CSV from one snapshot, page by page', async () => {
     let pages = 0;
-    const flush = async (): Promise<void> => void (pages++, await node.query('DELETE FROM t'));
+    const flush = async (): Promise<void> => {
+      pages++;
+      await node.query('DELETE FROM t');
+    };
     expect(await cluster(select, '', { flush })).toEqual({ code: 0, out: `n,text\n${lines}`, err: '' });
     expect(pages).toBe(3);
   });

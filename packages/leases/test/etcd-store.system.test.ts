@@ -113,7 +113,9 @@ test('a watch fails over from a hung server, and reports what has changed', asyn
   let asked = 0;
   await using store = await storeOn(
     // It hangs after it has confirmed the first watch.
-    (_, response) => void (++asked === 1 && response.write(`${JSON.stringify(created)}\n`)),
+    (_, response) => {
+      if (++asked === 1) response.write(`${JSON.stringify(created)}\n`);
+    },
     (_, response) => void response.write(`${JSON.stringify(created)}\n${JSON.stringify(changed)}\n`),
   );
   const news = await new Promise<News>((told) => store.watch(4, told));

@@ -77,7 +77,9 @@ it('a process that would grant a lock twice stops its locks instead, without thr
       done({ ok: true, value: { ...outcome.value, entries } });
     });
   const logger = {
-    log: (level: string, message: string) => void (level === 'error' && errors.push(message)),
+    log: (level: string, message: string) => {
+      if (level === 'error') errors.push(message);
+    },
   };
   const leases = new StandaloneLeases({
     nodeId: 'one',

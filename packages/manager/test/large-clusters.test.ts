@@ -171,7 +171,9 @@ it.each([
 ])('after %s, the next connection ahead of need waits in proportion', async (_what, tookMs, nextMs) => {
   const clock = new ManualClock();
   let turns = 0;
-  const pacer = new ConnectPacer(clock, () => void turns++);
+  const pacer = new ConnectPacer(clock, () => {
+    turns++;
+  });
   pacer.pause(
     new Promise((resolve) => tookMs < Infinity && clock.setTimer(tookMs, () => resolve(null))),
     100,
@@ -327,7 +329,9 @@ it('a survey asks twelve nodes at a time, and unresponsive ones delay the next o
   const askedMs: number[] = [];
   // The first twelve never respond.
   const ask = (): Promise<void> =>
-    new Promise((resolve) => void (askedMs.push(clock.nowMs()) > 12 && clock.setTimer(100, resolve)));
+    new Promise((resolve) => {
+      if (askedMs.push(clock.nowMs()) > 12) clock.setTimer(100, resolve);
+    });
   for (let node = 0; node < 30; node++) void pace(ask);
   for (let step = 0; step < 10; step++) {
     await clock.advance(100);

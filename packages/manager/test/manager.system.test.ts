@@ -532,7 +532,9 @@ describe('create() without arguments', () => {
   it('gives nodes that can join each other', async () => {
     const warnings: string[] = [];
     const logger: Logger = {
-      log: (level, message) => void (['warn', 'error'].includes(level) && warnings.push(message)),
+      log: (level, message) => {
+        if (['warn', 'error'].includes(level)) warnings.push(message);
+      },
     };
     const [a, b] = await Promise.all([
       ClusterNetworkManager.create({ logger }),

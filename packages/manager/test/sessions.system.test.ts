@@ -113,7 +113,9 @@ describe('sessions in a running cluster', () => {
         return Number(rows[0]?.[0]);
       }),
     );
-    const reads = new Load(1, async () => void (await client.query('GET row0', { timeoutMs })));
+    const reads = new Load(1, async () => {
+      await client.query('GET row0', { timeoutMs });
+    });
     const calls = new Load(8, (worker) =>
       add(`session${worker}`, async () =>
         Number(decode(await client.sessions.call(`session${worker}`, encode('1'), { timeoutMs }))),

@@ -16,7 +16,11 @@ const owner = { nodeId: 'a', voters: ['a'] };
 
 async function start(dataDir: string, stateMachine: StateMachine) {
   const warnings: string[] = [];
-  const logger: Logger = { log: (level, message) => void (level === 'warn' && warnings.push(message)) };
+  const logger: Logger = {
+    log: (level, message) => {
+      if (level === 'warn') warnings.push(message);
+    },
+  };
   const raft = await startRaft(
     { ...owner, dataDir, snapshotEntries: 20, logTailEntries: 0 },
     { channel: { send() {}, onMessage() {} }, stateMachine, logger },

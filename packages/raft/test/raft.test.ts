@@ -18,7 +18,9 @@ async function startAlone(
     stateMachine: ledger,
     seed: 1,
   };
-  const raft = await Raft.start({ nodeId: 'a', voters: ['a'], ...config }, ports, async () => void closes++);
+  const raft = await Raft.start({ nodeId: 'a', voters: ['a'], ...config }, ports, async () => {
+    closes++;
+  });
   return { raft, clock, ledger, closed: () => closes };
 }
 

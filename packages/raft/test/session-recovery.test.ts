@@ -10,7 +10,11 @@ const forgetResults = (ledger: Ledger): void =>
 
 function groupWithSession(config: GroupOptions['config'] = {}) {
   const warnings: string[] = [];
-  const logger: Logger = { log: (level, message) => void (level === 'warn' && warnings.push(message)) };
+  const logger: Logger = {
+    log: (level, message) => {
+      if (level === 'warn') warnings.push(message);
+    },
+  };
   const group = new TestGroup(['a', 'b', 'c'], { logger, config });
   const leader = group.electLeader().name;
   let clientId = 0;

@@ -15,8 +15,9 @@ const fail = (): never => {
 
 function logged(): { readonly lines: string[]; readonly logger: { log: (...line: unknown[]) => void } } {
   const lines: string[] = [];
-  const log = (...line: unknown[]): void =>
-    void (['warn', 'error'].includes(String(line[0])) && lines.push(JSON.stringify(line)));
+  const log = (...line: unknown[]): void => {
+    if (['warn', 'error'].includes(String(line[0]))) lines.push(JSON.stringify(line));
+  };
   return { lines, logger: { log } };
 }
 

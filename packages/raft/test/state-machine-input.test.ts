@@ -11,7 +11,11 @@ function recordingGroup(names: readonly string[], flags: Partial<StateMachine> =
   const entries: ApplyBatch['entries'][number][] = [];
   const warnings: string[] = [];
   const group = new TestGroup(names, {
-    logger: { log: (level, message) => void (level === 'warn' && warnings.push(message)) },
+    logger: {
+      log: (level, message) => {
+        if (level === 'warn') warnings.push(message);
+      },
+    },
     ledger: () => {
       const ledger = new Ledger();
       const apply = ledger.apply.bind(ledger);

@@ -14,7 +14,9 @@ const throws = (): never => {
 function setUp() {
   const lines: string[] = [];
   const logger: Logger = {
-    log: (level, message) => void (['warn', 'error'].includes(level) && lines.push(message)),
+    log: (level, message) => {
+      if (['warn', 'error'].includes(level)) lines.push(message);
+    },
   };
   const clock = new ManualClock();
   const start = async (ports: Partial<RaftPorts>, voters = ['a']): Promise<Raft> => {

@@ -160,10 +160,10 @@ it('loses and revives nothing when power cuts interrupt copies, deletions and re
         const groupId = prng.pick([0, 0, 0, 0, 0, 0, 1, 2]) ?? 0;
         const kind = prng.below(20);
         const write = nextWrite(prng, modelOf(groupId), groupId === 0);
-        const apply = () =>
-          void (kind === 0
-            ? (models[groupId] = new MemoryLogStorage())
-            : put(models[groupId] as MemoryLogStorage, write));
+        const apply = () => {
+          if (kind === 0) models[groupId] = new MemoryLogStorage();
+          else put(models[groupId] as MemoryLogStorage, write);
+        };
         inFlight = { groupId, apply };
         const outcome = kind === 0 ? remove(wal, groupId) : put(wal, write, groupId);
         if (outcome === undefined) break;

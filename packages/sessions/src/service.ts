@@ -278,7 +278,9 @@ export class SessionService implements Sessions {
     );
     let onReplaced = (): void => undefined;
     const replaced = new Promise<null>((resolve) => (onReplaced = () => resolve(null)));
-    const watch = records.onChange(() => void (isOwner() || onReplaced()));
+    const watch = records.onChange(() => {
+      if (!isOwner()) onReplaced();
+    });
     try {
       return await deadline.limit(Promise.race([answer, replaced]), 'MANAGER_SESSION_TIMEOUT');
     } finally {

@@ -57,7 +57,9 @@ test('deadlines that expire together are processed a few at a time', async () =>
 test('a request that arrived fifty thousand times gets as many responses', () => {
   const count = 50_000;
   let answers = 0;
-  const reply = (): void => void answers++;
+  const reply = (): void => {
+    answers++;
+  };
   const request = decodeSessionRequest(
     new Uint8Array([...new Uint8Array(1 + 4 * 8 + 4), 0, 1, 's'.charCodeAt(0)]),
   );

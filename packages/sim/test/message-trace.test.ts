@@ -111,7 +111,9 @@ function streamOfThree(): {
     streams.dial({ host: world.addressOf('n1'), port: 1 }, none, 1000, (dialled) => {
       startMs = world.nowMs;
       for (const letter of [0, 1, 2])
-        clock.setTimer(letter, () => void (dialled.ok && dialled.value.write(Uint8Array.of(letter))));
+        clock.setTimer(letter, () => {
+          if (dialled.ok) dialled.value.write(Uint8Array.of(letter));
+        });
     });
     return {};
   });

@@ -96,7 +96,11 @@ describe('processes', () => {
   test('a graceful stop notifies the process, and a crash does not', () => {
     const world = new World({ seed: 1 });
     let stops = 0;
-    world.spawn('a', () => ({ stop: () => void stops++ }));
+    world.spawn('a', () => ({
+      stop: () => {
+        stops++;
+      },
+    }));
     world.crash('a');
     expect(stops).toBe(0);
     world.restart('a');
@@ -183,7 +187,12 @@ describe('processes', () => {
       const world = new World({ seed: 1, network: { socketBufferBytes: 10 * (768 + 100) } });
       let heard = 0;
       const bound = { host: '', port: 9 };
-      const handlers = { onMessage: () => void heard++, onError: () => undefined };
+      const handlers = {
+        onMessage: () => {
+          heard++;
+        },
+        onError: () => undefined,
+      };
       world.spawn('a', ({ datagrams }) => {
         datagrams.bind(bound, handlers, () => undefined);
         return {};

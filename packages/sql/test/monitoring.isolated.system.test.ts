@@ -28,7 +28,11 @@ async function started(options: CreateOptions = {}) {
   const manager = await cluster.startNode('n', {
     database: sqlite({ dir: join(directory, 'sql') }),
     admin: { bind: '127.0.0.1:0' },
-    logger: { log: (level, message) => void (level === 'warn' && warnings.push(message)) },
+    logger: {
+      log: (level, message) => {
+        if (level === 'warn') warnings.push(message);
+      },
+    },
     ...options,
   });
   await manager.query('CREATE TABLE t (a UNIQUE)');

@@ -10,8 +10,9 @@ const patiently = { timeout: 50_000, interval: 50 };
 it('rebuilds the stale indexes, and reports the duplicates that prevent one rebuild', async () => {
   const lines: Readonly<Record<string, unknown>>[] = [];
   const logger: Logger = {
-    log: (level, message, fields) =>
-      void (message.includes('stale index') && lines.push({ level, ...fields })),
+    log: (level, message, fields) => {
+      if (message.includes('stale index')) lines.push({ level, ...fields });
+    },
   };
   const cluster = await startCluster([], (dir) => ({
     database: sqlite({ dir }),

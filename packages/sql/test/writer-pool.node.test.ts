@@ -123,7 +123,9 @@ const portsWith = (dedicatedMax: number): SqlPorts => ({
 let ports = portsWith(0);
 
 const alive = (): FakeThread[] => threads.filter(({ hasExited }) => !hasExited);
-const pass = async (ms: number): Promise<void> => void (await vi.advanceTimersByTimeAsync(ms));
+const pass = async (ms: number): Promise<void> => {
+  await vi.advanceTimersByTimeAsync(ms);
+};
 
 /** Lets virtual time pass until the work is done. */
 async function settled<T>(work: Promise<T>): Promise<T> {

@@ -92,7 +92,10 @@ class Sites {
           // The first member of a datacenter starts before the rest.
           const join = (): void => {
             const seed = { host: this.world.addressOf(first), port: lanPort };
-            if (name !== first) lan.join([seed], ({ ok }) => void (ok || clock.setTimer(200, join)));
+            if (name !== first)
+              lan.join([seed], ({ ok }) => {
+                if (!ok) clock.setTimer(200, join);
+              });
           };
           clock.setTimer(100, join);
         }),

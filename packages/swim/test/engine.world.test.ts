@@ -377,7 +377,13 @@ describe('stream limits', () => {
     pool.world.runFor(1000);
     let closed = 0;
     pool.world.spawn('idler', (ports) => {
-      const handlers = { onData: () => undefined, onEnd: () => undefined, onClose: () => void closed++ };
+      const handlers = {
+        onData: () => undefined,
+        onEnd: () => undefined,
+        onClose: () => {
+          closed++;
+        },
+      };
       for (let i = 0; i < 5; i++)
         ports.streams.dial({ host: pool.world.addressOf('n1'), port: 7946 }, handlers, 1000, () => undefined);
       return {};

@@ -14,7 +14,9 @@ function actsOf(size: number, changes: readonly Change[], config: Partial<Quorum
   );
   const listeners = new Set<() => void>();
   const acts = new Map<string, number>();
-  const record = (act: string): void => void (acts.has(act) || acts.set(act, Math.round(world.nowMs / 1000)));
+  const record = (act: string): void => {
+    if (!acts.has(act)) acts.set(act, Math.round(world.nowMs / 1000));
+  };
   world.spawn('n1', ({ clock }) => {
     const engine: QuorumEngine = new QuorumEngine(
       parseQuorumConfig({ name: 'n1', strategy: 'keep-majority', ...config }),

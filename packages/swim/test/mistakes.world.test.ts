@@ -86,7 +86,11 @@ it('a listener or delegate that throws is logged, and the member keeps running',
   };
   const pool = new Pool(0, 1, {}, {}, () => ({
     delegate: { localState: fail, mergeRemoteState: fail, onUserMessage: fail },
-    logger: { log: (level, message) => void (level === 'error' && errors.push(message)) },
+    logger: {
+      log: (level, message) => {
+        if (level === 'error') errors.push(message);
+      },
+    },
   }));
   for (const name of ['a', 'b']) pool.spawn(name);
   pool.world.runFor(50);

@@ -849,7 +849,9 @@ describe('a simulated pool of our members', () => {
       {
         answer: ({ type, from, payload }) =>
           answers.push(`${type} ${from} ${new TextDecoder().decode(payload)}`),
-        finished: () => void finished++,
+        finished: () => {
+          finished++;
+        },
       },
     );
     world.runFor(10_000);

@@ -13,7 +13,9 @@ class Listening {
     this.pool = new Pool(count, seed, config, {}, (name, { disk }) => ({
       peers: diskPeers(disk, 'swim'),
       logger: {
-        log: (level, message) => void (level === 'warn' && this.warnings.push(`${name}: ${message}`)),
+        log: (level, message) => {
+          if (level === 'warn') this.warnings.push(`${name}: ${message}`);
+        },
       },
     }));
     this.pool.world.runWhileNot(() => this.pool.converged(), 30_000);

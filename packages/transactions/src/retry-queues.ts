@@ -20,7 +20,9 @@ export class RetryQueues {
     let leave = (): void => undefined;
     const left = new Promise<void>((resolve) => (leave = resolve));
     const before = databases.flatMap((name) => this.#last.get(name) ?? []);
-    const wait = async (): Promise<void> => void (await Promise.all(before));
+    const wait = async (): Promise<void> => {
+      await Promise.all(before);
+    };
     const turn = wait();
     const finish = async (): Promise<void> => {
       await turn;

@@ -309,7 +309,9 @@ describe('compressed bytes from a peer', () => {
     const window = { messageBytesMax: 65_536, streamWindowBytes: 70_000, sessionWindowBytes: 70_000 };
     const b = world.boot('b', { ...on, ...window });
     let handled = 0;
-    b.engine.handle(type, () => void handled++);
+    b.engine.handle(type, () => {
+      handled++;
+    });
     const port = world.network.port({ clusterName: 'prod', role: 'node', id: 'x' });
     const deaf = { onData: () => undefined, onEnd: () => undefined, onClose: () => undefined };
     port.dial({ host: 'memory', port: world.portOf('b') }, deaf, 1000, (outcome) => {
@@ -341,7 +343,9 @@ describe('a message that a peer abandons', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b', { streamWindowBytes: 131_072, sessionWindowBytes: 131_072 });
     let handled = 0;
-    b.engine.handle(type, () => void handled++);
+    b.engine.handle(type, () => {
+      handled++;
+    });
     const port = world.network.port({ clusterName: 'prod', role: 'node', id: 'x' });
     const deaf = { onData: () => undefined, onEnd: () => undefined, onClose: () => undefined };
     port.dial({ host: 'memory', port: world.portOf('b') }, deaf, 1000, (outcome) => {

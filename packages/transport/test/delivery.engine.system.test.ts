@@ -445,7 +445,10 @@ describe('a reader that stops consuming', () => {
     const [a, b] = [world.boot('a', patient), world.boot('b', patient)];
     let cancelled = 0;
     b.engine.handle(type, (_bytes, { request }) => {
-      if (request !== null) request.onCancel = () => void cancelled++;
+      if (request !== null)
+        request.onCancel = () => {
+          cancelled++;
+        };
     });
     const outcomes: unknown[] = [];
     const call = a.engine.call('b', type, new Uint8Array(744), { priority: 'Low' }, (outcome) =>

@@ -65,7 +65,9 @@ it('a stream handler outlives its stream, calls out, and is awaited', async () =
 
 it('a stream whose connection is already lost does not hold the drain', async () => {
   const { service, a, b } = pair();
-  b.handleStream(70, async (stream) => void (await stream.read()));
+  b.handleStream(70, async (stream) => {
+    await stream.read();
+  });
   a.openStream('b', 70);
   await service.run(50);
   service.network.cutAll();

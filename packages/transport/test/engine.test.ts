@@ -915,7 +915,9 @@ describe('backpressure', () => {
   it('shows in ready(), which waits while the peer does not read, and resolves when it does', () => {
     const { world, a, b } = pair({ readyBytes: 100_000 });
     let received = 0;
-    b.engine.handle(type, () => void received++);
+    b.engine.handle(type, () => {
+      received++;
+    });
     const told: Outcome<void>[] = [];
     a.engine.ready('b', (outcome) => void told.push(outcome));
     expect(told).toMatchObject([{ ok: true }]);

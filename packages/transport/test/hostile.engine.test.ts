@@ -228,7 +228,9 @@ describe('a certificate from the trusted CA', () => {
       .port(identity)
       .listen({ host: 'memory', port: world.portOf('b') }, accept, nothing, nothing);
     const codes: string[] = [];
-    a.engine.call('b', type, number(1), {}, (outcome) => void (outcome.ok || codes.push(outcome.error.code)));
+    a.engine.call('b', type, number(1), {}, (outcome) => {
+      if (!outcome.ok) codes.push(outcome.error.code);
+    });
     world.run(500);
     expect(codes).toEqual([code]);
     expect(a.events).toEqual([]);
@@ -281,7 +283,9 @@ describe('silence in the middle of the handshake', () => {
       () => undefined,
     );
     const codes: string[] = [];
-    a.engine.call('b', type, number(1), {}, (outcome) => void (outcome.ok || codes.push(outcome.error.code)));
+    a.engine.call('b', type, number(1), {}, (outcome) => {
+      if (!outcome.ok) codes.push(outcome.error.code);
+    });
     world.run(900);
     expect(codes).toEqual([]);
     world.run(200);

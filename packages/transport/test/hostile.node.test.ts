@@ -163,7 +163,9 @@ describe('a peer with an invalid certificate', () => {
       const dialler = isListener ? stays : turns;
       const ends: string[] = [];
       for (const { transport } of [stays, turns])
-        transport.onPeer(({ type, reason }) => void (type === 'down' && ends.push(reason)));
+        transport.onPeer(({ type, reason }) => {
+          if (type === 'down') ends.push(reason);
+        });
       expect(await ask(dialler, 'b')).toBe('answered');
       turns.transport.rotate({ ...(await foreign.issue(isListener ? 'b' : 'a')), ca: foreign.ca });
       await until(() => ends.length === 2, 'the connection ends on both sides');

@@ -49,7 +49,9 @@ async function node(
   );
   ends.push(() => transport.stop());
   const downs: string[] = [];
-  transport.onPeer(({ type, peer, reason }) => void (type === 'down' && downs.push(`${peer} ${reason}`)));
+  transport.onPeer(({ type, peer, reason }) => {
+    if (type === 'down') downs.push(`${peer} ${reason}`);
+  });
   transport.handle(64, (body) => body.slice());
   return { transport, downs };
 }

@@ -180,7 +180,11 @@ describe('the conventions of a start function', () => {
     ['reject', () => Promise.reject(new Error('down')) as never],
   ])('logs callbacks that %s, and keeps running', async (_how, fail) => {
     const logged = new Set<string>();
-    const logger: Logger = { log: (level, message) => void (level === 'error' && logged.add(message)) };
+    const logger: Logger = {
+      log: (level, message) => {
+        if (level === 'error') logged.add(message);
+      },
+    };
     await using n2 = await startTransport({ nodeId: 'n2', tls }, { logger });
     n2.handle(64, (bytes) => bytes, { compress: fail });
     const gone = await startEcho('gone');

@@ -184,7 +184,11 @@ describe('an async handler that passes its stream on', () => {
   ])('with keepOpen %s, delivers %i bytes of a later write', async (keepOpen, length, outcome, errors) => {
     const service = new Service();
     const logged: string[] = [];
-    const logger: Logger = { log: (level, message) => void (level === 'error' && logged.push(message)) };
+    const logger: Logger = {
+      log: (level, message) => {
+        if (level === 'error') logged.push(message);
+      },
+    };
     const [a, b] = [service.start('a'), service.start('b', {}, logger)];
     const kept: TransportStream[] = [];
     b.handleStream(70, async (stream) => void kept.push(stream), { keepOpen });

@@ -37,7 +37,9 @@ class End {
     },
     onEnd: () => void (this.ended = true),
     onReset: (error) => void (this.error = error),
-    onDrain: () => void this.drains++,
+    onDrain: () => {
+      this.drains++;
+    },
   };
 
   /** Writes chunk by chunk, as the window allows, then ends. */

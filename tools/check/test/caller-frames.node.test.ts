@@ -121,7 +121,9 @@ describe('withCallerFrames', () => {
   it('lists each caller of a shared error once', async () => {
     const error = own();
     const fail = (): Promise<never> => api.pass(Promise.reject(error));
-    const other = async (): Promise<void> => void (await fail());
+    const other = async (): Promise<void> => {
+      await fail();
+    };
     await Promise.all([application(fail), application(fail), other().catch(() => undefined)]);
     expect(error.stack?.match(/at (async )?(application|other) /g)).toHaveLength(2);
   });

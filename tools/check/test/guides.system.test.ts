@@ -107,7 +107,9 @@ describe('the examples of README and guides', () => {
     // It builds first what has changed.
   });
 
-  describe.each(examples.filter(isTest))('$page', async (example) => void (await run(example.page, example)));
+  describe.each(examples.filter(isTest))('$page', async (example) => {
+    await run(example.page, example);
+  });
 
   const programs = examples.filter((example) => !isTest(example));
   it.each(programs.map((example, i) => [`${example.page} ${i}`, example] as const))(

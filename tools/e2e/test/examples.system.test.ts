@@ -10,7 +10,9 @@ import { expectedLines, installPacked, packedRelease, packTimeoutMs, type Projec
 
 const examples = join(root, 'docs/examples');
 
-beforeAll(async () => void (await packedRelease()), packTimeoutMs);
+beforeAll(async () => {
+  await packedRelease();
+}, packTimeoutMs);
 
 /** Installs what the first `npm install …/cluster-{a,b}-*.tgz other` in the text names. */
 async function installAsTold(text: string): Promise<Project> {

@@ -11,7 +11,9 @@ const packages = 'balancer core health leases manager raft sessions sql swim tra
   ' ',
 );
 
-beforeAll(async () => void (await packedRelease()), packTimeoutMs);
+beforeAll(async () => {
+  await packedRelease();
+}, packTimeoutMs);
 
 it('passes under Jest, which reports no open handles', async () => {
   const guide = readFileSync(join(root, 'docs/guides/test-your-service.md'), 'utf8');

@@ -30,7 +30,9 @@ it('GET tells an empty value from a missing key, and SCAN omits the metadata', a
     open: (path: string) => Promise<QueryEngine>;
   };
   const engine = await open(join(project.directory, 'reads'));
-  onTestFinished(async () => void (await engine.close()));
+  onTestFinished(async () => {
+    await engine.close();
+  });
   const pairs = [
     ['a', ''],
     ['ÿ', 'é'],

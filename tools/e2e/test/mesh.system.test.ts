@@ -22,7 +22,9 @@ const nodesOf = (tier = ''): readonly string[] => (tier === 'client' ? [tier] : 
 const callersOf = (tier: string): readonly string[] => nodesOf(tiers[tiers.indexOf(tier) - 1]);
 const patiently = { timeout: 60_000, interval: 100 };
 
-beforeAll(async () => void (await packedRelease()), packTimeoutMs);
+beforeAll(async () => {
+  await packedRelease();
+}, packTimeoutMs);
 
 it('a rolling restart of three tiers fails no request, and loses no job', { timeout: 300_000 }, async () => {
   const project = await installPacked(['balancer', 'core', 'swim', 'transport']);

@@ -15,7 +15,9 @@ const packages = 'core swim transport raft balancer health leases sessions trans
 );
 
 describe('the packed packages', () => {
-  beforeAll(async () => void (await packedRelease()), packTimeoutMs);
+  beforeAll(async () => {
+    await packedRelease();
+  }, packTimeoutMs);
 
   it("runs the README's programs as example.mjs", async () => {
     const project = await installPacked(packages);

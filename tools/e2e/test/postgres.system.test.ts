@@ -11,7 +11,9 @@ describe.skipIf(postgresBin === undefined && process.env['CI'] === undefined)(
   'with PostgreSQL (needs initdb)',
   { timeout: 300_000 },
   () => {
-    beforeAll(async () => void (await packedRelease()), packTimeoutMs);
+    beforeAll(async () => {
+      await packedRelease();
+    }, packTimeoutMs);
 
     it('reads avoid a lagging, slow or crashed replica, and see the writes of their caller', async () => {
       const primary = await startPostgres(forTest);

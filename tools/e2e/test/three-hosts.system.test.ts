@@ -84,7 +84,9 @@ it("the guide's program for three hosts has at most six lines", () => {
 describe.skipIf(whyNoNamespaces() !== null && process.env['CI'] === undefined)(
   'on three network namespaces',
   () => {
-    beforeAll(async () => void (await packedRelease()), packTimeoutMs);
+    beforeAll(async () => {
+      await packedRelease();
+    }, packTimeoutMs);
 
     it(
       'the program forms one cluster, and keeps it and its lock exclusive while each node is redeployed under load',

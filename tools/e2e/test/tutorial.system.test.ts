@@ -32,7 +32,9 @@ const exchangeDigits = (text: string, leader: string): string =>
   text.replaceAll(/(?<=\bn|:[78]00)[123]\b/g, (digit) => ({ 1: leader, [leader]: '1' })[digit] ?? digit);
 
 describe.skipIf(lacksNamespaces)('the tutorial', () => {
-  beforeAll(async () => void (await packedRelease()), packTimeoutMs);
+  beforeAll(async () => {
+    await packedRelease();
+  }, packTimeoutMs);
 
   it('prints what it says, from three processes to three hosts', { timeout: 600_000 }, async () => {
     const hosts = await makeHosts(ids, packages);

@@ -28,7 +28,9 @@ const packages = readdirSync(join(root, 'packages'), { withFileTypes: true })
   .filter((name) => !['cli', 'lab', 'sim'].includes(name));
 const ascending = (values: readonly number[]): number[] => [...new Set(values)].toSorted((a, b) => a - b);
 
-beforeAll(async () => void (await packedRelease()), packTimeoutMs);
+beforeAll(async () => {
+  await packedRelease();
+}, packTimeoutMs);
 
 it(
   'loses no write, shares no lock and misplaces no span while its workers are reloaded',

@@ -54,7 +54,9 @@ describe.skipIf(!(await historyHas(commit)))('with release 0.9', () => {
 
   it('as the server, its successor is reached while it finishes a call and a stream', async () => {
     const server = await serve(old, 'server', 1);
-    server.transport.handleStream(version, async (stream) => void (await stream.read()));
+    server.transport.handleStream(version, async (stream) => {
+      await stream.read();
+    });
     const bind = server.transport.local;
     const caller = await serve(current, 'caller', 9, { peers: { server: bind } });
     const stream = caller.transport.openStream('server', version);

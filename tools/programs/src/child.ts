@@ -62,7 +62,10 @@ export function tellParent(message: { readonly kind: string }): void {
 /** Handles the parent's messages. After `stop`, the process sends its queued messages and exits. */
 export function obeyParent(stop: () => Promise<unknown>, handle?: (message: never) => unknown): void {
   const obey = async (message: { readonly kind: string }): Promise<void> => {
-    if (message.kind !== 'stop') return void (await handle?.(message as never));
+    if (message.kind !== 'stop') {
+      await handle?.(message as never);
+      return;
+    }
     await stop();
     process.disconnect?.();
   };

@@ -69,7 +69,9 @@ export async function startPostgres({
   const directory = mkdtempSync(join(parent ?? tmpdir(), 'postgres-'));
   let child: Child | undefined;
   // SIGKILL would leave its shared memory behind.
-  const crash = async (): Promise<void> => void (await child?.stop('SIGQUIT'));
+  const crash = async (): Promise<void> => {
+    await child?.stop('SIGQUIT');
+  };
   let isRemoved = false;
   defer(async () => {
     isRemoved = true;

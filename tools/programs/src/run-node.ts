@@ -14,7 +14,9 @@ export async function runNode(
   const node = await ClusterNetworkManager.create(options);
   const methods = {
     addresses: () => ({ gossip: node.gossipAddress, transport: node.transportAddress }),
-    join: async (seeds: string[]) => void (await node.joinCluster(seeds)),
+    join: async (seeds: string[]) => {
+      await node.joinCluster(seeds);
+    },
     status: () => node.status(),
     health: () => node.healthCheck(),
     remove: (nodeId: string) => node.removeNode(nodeId, { timeoutMs: 600_000 }),

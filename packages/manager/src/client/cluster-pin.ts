@@ -183,7 +183,10 @@ export class ClusterPin {
       });
     // A large cluster has many gateways, which need no connection while a connected node responds.
     await poll(witnesses);
-    if (isSettled()) return void (await this.#tryAsk(suspect));
+    if (isSettled()) {
+      await this.#tryAsk(suspect);
+      return;
+    }
     await poll(others);
     if (isSettled()) return;
     const configured = preferring(found, ({ nodeId }) => directory.isConfigured(nodeId));

@@ -50,7 +50,9 @@ export class Handoff {
   hold(): (() => void) | null {
     if (this.#isActive) return null;
     this.#holds++;
-    return () => void this.#holds--;
+    return () => {
+      this.#holds--;
+    };
   }
 
   /** Begins or continues the handoff. @returns whether the replica may be removed. */

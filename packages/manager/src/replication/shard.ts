@@ -116,7 +116,9 @@ export class Shard {
   /** Calls the listener with each later database. @returns a function that removes the listener. */
   onReplaced(listener: (database: Database) => void): () => void {
     const first = this.#database;
-    return this.follow((database) => void (database === first || listener(database)));
+    return this.follow((database) => {
+      if (database !== first) listener(database);
+    });
   }
 
   /** Releases the database, once. Its replica must have stopped. */

@@ -25,7 +25,9 @@ export function yieldToSuccessor(node: DrainingNode): void {
   const { closers, config, directory, engine, hasReplica, messenger, swim, transport } = node;
   // The process that connects last wins, so this one would displace a successor at a node that has no session with it.
   const met = new Set(directory.nodes.filter((id) => messenger.isConnected(id)));
-  messenger.onPeer(({ up, peer }) => void (up || messenger.isConnected(peer) || met.delete(peer)));
+  messenger.onPeer(({ up, peer }) => {
+    if (!up && !messenger.isConnected(peer)) met.delete(peer);
+  });
   directory.isDialable = (id) => met.has(id);
 
   // The successor of a stored replica waits for the data directory anyway. The quorum lease of a replica needs gossip.

@@ -142,7 +142,9 @@ test.each([
     messenger: { isConnected: () => true, onPeer: () => undefined, request, requestTimeoutMs: 5000 },
     directory: directoryOf(['n1'], ['n4']),
     attemptTimeoutMs: 1000,
-    rediscover: async (onFound) => void (host !== null && onFound('n4', { host, port: 7947 })),
+    rediscover: async (onFound) => {
+      if (host !== null) onFound('n4', { host, port: 7947 });
+    },
   });
   const isAdmitted = (): Promise<boolean> =>
     pin.admit('n4').then(

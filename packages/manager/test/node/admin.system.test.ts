@@ -145,7 +145,11 @@ describe('the admin HTTP server', () => {
     const warnings: string[] = [];
     const second = await startNode({
       admin: { bind: { host: '127.0.0.1', port }, required: false },
-      logger: { log: (level, message) => void (level === 'warn' && warnings.push(message)) },
+      logger: {
+        log: (level, message) => {
+          if (level === 'warn') warnings.push(message);
+        },
+      },
     });
     expect(second.adminAddress).toBeNull();
     expect(warnings).toEqual([expect.stringMatching(/^MANAGER_ADMIN_UNAVAILABLE: /)]);

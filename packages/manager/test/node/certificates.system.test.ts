@@ -53,7 +53,7 @@ describe('an existing CA', () => {
       type: 'pkcs8',
     });
     const type = kind.startsWith('SEC') ? 'sec1' : kind.startsWith('PKCS #8') ? 'pkcs8' : 'pkcs1';
-    const key = String(secret.export({ format: 'pem', type }));
+    const key = secret.export({ format: 'pem', type });
     const cert = certificate.toString('pem');
     const issued = new X509Certificate((await issueNodeCertificate({ cert, key }, node)).cert);
     expect(issued.verify(new X509Certificate(cert).publicKey)).toBe(true);
@@ -62,7 +62,7 @@ describe('an existing CA', () => {
   it('with a key type that TLS 1.3 does not allow is rejected with a clear message', async () => {
     const { cert } = await createAuthority();
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'secp256k1' });
-    const key = String(privateKey.export({ format: 'pem', type: 'pkcs8' }));
+    const key = privateKey.export({ format: 'pem', type: 'pkcs8' });
     await expect(issueNodeCertificate({ cert, key }, node)).rejects.toThrow('P-256, P-384 or P-521');
   });
 });

@@ -59,7 +59,9 @@ describe.each([
     const terms = termsOf(cluster);
     const changes: unknown[] = [];
     for (const name of voters)
-      cluster.at(name).onEvent((event) => void (event.type === 'LeaderChanged' && changes.push(event)));
+      cluster.at(name).onEvent((event) => {
+        if (event.type === 'LeaderChanged') changes.push(event);
+      });
     const copies = countLargeMessages(bytes);
     for (const at of [leader, others(leader)[0] as string])
       expect(await store(cluster, at, bytes)).toBe('ok');

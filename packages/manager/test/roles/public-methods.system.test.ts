@@ -403,7 +403,13 @@ describe.each(checks)('$names', ({ check, names }) => {
   it.each(Object.entries(roles))('at a %s', async (role, id) => {
     const key = `${id}-${names.replace(/\W+/g, '')}`.slice(0, 40);
     const call = { manager: cluster.at(id), role: role as Role, id, key };
-    await expect(cluster.world.settle((async () => void (await check(call)))())).resolves.toBeUndefined();
+    await expect(
+      cluster.world.settle(
+        (async () => {
+          await check(call);
+        })(),
+      ),
+    ).resolves.toBeUndefined();
     if (call.manager.state !== 'stopped') return;
     await cluster.start(id);
     serveCounters(cluster.at(id));

@@ -20,7 +20,9 @@ class WorldWithFiles extends World {
   readonly #inFlight = new Set<number>();
   /** `process.getActiveResourcesInfo()` omits some file operations on Node 26. */
   readonly hook = createHook({
-    init: (id, type) => void (/^(FSREQ|FILEHANDLECLOSEREQ)/.test(type) && this.#inFlight.add(id)),
+    init: (id, type) => {
+      if (/^(FSREQ|FILEHANDLECLOSEREQ)/.test(type)) this.#inFlight.add(id);
+    },
     after: (id) => void this.#inFlight.delete(id),
   }).enable();
 

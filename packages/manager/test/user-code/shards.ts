@@ -17,7 +17,9 @@ async function replace({ open, deleted }: { readonly open?: Call; readonly delet
   const create = (dir: string): StoredKvDatabase => {
     counts.created++;
     return Object.assign(new StoredKvDatabase(cluster.world.diskOf('a'), dir), {
-      released: async () => void counts.released++,
+      released: async () => {
+        counts.released++;
+      },
       deleted: async () => deleted?.(),
     });
   };

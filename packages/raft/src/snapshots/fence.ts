@@ -105,7 +105,9 @@ export class SnapshotFence implements SnapshotStorage {
     return {
       ...(sizeBytes !== undefined && { sizeBytes }),
       next,
-      close: () => void (isCancelled || image.close()),
+      close: () => {
+        if (!isCancelled) image.close();
+      },
     };
   }
 }

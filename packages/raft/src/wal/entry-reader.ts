@@ -134,7 +134,9 @@ function decodeSpan(path: string, span: Span, bytes: Uint8Array, onEntry: (entry
     const records = bytes.subarray(extent.offset - span.offset, endOf(extent) - span.offset);
     if (records.length !== extent.length || crc32c(records) !== extent.crc)
       throw logDamaged(path, extent.offset, `the checksum of entry ${extent.firstIndex} is wrong`);
-    const entry = (_: number, one: Entry): void => void (one.index <= extent.lastIndex && onEntry(one));
+    const entry = (_: number, one: Entry): void => {
+      if (one.index <= extent.lastIndex) onEntry(one);
+    };
     readRecords(records, { ...ignoreRecords, entry });
   }
 }

@@ -86,9 +86,16 @@ export class GroupReader {
 /** Commands are copied, because a view would keep the records of all other groups in memory. */
 const only = (ids: ReadonlySet<number>, groups: Groups): RecordVisitor => ({
   hardState: () => undefined,
-  storage: (id, piece) => void (ids.has(id) && groups.storage(id, piece)),
-  base: (id, base) => void (ids.has(id) && groups.base(id, base)),
-  truncate: (id, after) => void (ids.has(id) && groups.truncate(id, after)),
-  entry: (id, entry) =>
-    void (ids.has(id) && groups.entry(id, { ...entry, command: plainCopyOf(entry.command) })),
+  storage: (id, piece) => {
+    if (ids.has(id)) groups.storage(id, piece);
+  },
+  base: (id, base) => {
+    if (ids.has(id)) groups.base(id, base);
+  },
+  truncate: (id, after) => {
+    if (ids.has(id)) groups.truncate(id, after);
+  },
+  entry: (id, entry) => {
+    if (ids.has(id)) groups.entry(id, { ...entry, command: plainCopyOf(entry.command) });
+  },
 });

@@ -180,6 +180,7 @@ async function checkShardOption(manager: SqlCluster, options: object): Promise<v
  */
 export async function checkServerOptions(options: ServeSqlOptions): Promise<void> {
   calls.check('serveSql', {}, options);
+  // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the constructor validates the options
   void new Tokens(options);
   if (options.tls !== undefined) await ServerCertificate.load(options.tls);
 }

@@ -195,7 +195,7 @@ function validity(
 }
 
 const exportKey = (key: webcrypto.CryptoKey): string =>
-  KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString();
+  KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' });
 
 /** Finds the CA certificate that matches the key, in a bundle that may also hold its root or its successor. */
 function certificateOf(pem: string, secret: KeyObject): x509.X509Certificate {

@@ -405,7 +405,9 @@ export class PeerStreams implements StreamOwner {
         caused.frames--;
         answered?.();
       },
-      abandoned: () => void caused.frames--,
+      abandoned: () => {
+        caused.frames--;
+      },
     });
     const { controlFramesMax, streamsMax } = this.#local.config;
     if (caused.frames > controlFramesMax + framesOfStream * streamsMax)

@@ -118,7 +118,9 @@ export class Workplace {
     });
     return {
       pid: child.pid,
-      kill: async (signal) => void (await child.stop(signal)),
+      kill: async (signal) => {
+        await child.stop(signal);
+      },
     };
   }
 

@@ -78,7 +78,9 @@ serveParent({
   run: (order: SqlRunOrder) => runLoad(works, order),
   serve: async (options: ServeSqlOptions | null) =>
     manager && (await serveSql(manager, { bind: '127.0.0.1:0', ...options })).url,
-  query: async (sql: string) => void (await manager?.query(sql, { consistency: 'linearizable' })),
+  query: async (sql: string) => {
+    await manager?.query(sql, { consistency: 'linearizable' });
+  },
   transportAddress: () => manager && formatAddress(manager.transportAddress),
   // Blocks the event loop again and again, without using CPU time that the other processes need.
   slowDown: (stallMs: number) => {

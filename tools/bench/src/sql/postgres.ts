@@ -28,7 +28,8 @@ export async function startPostgresQuorum(place: Workplace): Promise<PostgresClu
       throw new Error(`PostgreSQL did not start with ${standbys.length} standbys within ${startMaxMs} ms.`);
     await sleep(100);
   }
-  const stop = async (): Promise<void> =>
-    void (await Promise.all([primary, ...standbys].map((server) => server.crash())));
+  const stop = async (): Promise<void> => {
+    await Promise.all([primary, ...standbys].map((server) => server.crash()));
+  };
   return { url: urlOf(primary.port), stop };
 }

@@ -68,7 +68,7 @@ export async function soakTransport(
       const view = new DataView(bytes.buffer);
       view.setUint32(0, lane);
       view.setUint32(4, sent >>> 2);
-      if (!sender.post(server, type, bytes, { priority: lanes[lane] as Priority })) break;
+      if (!sender.post(server, type, bytes, { priority: lanes[lane] })) break;
       sent++;
     }
     if (link.isUp && cuts === link.resumed && cuts < reconnects && tally.delivered >= cutAt) {

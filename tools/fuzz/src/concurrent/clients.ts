@@ -102,7 +102,10 @@ export class Client {
         },
       ),
     );
-    if (typeof outcome !== 'string') return void (outcome.code === 'SQLITE_BUSY' && (steps.length = 0));
+    if (typeof outcome !== 'string') {
+      if (outcome.code === 'SQLITE_BUSY') steps.length = 0;
+      return;
+    }
     steps.length = failedAt + 2;
     (steps.at(-1) as Observed).result = outcome;
     operation.ended = this.#history.now();

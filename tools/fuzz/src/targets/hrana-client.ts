@@ -146,7 +146,9 @@ export class HranaSocket {
         void send({ type: 'close_cursor' });
         return entries;
       },
-      close: async () => void (await send({ type: 'close_stream' })),
+      close: async () => {
+        await send({ type: 'close_stream' });
+      },
     };
   }
 

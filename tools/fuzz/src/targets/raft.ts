@@ -50,7 +50,11 @@ class Group {
           storage: new MemoryLogStorage(),
           stateMachine: machine(),
           seed: seed + i,
-          logger: { log: (level, message) => void (level === 'error' && (this.bug = message)) },
+          logger: {
+            log: (level, message) => {
+              if (level === 'error') this.bug = message;
+            },
+          },
         },
       );
       replica.start(() => undefined);

@@ -85,7 +85,9 @@ class Pool {
     others[1]?.leave(() => undefined);
     this.clock.advance(5000);
     demand(victim.members().length === 3, 'the engines have found each other');
-    victim.metadata?.onChange(() => void this.metadataChanges++);
+    victim.metadata?.onChange(() => {
+      this.metadataChanges++;
+    });
     this.#ownMetadata = ownText(victim);
     demand(this.#ownMetadata.includes('long'), 'the victim has written');
     // Isolated from here on: its output is dropped, and all its input is hostile.
@@ -113,7 +115,11 @@ class Pool {
       seed,
       cipher: gossipKeys.length > 0 ? keyring(gossipKeys) : undefined,
       metrics: this.#metrics(),
-      logger: { log: (level, message) => void (level === 'error' && (this.bug = message)) },
+      logger: {
+        log: (level, message) => {
+          if (level === 'error') this.bug = message;
+        },
+      },
     });
     engine.start(() => undefined);
     return engine;
@@ -122,7 +128,11 @@ class Pool {
   /** Counts refusals, whatever their reason. */
   #metrics(): Metrics {
     const nothing = { add: () => undefined, set: () => undefined, observe: () => undefined };
-    const refusals = { add: () => void this.rejections++ };
+    const refusals = {
+      add: () => {
+        this.rejections++;
+      },
+    };
     return {
       counter: (name, options) => {
         const reason = options?.labels?.['reason'];

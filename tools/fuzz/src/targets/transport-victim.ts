@@ -130,7 +130,9 @@ export class Victim {
           reached.streamEnds++;
           if (isPrompt) stream.end();
         },
-        onReset: () => void reached.streamResets++,
+        onReset: () => {
+          reached.streamResets++;
+        },
       };
     });
   }
@@ -152,7 +154,11 @@ export class Victim {
         bootId: `boot${++this.#boots}`,
         compressor: deflate,
         metrics,
-        logger: { log: (level, message) => void (level === 'error' && (this.bug = message)) },
+        logger: {
+          log: (level, message) => {
+            if (level === 'error') this.bug = message;
+          },
+        },
       },
     );
   }

@@ -1,5 +1,6 @@
 /** The page as a whole, and its start. */
 import { type JSX, render } from 'preact';
+import { dependOn } from './depend-on.ts';
 import { options } from './embedded.ts';
 import { keys, listenToKeys } from './keys.ts';
 import { openAsked, openFiles } from './opening.ts';
@@ -45,7 +46,7 @@ function Page(): JSX.Element {
 }
 
 function Workbench(): JSX.Element {
-  void growth.value;
+  dependOn(growth);
   const isOnIncident = !isStepping.value && shownIncident.value !== undefined;
   return (
     <>

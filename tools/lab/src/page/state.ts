@@ -2,6 +2,7 @@
 import { batch, computed, signal } from '@preact/signals';
 import type { Fault } from '@cluster/sim';
 import type { HandChoice, LabSpec } from '@cluster/worlds/lab';
+import { dependOn } from './depend-on.ts';
 import { openRun, openWhole, ownRuns, simulatorLoaded } from './simulator.ts';
 import { ClusterError, describeError } from '@cluster/core';
 import { groupOf } from './run/groups.ts';
@@ -64,7 +65,7 @@ export const moment = computed<Moment>(() =>
 export const step = computed(() => run.value?.log.steps[index.value]);
 const nothing: ReadonlySet<number> = new Set();
 export const related = computed(() => {
-  void growth.value;
+  dependOn(growth);
   return run.value?.log.related(index.value) ?? { past: nothing, future: nothing };
 });
 

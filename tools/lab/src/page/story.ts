@@ -2,6 +2,7 @@
 import { computed } from '@preact/signals';
 import type { TraceStep } from '@cluster/core';
 import { explainViolation, stepLine, type Story } from '@cluster/lab';
+import { dependOn } from './depend-on.ts';
 import type { RunLog } from './run/run-log.ts';
 import { stepsOfBreak } from './run/written.ts';
 import { growth, run } from './state.ts';
@@ -22,7 +23,7 @@ function explain(log: RunLog): Story | null {
 const stories = new WeakMap<RunLog, Story | null>();
 
 export const story = computed<Story | null>(() => {
-  void growth.value;
+  dependOn(growth);
   const log = run.value?.log;
   if (log === undefined) return null;
   stories.set(log, stories.get(log) ?? explain(log));

@@ -17,7 +17,11 @@ const options: CreateOptions = {
   admin: { bind: '127.0.0.1:0' },
   inspect: true,
   clients: { shop: {}, greedy: {}, report: { may: 'read' } },
-  logger: { log: (level, text) => void (level === 'debug' || level === 'info' || console.log(text)) },
+  logger: {
+    log: (level, text) => {
+      if (level !== 'debug' && level !== 'info') console.log(text);
+    },
+  },
   database: sqlite({ dir: join(dataDir, 'sql') }),
 };
 const tokens = { shop: 'shop', greedy: 'greedy', report: 'report' };

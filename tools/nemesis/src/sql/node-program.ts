@@ -86,7 +86,8 @@ async function main(): Promise<void> {
     switch (message.kind) {
       case 'open':
         ({ urls } = message);
-        return void (await (clients ??= startClients(message.history)));
+        await (clients ??= startClients(message.history));
+        return;
       case 'close':
         await (await clients)?.close();
         return tell({ kind: 'closed' });

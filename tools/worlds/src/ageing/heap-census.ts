@@ -119,6 +119,7 @@ class Heap {
 
 export async function takeCensus({ root, outside }: CensusOptions): Promise<Census> {
   // Formatting a stack makes V8 index the lines of this bundle. Without that index, Node 20 scans the source once for each function.
+  // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the getter formats the stack
   void new Error('index').stack;
   const heap = new Heap(JSON.parse(await text(getHeapSnapshot())) as SnapshotJson);
   const excluded = new Set([...outside, ...runtime]);

@@ -40,7 +40,9 @@ export async function takeBackup(operator: Operator): Promise<Backup | undefined
   return operator.backups.at(-1);
 }
 
-export const backup: Procedure = async (operator) => void (await takeBackup(operator));
+export const backup: Procedure = async (operator) => {
+  await takeBackup(operator);
+};
 
 /**
  * Stops these nodes for good, while the service keeps running. What the clients have seen so far must be consistent.

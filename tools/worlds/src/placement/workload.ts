@@ -177,6 +177,7 @@ export class Workload {
       () => api.query(sql, stale),
       () => api.query(sql, { group }),
       async () => {
+        // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the rows are only consumed
         for await (const row of api.rows(sql, { group })) void row;
       },
     ];

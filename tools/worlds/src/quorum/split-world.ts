@@ -198,7 +198,9 @@ class SplitRun {
       ports,
     );
     const join = (): void => void swim.join([{ host: this.#world.addressOf('n1'), port }], () => undefined);
-    swim.start(() => void (name === 'n1' || clock.setTimer(100, join)));
+    swim.start(() => {
+      if (name !== 'n1') clock.setTimer(100, join);
+    });
     const { bound } = this.#mutant;
     if (bound === undefined) return swim;
     return { members: () => swim.members(), onEvent: (listener) => swim.onEvent(listener), ...bound };

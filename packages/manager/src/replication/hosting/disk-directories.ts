@@ -46,5 +46,11 @@ export function directoriesOn(disk: Disk): ShardDirectories {
     for (const name of names) await copy(`${from}/${name}`, `${to}/${name}`);
     await toPromise<void>((done) => disk.syncDirectory(directoryOf(to), done));
   };
-  return { copy, sizeOf, remove: async (names) => void (await Promise.all(names.map(remove))) };
+  return {
+    copy,
+    sizeOf,
+    remove: async (names) => {
+      await Promise.all(names.map(remove));
+    },
+  };
 }

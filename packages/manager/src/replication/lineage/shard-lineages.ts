@@ -134,6 +134,7 @@ export class ShardLineages {
       }
     });
     // Reading the own report sends it if it has changed.
+    // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the getter updates the report
     this.onChange(() => void reports.own);
   }
 

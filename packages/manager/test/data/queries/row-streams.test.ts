@@ -57,7 +57,7 @@ it("a reader that stops closes the cursor on the node, and an idle reader's curs
   await settle();
   expect(closed).toBe(2);
   const rest = async (): Promise<void> => {
-    for await (const row of silent) void row;
+    await Array.fromAsync(silent);
   };
   await expect(rest()).rejects.toThrow('closed after 60 s without a read');
 });

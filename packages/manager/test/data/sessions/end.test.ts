@@ -25,8 +25,9 @@ const open: OpenSession = (id, state) => {
 
 const call = async (from: string, id: string, text = 'add'): Promise<string> =>
   decode((await cluster.ended(cluster.manager(from).sessions.call(id, encode(text)))).value);
-const end = async (from: string, id: string): Promise<void> =>
-  void (await cluster.ended(cluster.manager(from).sessions.end(id)));
+const end = async (from: string, id: string): Promise<void> => {
+  await cluster.ended(cluster.manager(from).sessions.end(id));
+};
 
 beforeEach(async () => {
   cluster = new ManagerCluster();

@@ -7,7 +7,11 @@ async function create(nodeId: string, warnings: string[] = []): Promise<ClusterN
     nodeId,
     gossipKeys: [Buffer.alloc(32, nodeId).toString('base64')],
     joinTimeoutMs: 4000,
-    logger: { log: (level: string, message: string) => void (level === 'warn' && warnings.push(message)) },
+    logger: {
+      log: (level: string, message: string) => {
+        if (level === 'warn') warnings.push(message);
+      },
+    },
   });
   onTestFinished(() => node.stop());
   return node;

@@ -24,7 +24,11 @@ function node(stallToleranceMs = 0) {
     clock,
     tracer,
     stallToleranceMs,
-    logger: { log: (level, message) => void (level === 'warn' && warnings.push(message)) },
+    logger: {
+      log: (level, message) => {
+        if (level === 'warn') warnings.push(message);
+      },
+    },
     stalledMs: (sinceMs, nowMs) => eventLoop.stalledMs(sinceMs, nowMs),
     databases: new Map(),
     queuedMs: () => state.queuedMs,

@@ -139,7 +139,9 @@ it('a gateway removes the leader just after it has crashed', async () => {
 
 it('a node that crashed while it was being added can be removed', async () => {
   const rosters: unknown[] = [];
-  node('n1').onEvent((event) => void (event.type === 'RosterChanged' && rosters.push(event)));
+  node('n1').onEvent((event) => {
+    if (event.type === 'RosterChanged') rosters.push(event);
+  });
   const adding = node('n2')
     .addNode({ id: 'n4' }, { timeoutMs: 5000 })
     .catch(() => undefined);

@@ -104,7 +104,9 @@ describe('stop() waits for the handlers', () => {
   it('once, if it is called twice or by a handler', async () => {
     const { cluster, name, shop, stop, worker, world } = await stage();
     const states: string[] = [];
-    worker.onEvent((event) => void (event.type === 'LifecycleChanged' && states.push(event.state)));
+    worker.onEvent((event) => {
+      if (event.type === 'LifecycleChanged') states.push(event.state);
+    });
     worker.onMessage('Custom', async () => {
       void worker.stop();
       await world.wait(500);

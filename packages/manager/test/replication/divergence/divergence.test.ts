@@ -45,7 +45,11 @@ async function started(scripts: Readonly<Record<string, Script>>, running = vote
         markCorrupt: () => settle('repaired'),
         accept: () => settle('accepted'),
       };
-      const logger = { log: (level: string) => void (level === 'error' && errors.push(name)) };
+      const logger = {
+        log: (level: string) => {
+          if (level === 'error') errors.push(name);
+        },
+      };
       const database = Object.assign(new KvDatabase(), { checksums });
       managers.set(
         name,

@@ -100,7 +100,9 @@ describe('the lease as a Raft state machine', () => {
     let closed = 0;
     const source: ByteSource = {
       next: (done) => done({ ok: true, value: pieces.shift() ?? null }),
-      close: () => void closed++,
+      close: () => {
+        closed++;
+      },
     };
     const outcomes: unknown[] = [];
     machine.images?.install({ index: 5, sessions: [] }, source, (outcome) => outcomes.push(outcome));

@@ -16,7 +16,9 @@ async function started(hosts: number, count: number) {
   const cluster = await PlacedCluster.started(3, { count, replicas: 3, replaceAfterMs }, { raft });
   const { groups, world } = cluster;
   const moves: unknown[] = [];
-  cluster.onLog = (_name, message, fields) => void (message === 'moving a replica' && moves.push(fields));
+  cluster.onLog = (_name, message, fields) => {
+    if (message === 'moving a replica') moves.push(fields);
+  };
   const loadOf = (name: string): number => groups.filter((one) => cluster.hostsOf(one).includes(name)).length;
   const add = (name: string): Promise<void> =>
     cluster.start(name, { raft, voters: { expect: 3 }, join: cluster.seeds('n1', 'n2', 'n3') });

@@ -65,10 +65,9 @@ export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> im
     install: ({ index: appliedIndex, sessions }, image: VerifiableSource, done) =>
       void complete(() => this.#install({ appliedIndex, sessions: image.sessions ?? sessions }, image), done),
     flush: (done) =>
-      void complete(
-        async () => void (await this.#replica.handle.call('flush()', (engine) => engine.flush())),
-        done,
-      ),
+      void complete(async () => {
+        await this.#replica.handle.call('flush()', (engine) => engine.flush());
+      }, done),
   };
 
   /** Registers the replica's listener. */

@@ -192,7 +192,8 @@ class MigrationRun {
     for (;;) {
       try {
         this.#phase = phase;
-        return void (await this.#cluster.query(sql, { params, signal: this.#cancel.signal }));
+        await this.#cluster.query(sql, { params, signal: this.#cancel.signal });
+        return;
       } catch (error) {
         if (!ClusterError.is(error) || error.code !== 'MANAGER_WRITES_BLOCKED') throw error;
         this.report('waiting');

@@ -59,7 +59,9 @@ export async function drain(
 /** The system resets the connections that are not accepted yet. So this waits for a short event loop turn in which none has arrived. */
 async function stopListening(server: Server): Promise<void> {
   let accepted = 0;
-  const count = (): void => void accepted++;
+  const count = (): void => {
+    accepted++;
+  };
   server.on('connection', count);
   await nextTurn();
   const dueMs = performance.now() + lullWaitMs;

@@ -51,7 +51,12 @@ export async function framedConnection(
   closed.catch(() => undefined);
   const waiting: Uint8Array[] = [];
   const flush = (): void => void socket.write(Buffer.concat(waiting.splice(0)));
-  return { send: (bytes) => void (waiting.push(bytes) === 1 && process.nextTick(flush)), closed };
+  return {
+    send: (bytes) => {
+      if (waiting.push(bytes) === 1) process.nextTick(flush);
+    },
+    closed,
+  };
 }
 
 /** Resolves to `put` after its first successful put. */

@@ -1,11 +1,12 @@
 /** The violated invariant, and notices such as errors. */
 import type { JSX } from 'preact';
+import { dependOn } from '../depend-on.ts';
 import { search, searchPassingRun, stopSearch } from '../passing-run.ts';
 import { forkObstacle, growth, isOnSubject, notice, run, seekBreak } from '../state.ts';
 import { isRingAsked } from './story.tsx';
 
 export function Banner(): JSX.Element {
-  void growth.value;
+  dependOn(growth);
   const broke = run.value?.log.broke;
   return (
     <>

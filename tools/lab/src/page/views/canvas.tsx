@@ -5,6 +5,7 @@
 import { effect, signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { dependOn } from '../depend-on.ts';
 
 export interface Surface {
   readonly pen: CanvasRenderingContext2D;
@@ -66,7 +67,7 @@ export function Canvas(props: CanvasProps): JSX.Element {
     });
     observer.observe(canvas);
     const stop = effect(() => {
-      void themeChanges.value;
+      dependOn(themeChanges);
       const { width, height } = size.value;
       if (width === 0 || height === 0) return;
       const ratio = devicePixelRatio;

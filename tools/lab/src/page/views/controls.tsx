@@ -1,5 +1,6 @@
 /** Play, pause, steps and the slider. */
 import type { JSX } from 'preact';
+import { dependOn } from '../depend-on.ts';
 import { lookAhead, looked, stopLooking } from '../futures.ts';
 import { play } from '../playback.ts';
 import { timeIn } from '../run/times.ts';
@@ -29,7 +30,7 @@ const Icon = ({ path }: { path: string }): JSX.Element => (
 );
 
 export function Controls(): JSX.Element {
-  void growth.value;
+  dependOn(growth);
   const log = run.value?.log;
   const broke = log?.broke;
   const end = log?.endMs ?? 0;

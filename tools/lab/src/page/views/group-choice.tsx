@@ -1,9 +1,10 @@
 /** Selects the Raft group that all panels and breakpoints follow. */
 import type { JSX } from 'preact';
+import { dependOn } from '../depend-on.ts';
 import { growth, run, selectGroup } from '../state.ts';
 
 export function GroupChoice(): JSX.Element | null {
-  void growth.value;
+  dependOn(growth);
   const groups = run.value?.log.groups;
   if (groups?.areSeveral !== true) return null;
   return (

@@ -1,6 +1,7 @@
 /** Buttons that load the checkpoints of live nodes into the simulator. */
 import { stringifyPlain } from '@cluster/core';
 import type { JSX } from 'preact';
+import { dependOn } from '../depend-on.ts';
 import { diedAtMs, liveStart } from '../run/live-start.ts';
 import { OpenRun } from '../run/open-run.ts';
 import { milliseconds } from '../run/labels.ts';
@@ -11,7 +12,7 @@ import { growth, isPlaying, notice, open, refuse, run, seekTime, timeMs } from '
 const shownMs = 5000;
 
 export function LiveActions(): JSX.Element | null {
-  void growth.value;
+  dependOn(growth);
   const { value } = run;
   if (value === null || value.log.states.length === 0) return null;
   const dead = value.log.nodes.filter((node) => diedAtMs(value.log, node) !== null);

@@ -4,6 +4,7 @@ import type { ChartState, ChartTransition } from '@cluster/diagrams/chart';
 import { displayNames, displayTimer } from '@cluster/lab';
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
+import { dependOn } from '../depend-on.ts';
 import { type MachineNow, machineKey } from '../run/moments.ts';
 import { activePaths, breakpointOn, nameInTrace, whyNot } from '../run/why-not.ts';
 import { brief, milliseconds, noDataSince, spaced, timerName } from '../run/labels.ts';
@@ -73,7 +74,7 @@ const steps = computed(() => {
 });
 
 export function MachinePanel(): JSX.Element {
-  void growth.value;
+  dependOn(growth);
   const now = shown.value;
   const nodes = run.value?.log.nodes;
   const names = useMemo(() => (nodes ?? []).map((name) => <option key={name}>{name}</option>), [nodes]);
@@ -125,7 +126,7 @@ const choices = computed(() => machines.value.map(keyOf).join('\n\n'));
 
 /** The list of machines. It is rendered again only when the machines change, because a member of a large cluster has hundreds. */
 function MachineChoice(): JSX.Element {
-  void choices.value;
+  dependOn(choices);
   return (
     <select
       aria-label="Machine"

@@ -1,6 +1,7 @@
 /** Buttons for faults of the shown node. Each starts another run with that fault, and leaves the current run unchanged. */
 import { computed } from '@preact/signals';
 import type { JSX } from 'preact';
+import { dependOn } from '../depend-on.ts';
 import { reaches } from '../run/moments.ts';
 import { fork, forkObstacle, index, isPlaying, moment, run, shownNode } from '../state.ts';
 
@@ -25,7 +26,7 @@ const situation = computed(() => {
 });
 
 export function NodeActions(): JSX.Element | null {
-  void situation.value;
+  dependOn(situation);
   const value = run.peek();
   const name = shownNode.peek();
   if (value === null || value.log.isReal || name === '') return null;

@@ -2,6 +2,7 @@
 import { signal } from '@preact/signals';
 import { displayNames, displayViewEntry } from '@cluster/lab';
 import type { JSX } from 'preact';
+import { dependOn } from '../depend-on.ts';
 import type { NodeNow } from '../run/moments.ts';
 import { brief, colourOf, noDataSince, spaced } from '../run/labels.ts';
 import { mainGroup } from '../run/groups.ts';
@@ -78,7 +79,7 @@ function look({ currentTarget: { scrollTop, clientHeight } }: { readonly current
 }
 
 export function NodeTable(): JSX.Element | null {
-  void growth.value;
+  dependOn(growth);
   const log = run.value?.log;
   if (log === undefined) return null;
   const { nodes } = moment.value;

@@ -1,5 +1,6 @@
 /** The whole run in one strip: leaders, failures, chapters, and the current position. */
 import type { JSX } from 'preact';
+import { dependOn } from '../depend-on.ts';
 import { colourOf } from '../run/labels.ts';
 import { timeIn } from '../run/times.ts';
 import { titleOf } from '../run/titles.ts';
@@ -17,7 +18,7 @@ const scaleOf = ({ width }: Surface): number => Math.max(1, run.value?.log.endMs
 
 function draw(surface: Surface): void {
   const { pen, width, height } = surface;
-  void growth.value;
+  dependOn(growth);
   const { value } = run;
   if (value === null) return;
   const { log, chapters } = value;

@@ -1,6 +1,7 @@
 /** Draws the nodes on a ring, with their status, the cut links between them, and the messages in flight. */
 import { computed } from '@preact/signals';
 import type { JSX } from 'preact';
+import { dependOn } from '../depend-on.ts';
 import { type Moment, reaches } from '../run/moments.ts';
 import type { RunLog, Sent } from '../run/run-log.ts';
 import { colourOf, milliseconds, noDataSince, spaced, subtitleOf } from '../run/labels.ts';
@@ -305,7 +306,7 @@ function circle(pen: CanvasRenderingContext2D, x: number, y: number, radius: num
 
 function draw(surface: Surface): void {
   const { pen } = surface;
-  void growth.value;
+  dependOn(growth);
   const log = run.value?.log;
   if (log === undefined) return;
   const ring = layOut(hostsOn(log), surface);
@@ -396,7 +397,7 @@ export function Ring(): JSX.Element {
 
 /** The kinds of messages that are in flight, or were a moment ago. */
 export function Legend(): JSX.Element {
-  void growth.value;
+  dependOn(growth);
   const log = run.value?.log;
   const kinds = new Set<string>();
   if (log !== undefined) {

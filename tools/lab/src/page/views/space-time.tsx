@@ -4,6 +4,7 @@
  */
 import { computed, signal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { dependOn } from '../depend-on.ts';
 import type { RunLog, Sent } from '../run/run-log.ts';
 import { changesOf, colourOf, grouped, noDataSince, spaced } from '../run/labels.ts';
 import { duration, timeIn } from '../run/times.ts';
@@ -326,7 +327,7 @@ function roundStep(least: number): number {
 
 function draw(surface: Surface): void {
   const { pen, height, width } = surface;
-  void growth.value;
+  dependOn(growth);
   const view = viewOf(surface);
   if (view === null) return;
   drawScale(pen, view, height);

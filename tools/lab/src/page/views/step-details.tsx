@@ -6,6 +6,7 @@ import { notableOf, type TraceStep } from '@cluster/core';
 import { displayStep } from '@cluster/lab';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { dependOn } from '../depend-on.ts';
 import type { RunLog, Sent } from '../run/run-log.ts';
 import { isSummary } from '../run/gaps.ts';
 import { brief, milliseconds, spaced } from '../run/labels.ts';
@@ -51,7 +52,7 @@ export function WhoWrote(): JSX.Element | null {
 }
 
 export function StepDetails(): JSX.Element | null {
-  void growth.value;
+  dependOn(growth);
   const log = run.value?.log;
   if (log === undefined) return null;
   const message = selectedMessage.value === null ? undefined : log.message(selectedMessage.value);

@@ -3,6 +3,7 @@ import { computed, signal } from '@preact/signals';
 import { notableOf, type TraceStep } from '@cluster/core';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { dependOn } from '../depend-on.ts';
 import type { RunLog } from '../run/run-log.ts';
 import { isListed } from '../run/gaps.ts';
 import { changesOf, grouped, isTroubled } from '../run/labels.ts';
@@ -38,7 +39,7 @@ const found = computed<readonly number[] | null>(() => {
   const matches = matcherOf(log, search.value);
   const ofSubject = isOnSubject.value ? new Set(story.value?.related) : null;
   if (matches === null && !isFocused.value && ofSubject === null) return null;
-  void growth.value;
+  dependOn(growth);
   const chain = isFocused.value
     ? new Set([...related.value.past, index.value, ...related.value.future])
     : null;
@@ -51,7 +52,7 @@ const found = computed<readonly number[] | null>(() => {
 /** Which steps are in the list; null: all. */
 const chosen = computed<readonly number[] | null>(() => {
   const log = run.value?.log;
-  void growth.value;
+  dependOn(growth);
   if (found.value !== null || log === undefined) return found.value;
   const { groups, gaps } = log;
   if (!groups.areSeveral && gaps.length === 0) return null;
@@ -96,7 +97,7 @@ export const SearchField = (): JSX.Element => (
 
 export function StepLog(): JSX.Element {
   const place = useRef<HTMLDivElement>(null);
-  void growth.value;
+  dependOn(growth);
   const log = run.value?.log;
   const list = chosen.value;
   const count = list?.length ?? log?.length ?? 0;

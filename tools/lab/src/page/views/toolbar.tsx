@@ -1,6 +1,7 @@
 /** The toolbar, in which a scenario, a simulated run or a trace is opened. */
 import type { JSX } from 'preact';
 import { useRef } from 'preact/hooks';
+import { dependOn } from '../depend-on.ts';
 import { addressOf } from '../address.ts';
 import {
   bug,
@@ -208,7 +209,7 @@ export function switchTheme(): void {
 
 /** The run and its forks, the latest last. */
 export function Forks(): JSX.Element {
-  void growth.value;
+  dependOn(growth);
   const meaning = run.value && meaningOfRun(run.value);
   return (
     <nav class="forks" aria-label="Runs">

@@ -141,6 +141,7 @@ function readAll(database: DatabaseFile, sql: string, params: readonly SqlValue[
   const statement = database.prepare(sql);
   const values = params.map((value) => (typeof value === 'boolean' ? Number(value) : value));
   if (statement.columns.length === 0) statement.run(values);
+  // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the rows are only consumed
   else for (const row of statement.rows(values)) void row;
 }
 

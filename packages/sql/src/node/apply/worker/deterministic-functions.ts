@@ -65,6 +65,7 @@ export class DeterministicFunctions {
   }
 
   get #stream(): RandomStream {
+    // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the getter throws if the transaction has no time
     void this.#text;
     this.#random ??= randomStream(this.#seed);
     return this.#random;
