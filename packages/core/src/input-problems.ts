@@ -133,12 +133,6 @@ function describeIssue(issue: Issue, name: string): string {
   return path === '' ? text : `${path}: ${text}`;
 }
 
-function pathsOfBytes(value: unknown, path: readonly string[]): readonly string[] {
-  if (ArrayBuffer.isView(value)) return [path.join('.')];
-  if (typeof value !== 'object' || value === null || path.length > 3) return [];
-  return Object.entries(value).flatMap(([key, inner]) => pathsOfBytes(inner, [...path, key]));
-}
-
 export type CheckedInput<T> =
   | { readonly ok: true; readonly value: T }
   /** `problems` is a sentence. */
@@ -155,15 +149,7 @@ export function checkInput<S extends z.ZodType>(
   name = '',
   isUsedOnce = false,
 ): CheckedInput<z.output<S>> {
-  let result: z.ZodSafeParseResult<z.output<S>>;
-  try {
-    result = schema.safeParse(input, { error: explain, jitless: isUsedOnce });
-  } catch (cause) {
-    // zod freezes the value of a `readonly()` even if it is invalid, and bytes cannot be frozen.
-    const paths = cause instanceof TypeError ? pathsOfBytes(input, name === '' ? [] : [name]) : [];
-    if (paths.length === 0) throw cause;
-    return { ok: false, problems: `${either(paths)}: must not be bytes.`, cause: cause as TypeError };
-  }
+  const result = schema.safeParse(input, { error: explain, jitless: isUsedOnce });
   if (result.success) return { ok: true, value: result.data };
   const problems = result.error.issues
     .flatMap(unfoldUnions)

@@ -112,7 +112,7 @@ describe('create()', () => {
       /^MANAGER_CONFIG_INVALID .*tls.key: must be a string/,
     );
     expect(await refusal({ gossipKeys: gossipKey })).toMatch(
-      /^MANAGER_CONFIG_INVALID .*gossipKeys: must not be bytes/,
+      /^MANAGER_CONFIG_INVALID .*gossipKeys: must be an array/,
     );
   });
 
