@@ -53,7 +53,7 @@ class Normalizer {
       throw tooLarge(`at least ${this.#bytes}`, this.#options.bytesMax);
     switch (typeof value) {
       case 'string':
-        // msgpackr writes a lone surrogate as invalid UTF-8 in a short string, and as U+FFFD in a long one.
+        // A lone surrogate has no UTF-8 encoding.
         return value.toWellFormed();
       case 'number':
       case 'boolean':

@@ -5,6 +5,7 @@
 // @peculiar/x509 requires this polyfill. The transport loads this module only on demand, so other programs do not get it.
 import 'reflect-metadata';
 import { createPrivateKey, KeyObject, webcrypto, X509Certificate } from 'node:crypto';
+import { domainToASCII } from 'node:url';
 import * as x509 from '@peculiar/x509';
 import { certificateError } from './certificate-error.ts';
 
@@ -129,7 +130,6 @@ async function issue(
   const signer = await importSigner(authority.key);
   const issuer = certificateOf(authority.cert, signer.secret);
   const keys = await generateKeys();
-  const hosts = new Set(['localhost', '127.0.0.1', '::1', ...(options.hosts ?? [])]);
   const certificate = await x509.X509CertificateGenerator.create(
     {
       serialNumber: serialNumber(),
@@ -143,13 +143,7 @@ async function issue(
         new x509.BasicConstraintsExtension(false, undefined, true),
         new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
         new x509.ExtendedKeyUsageExtension(usages),
-        new x509.SubjectAlternativeNameExtension([
-          ...[...hosts].map((host) => ({
-            type: isIp(host) ? ('ip' as const) : ('dns' as const),
-            value: host,
-          })),
-          { type: 'url', value: `spiffe://${options.clusterName}/${role}/${id}` },
-        ]),
+        alternativeNames(options.hosts ?? [], `spiffe://${options.clusterName}/${role}/${id}`),
         await x509.AuthorityKeyIdentifierExtension.create(issuer, false, webcrypto),
       ],
     },
@@ -172,6 +166,26 @@ function readAuthority(pem: string | ArrayBuffer): x509.X509Certificate {
 }
 
 const isIp = (host: string): boolean => /^\d+(\.\d+){3}$/.test(host) || host.includes(':');
+
+/** A certificate holds an address without its zone, and a DNS name in ASCII. */
+const generalName = (host: string): x509.JsonGeneralName =>
+  isIp(host)
+    ? { type: 'ip', value: host.replace(/%.*/, '') }
+    : { type: 'dns', value: (/\P{ASCII}/u.test(host) && domainToASCII(host)) || host };
+
+function alternativeNames(hosts: readonly string[], uri: string): x509.Extension {
+  const names = [...new Set(['localhost', '127.0.0.1', '::1', ...hosts])].map(generalName);
+  try {
+    return new x509.SubjectAlternativeNameExtension([...names, { type: 'url', value: uri }]);
+  } catch (cause) {
+    throw certificateError(
+      'TRANSPORT_CONFIG_INVALID',
+      `The hosts ${JSON.stringify(hosts)} are not all valid in a certificate.`,
+      'Pass DNS names and IP addresses, without brackets or ports.',
+      cause,
+    );
+  }
+}
 
 const generateKeys = (): Promise<webcrypto.CryptoKeyPair> =>
   webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
