@@ -49,7 +49,9 @@ export const grpc: Contender = {
   },
   connect: async ({ tls }, { host, port }, onAnswer) => {
     const secure = credentials.createSsl(Buffer.from(tls.ca), Buffer.from(tls.key), Buffer.from(tls.cert));
-    const client = new Client(`${host}:${port}`, secure, bytesMax);
+    // Node refuses an IP address as the server name.
+    const options = { ...bytesMax, 'grpc.ssl_target_name_override': 'localhost' };
+    const client = new Client(`${host}:${port}`, secure, options);
     await new Promise<void>((resolve, reject) => {
       client.waitForReady(Date.now() + 10_000, (error) => (error === undefined ? resolve() : reject(error)));
     });
