@@ -186,7 +186,9 @@ export class Workload {
         () => process.api.read(sql, stale),
         () => process.api.barrier({ group }).then(() => process.api.read(sql, stale)),
       );
-    return this.#record('staleRead', process, [group], async () => void (await pick(this.#prng, calls)()));
+    return this.#record('staleRead', process, [group], async () => {
+      await pick(this.#prng, calls)();
+    });
   }
 
   /** Holds the write lock, as an interactive SQL transaction does. */
