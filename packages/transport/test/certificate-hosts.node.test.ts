@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { createAuthority, issueNodeCertificate } from '../src/node/certificate-authority.ts';
 
 const clusterName = 'prod';
-const authority = await createAuthority({ clusterName });
+const authority = await createAuthority();
 const issue = (host: string) => issueNodeCertificate(authority, { clusterName, nodeId: 'n1', hosts: [host] });
 
 it.each([
