@@ -49,7 +49,7 @@ async function replica(nodeId: string, dataDir: string) {
   await once(server.close(), 'close');
   await manager.leave(); // waits up to 5 s for the jobs that run here
   await manager.stop();
-  if (process.connected) process.disconnect();
+  if (process.connected) process.disconnect?.();
 }
 
 /** Plays the part of your process manager. */
