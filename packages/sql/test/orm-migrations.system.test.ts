@@ -94,7 +94,7 @@ interface Author {
   name: string;
 }
 
-async function deployMikroOrm(filename: string, version: 1 | 2): Promise<void> {
+async function deployMikroOrm(url: string, version: 1 | 2): Promise<void> {
   const id = { type: 'integer', primary: true } as const;
   const authors = new EntitySchema<Author>({
     name: 'Author',
@@ -108,7 +108,7 @@ async function deployMikroOrm(filename: string, version: 1 | 2): Promise<void> {
   const orm = await MikroORM.init({
     entities: [authors, books],
     dbName: ':memory:',
-    driverOptions: { connection: { filename } },
+    driverOptions: { url },
   });
   const migration = await orm.schema.getUpdateSchemaSQL({ dropTables: false });
   expect(migration.includes('drop table `author`')).toBe(version === 2);
