@@ -12,6 +12,11 @@ test.each([447663468, 447689883])('locality-aware spreads errors everywhere in s
   expect(hunt(failoverWorldWith({}), { first: seed, last: seed })).toBeNull();
 });
 
+// The last outlier is restored between a new session's first attempt and its retry.
+test("a retry's endpoint is not taken for the home of a session", () => {
+  expect(hunt(failoverWorldWith({}), { first: 822025402, last: 822025402 })).toBeNull();
+});
+
 test.each([
   ['deadLookIdle', 'pick'],
   ['retriesUnnoticed', 'retry'],

@@ -192,8 +192,9 @@ class FailoverRun {
 
   #checkSession({ sessionId, exclude }: PickRequest, { reason }: Route, chosen: Backend): void {
     if (sessionId === undefined) return;
-    // A session that begins during a failover is not pinned yet.
-    const mayBeDetour = reason !== 'strategy' || this.#backends.some(({ wasOutlier }) => wasOutlier);
+    // A session that begins during a failover may not be pinned yet, and a retry does not show whether it is.
+    const mayBeDetour =
+      reason !== 'strategy' || exclude !== undefined || this.#backends.some(({ wasOutlier }) => wasOutlier);
     if (!this.#homes.has(sessionId) && mayBeDetour && this.#affinity !== 'strict') return;
     const home = this.#homes.get(sessionId) ?? chosen;
     const detail = `${sessionId} went from ${home.nodeId} to ${chosen.nodeId}`;
