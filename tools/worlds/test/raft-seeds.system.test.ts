@@ -20,3 +20,8 @@ test.each([
   },
   60_000,
 );
+
+test('no stall of a state machine reaches into the deadline for catching up', async () => {
+  const { raftWorld } = await bundledWorlds();
+  expect(hunt(raftWorld, { first: 822024804, last: 822024804 })).toBeNull();
+}, 60_000);

@@ -48,8 +48,8 @@ export class AppendMachine implements StateMachine {
   readonly #prng: Prng;
   readonly #state: AppendState;
   readonly #history: History;
-  /** Whether a batch may now take about a second. */
-  mayStall = (): boolean => false;
+  /** For how much longer batches may stall, each for about a second. */
+  stallsForMs = (): number => 0;
 
   /** @param state the caller keeps it over restarts, or passes an empty one. */
   constructor(node: string, clock: Clock, prng: Prng, state: AppendState, history: History) {
@@ -73,10 +73,10 @@ export class AppendMachine implements StateMachine {
   }
 
   apply(batch: Batch, done: Done<readonly Uint8Array[]>): void {
-    const meanMs = this.mayStall() && this.#prng.chance(0.02) ? 1000 : 0.2;
-    this.#clock.setTimer(this.#prng.exponential(meanMs), () =>
-      done({ ok: true, value: this.#commit(batch) }),
-    );
+    const stallMsMax = this.stallsForMs();
+    const stalls = stallMsMax > 0 && this.#prng.chance(0.02);
+    const delayMs = stalls ? Math.min(this.#prng.exponential(1000), stallMsMax) : this.#prng.exponential(0.2);
+    this.#clock.setTimer(delayMs, () => done({ ok: true, value: this.#commit(batch) }));
   }
 
   /** The state as a snapshot, in chunks. Sessions are stored separately with it, because they belong to the log. */

@@ -52,6 +52,8 @@ const sessionsExpireRate = 0.2;
 const losesStorageRate = 0.5;
 const eagerRate = 0.6;
 const faultsMs = 4000;
+// Stalls of the state machines are faults too. They outlast the others, so that replicas also catch up behind a stall.
+const stallsEndMs = faultsMs + 1500;
 // How long the group may take after all faults have ended. An election takes at most 500 ms, and a client may have to
 // repeat its request.
 const progressMs = 5000;
@@ -470,7 +472,7 @@ class RaftRun {
       state,
       this.#history,
     );
-    machine.mayStall = () => this.#stalls && !this.#isCalm;
+    if (this.#stalls) machine.stallsForMs = () => stallsEndMs - this.#world.nowMs;
     const replica = new RaftReplica(
       {
         nodeId: name,
