@@ -14,6 +14,10 @@ const {
 
 await describeSeeds('raft-groups', 1, 25);
 
+test("the deadline for writes starts after a leader's fsync of five seconds", () => {
+  expect(hunt(groupsWorldWith(), { first: 822024782, last: 822024782 })).toBeNull();
+});
+
 describe('planted bugs in what Raft groups share are found', () => {
   test('a flush that is acknowledged to a group whose frame was not in it', () => {
     expect(hunt(groupsWorldWith(flushAcknowledgedToAll), { first: 25, last: 85 })?.invariant).toBe(

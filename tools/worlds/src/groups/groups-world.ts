@@ -24,6 +24,7 @@ import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKi
 import { countedEviction, drawCacheBytes, LogWithoutReadBack } from '../raft/eviction.ts';
 import { withHints } from '../raft/hints.ts';
 import { suspendingClock } from '../raft/leases.ts';
+import { DiskStalls } from './disk-stalls.ts';
 import { Group } from './group.ts';
 import type { GroupsMutant } from './mutants.ts';
 import { quiescenceTrial } from './quiescence-trial.ts';
@@ -98,6 +99,7 @@ class GroupsRun {
   readonly #mutant: GroupsMutant | undefined;
   readonly #nodes: readonly string[];
   readonly #groups: readonly Group[];
+  readonly #stalls: DiskStalls;
   readonly #waitsForTurn: boolean;
   readonly #segmentBytes: number;
   /** A pause suspends the whole machine: its clock stands still meanwhile. */
@@ -115,6 +117,7 @@ class GroupsRun {
     const prng = this.#world.prng;
     this.#prng = prng;
     this.#mutant = mutant;
+    this.#stalls = new DiskStalls(this.#world);
     this.#nodes = Array.from({ length: prng.pick(sizes) ?? 3 }, (_, i) => `n${i + 1}`);
     this.#waitsForTurn = prng.chance(0.5);
     this.#segmentBytes = prng.pick([4096, 4096, 65_536]) ?? 4096;
@@ -159,6 +162,7 @@ class GroupsRun {
     this.#lookAtLeaders();
     for (const group of this.#groups) group.readStale(faultsMs);
     yield* pass(faultsMs);
+    yield* this.#stalls.end();
     yield* this.#settle();
     return { steps: world.steps, coverage: pickCounts(world, counted) };
   }
@@ -211,7 +215,8 @@ class GroupsRun {
   }
 
   #boot(ports: NodePorts): Process {
-    const { name, disk } = ports;
+    const { name } = ports;
+    const disk = this.#stalls.watch(name, ports.disk);
     const { counters } = this.#world;
     const clock = this.#suspends
       ? suspendingClock(ports.clock, () => this.#world.pausedMs(name))

@@ -2,7 +2,7 @@
  * Planted bugs. They change ports or replace a rule of the core, so that production code stays unchanged. The checkers have to find
  * each of them.
  */
-import { assert, type Clock, type Disk, type DiskFile, type Done, type WallClock } from '@cluster/core';
+import { assert, type Clock, type Disk, type Done, type WallClock } from '@cluster/core';
 import {
   LogCache,
   type LogStorage,
@@ -21,6 +21,7 @@ import {
 } from '@cluster/raft/internal';
 import type { Registers } from './clients.ts';
 import type { RegisterValue } from './commands.ts';
+import { interceptSyncs } from './intercept-syncs.ts';
 
 /** Changes the log, the network or the clients of a replica, or a rule of its core. Without any change, the world has no bug. */
 export interface Mutant {
@@ -70,34 +71,11 @@ export class FlushGate {
   constructor(disk: Disk, clock: Clock, makes: (purpose: FlushPurpose) => boolean) {
     this.#makes = makes;
     this.#clock = clock;
-    this.disk = {
-      makeDirectory: (path, done) => disk.makeDirectory(path, done),
-      list: (path, done) => disk.list(path, done),
-      open: (path, options, done) =>
-        disk.open(path, options, (outcome) =>
-          done(outcome.ok ? { ok: true, value: this.#wrap(outcome.value) } : outcome),
-        ),
-      rename: (from, to, done) => disk.rename(from, to, done),
-      remove: (path, done) => disk.remove(path, done),
-      syncDirectory: (path, done) => this.#flush(done, (real) => disk.syncDirectory(path, real)),
-    };
+    this.disk = interceptSyncs(disk, (done, sync) => this.#flush(done, sync));
   }
 
   onFlush(purpose: FlushPurpose): void {
     this.#purpose = purpose;
-  }
-
-  #wrap(file: DiskFile): DiskFile {
-    return {
-      path: file.path,
-      size: (done) => file.size(done),
-      read: (offset, length, done) => file.read(offset, length, done),
-      write: (offset, bytes, done) => file.write(offset, bytes, done),
-      allocate: (length, done) => file.allocate(length, done),
-      truncate: (length, done) => file.truncate(length, done),
-      close: (done) => file.close(done),
-      sync: (done) => this.#flush(done, (real) => file.sync(real)),
-    };
   }
 
   #flush(done: Done<void>, real: (done: Done<void>) => void): void {
