@@ -168,3 +168,13 @@ it('when its replica stops, a transaction is rolled back, and the next one runs 
   await next.commit();
   expect(await values()).toEqual([3]);
 });
+
+it('a stopped gateway asks each replica once, and then fails the transaction', async () => {
+  const calls = vi.spyOn(channel, 'forward');
+  await gateway.stop();
+  await expect(client.transaction()).rejects.toMatchObject({
+    code: 'SQLITE_BUSY',
+    cause: { code: 'TRANSPORT_CLOSED' },
+  });
+  expect(calls.mock.calls.map(([to]) => to)).toEqual(channel.replicas());
+});

@@ -65,11 +65,16 @@ export class Gateway {
     let cause: unknown;
     const failed = (error: unknown): null => ((cause = error), null);
     for (const dueMs = clock.nowMs() + searchMs.max; clock.nowMs() < dueMs;) {
-      for (const nodeId of host.channel.replicas()) {
+      const replicas = host.channel.replicas();
+      // While this node drains, it still reaches the replicas to which it is connected.
+      let isStopped = replicas.length > 0;
+      for (const nodeId of replicas) {
         const response = await call(host, nodeId, request()).catch(failed);
         if (response !== null && response.isUnavailable !== true)
           return { ...withoutError(response), nodeId };
+        isStopped &&= response === null && ClusterError.is(cause) && cause.code === 'TRANSPORT_CLOSED';
       }
+      if (isStopped) throw new SqliteError('SQLITE_BUSY', 'this node has stopped', { cause });
       await sleep(clock, searchMs.pause);
     }
     throw new SqliteError('SQLITE_BUSY', `no replica was available for ${formatDuration(searchMs.max)}`, {
