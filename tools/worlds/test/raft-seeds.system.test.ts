@@ -21,7 +21,15 @@ test.each([
   60_000,
 );
 
-test('no stall of a state machine reaches into the deadline for catching up', async () => {
-  const { raftWorld } = await bundledWorlds();
-  expect(hunt(raftWorld, { first: 822024804, last: 822024804 })).toBeNull();
-}, 60_000);
+test.each([
+  [822024804, 'a state machine would stall during the deadline for catching up'],
+  [9100776, 'a removed voter has missed the last start of a node that would be rolled back'],
+  [9100944, 'the only electable voter has backed off further than a candidate without pre-vote'],
+])(
+  'seed %i: %s',
+  async (seed) => {
+    const { raftWorld } = await bundledWorlds();
+    expect(hunt(raftWorld, { first: seed, last: seed })).toBeNull();
+  },
+  60_000,
+);

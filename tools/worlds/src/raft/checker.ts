@@ -12,7 +12,7 @@ import { describeCommand, sameBytes } from './commands.ts';
 import { configurationIn, type LoggedConfiguration, LoggedVoters } from './logged-voters.ts';
 import { isBefore, isMajority, QuorumLog } from './quorum-log.ts';
 import { atIndex, inTerm } from '../subjects.ts';
-import type { DurableView, EntryView, ReplicaView, VotersView } from './views.ts';
+import { type DurableView, type EntryView, membersOf, type ReplicaView, type VotersView } from './views.ts';
 
 interface Filed extends EntryView {
   readonly previousTerm: number;
@@ -153,6 +153,22 @@ export class RaftChecker {
       .map(({ logged }) => logged.latest)
       .filter((one) => isBefore(committed, one));
     return [committed, ...later].map(({ voters }) => voters);
+  }
+
+  /** The earlier configurations by which a replica that has missed their successors would still campaign. */
+  get outdated(): readonly VotersView[] {
+    const committed = this.#latestCommitted;
+    return [...this.#stopped.values(), ...this.#seen.values()]
+      .filter(
+        ({ node, logged: { latest } }) =>
+          isBefore(latest, committed) && membersOf(latest.voters).includes(node),
+      )
+      .map(({ logged }) => logged.latest.voters);
+  }
+
+  /** The number of terms that have begun since the last one with a leader. */
+  get leaderlessTerms(): number {
+    return Math.max(0, ...this.#running.map(({ term }) => term)) - Math.max(0, ...this.#leaderOf.keys());
   }
 
   get leaders(): readonly string[] {

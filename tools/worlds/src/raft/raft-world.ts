@@ -58,6 +58,8 @@ const stallsEndMs = faultsMs + 1500;
 // repeat its request.
 const progressMs = 5000;
 const catchUpMs = 5000;
+// From the third term without a leader, the election timeouts double with each term, up to this maximum.
+const backoff = { fromTerms: 3, timeoutMsMax: 10_000 };
 const writesAfterCalm = 5;
 // How long a supervisor takes to restart a replica that has stopped, e.g. because its disk failed.
 const superviseMs = 200;
@@ -250,7 +252,10 @@ class RaftRun {
   *#settle(): Scenario {
     const world = this.#world;
     this.#losses?.mend();
-    if (!(yield* until(() => this.#churn.outsidersRest, progressMs))) {
+    const outsidersRest = (): boolean => this.#churn.outsidersRest;
+    if (!(yield* until(outsidersRest, progressMs)) && this.#checker.leaderlessTerms >= backoff.fromTerms)
+      yield* until(outsidersRest, backoff.timeoutMsMax);
+    if (!outsidersRest()) {
       world.fail('a removed member does not campaign', `not within ${progressMs} ms: ${this.#describe()}`);
     }
     if (!(yield* until(() => this.#churn.restores(), progressMs))) {
@@ -330,6 +335,7 @@ class RaftRun {
   #makeLosses(seed: number): StorageLosses {
     return new StorageLosses(this.#world, Prng.fromSeed(seed, 'losses'), {
       configurations: () => this.#checker.deciding,
+      outdated: () => this.#checker.outdated,
       isWhole: (node) => this.#isWhole(node),
       hasLog: (node) => this.#hasLog(node),
       waits: (node) => !this.#voters.includes(node) && !this.#hasLog(node),

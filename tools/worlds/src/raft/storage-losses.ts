@@ -10,7 +10,7 @@
 import type { Prng } from '@cluster/core';
 import type { Fault, World } from '@cluster/sim';
 import { votersOf } from './storage-faults.ts';
-import type { VotersView } from './views.ts';
+import { membersOf, type VotersView } from './views.ts';
 
 /**
  * The data directory that a replica finds: its own, none, an older copy of its own, that of another node, or one with a log of which
@@ -36,6 +36,8 @@ export const countedLosses: readonly string[] = [
 export interface StorageLossesOptions {
   /** All configurations that are in force, or may be soon. */
   readonly configurations: () => readonly VotersView[];
+  /** Earlier configurations that are still the latest in the log of one of their voters. */
+  readonly outdated: () => readonly VotersView[];
   /** Whether a replica has everything that is committed, and counts for majorities. */
   readonly isWhole: (node: string) => boolean;
   /** Whether a node's current data directory has a log. */
@@ -148,8 +150,11 @@ export class StorageLosses {
   #loses(node: string, folder: Folder | null, counter: string | null): boolean {
     const world = this.#world;
     const configurations = this.#options.configurations();
-    const lost = [...this.lost, node, ...this.#unaware(node, folder, configurations)];
-    if (!configurations.every((configuration) => isMinority(configuration, lost))) {
+    // A voter that has missed a configuration change may have missed the node's last start too. It counts by the voters that it knows.
+    const outdated = folder === 'older' ? this.#options.outdated() : [];
+    const affected = [...configurations, ...outdated.filter((one) => membersOf(one).includes(node))];
+    const lost = [...this.lost, node, ...this.#unaware(node, folder, affected)];
+    if (!affected.every((configuration) => isMinority(configuration, lost))) {
       world.counters.add('lossesRefused');
       return false;
     }
