@@ -173,6 +173,8 @@ export class TransportEngine {
     else
       this.#connections.listen(this.config.bind, (outcome) => {
         if (outcome.ok) this.#listener = outcome.value;
+        // `close` was called during the start, and had no listener to close yet.
+        if (this.#local.phase !== 'running') this.stopListening();
         done(outcome.ok ? { ok: true, value: outcome.value.local } : outcome);
       });
   }
