@@ -2,6 +2,7 @@
 export type { MemberRecord, SeedFailure, SwimEffect, SwimInput } from './core/effects.ts';
 export type { Message, PeerRecord } from './core/messages.ts';
 export type { CoreOptions } from './core/core-context.ts';
+export { redialSeqNo } from './core/redial.ts';
 export { SwimCore } from './core/swim-core.ts';
 export { withWanAddress } from './datacenter/config.ts';
 export { FloodJoin, type FloodJoinOptions, type FloodPool, wanName } from './datacenter/flood-join.ts';

@@ -24,6 +24,7 @@ interface Seed {
   dialer: { readonly name: string; readonly atMs: number } | null;
 }
 
+/** The sequence number that marks a ping as a redial. */
 export const redialSeqNo = 0xffff_fffe;
 /** A seed is back within one `rejoinPeriodMs` even if some pings are lost. */
 export const dialsPerPeriod = 5;

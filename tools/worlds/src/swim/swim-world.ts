@@ -9,7 +9,7 @@
 import type { DatagramPort, Logger, Metrics } from '@cluster/core';
 import { nemesis, type NodePorts, type Process, World } from '@cluster/sim';
 import { diskIncarnations, type MemberHappening, type MemberState, parseSwimConfig } from '@cluster/swim';
-import { decodePacket, encodeMessage, encodePacket, SwimEngine } from '@cluster/swim/internal';
+import { decodePacket, encodeMessage, encodePacket, redialSeqNo, SwimEngine } from '@cluster/swim/internal';
 import { pass, passForever, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';
 import { SwimChecker } from './checker.ts';
@@ -271,7 +271,10 @@ class SwimRun {
           const { suspect, dead } = engine.counts;
           const isLookedAt = suspect > 0 || (dead > 0 && this.#deadlines !== null);
           const messages = isLookedAt ? decodePacket(bytes, wire).messages : [];
-          const pinger = messages.find((message) => message.type === 'ping')?.source?.node;
+          // A redial gets no ack. It leads to a rate-limited push/pull, which the deadline for dead members covers.
+          const pinger = messages
+            .filter((message) => message.type === 'ping')
+            .find(({ seqNo }) => seqNo !== redialSeqNo)?.source?.node;
           const known =
             pinger === undefined ? undefined : engine.members().find((one) => one.name === pinger);
           if (known !== undefined) this.#deadlines?.pinged(name, known);
