@@ -7,6 +7,10 @@ const { repairInvariants: invariants, repairMutants: mutants, repairWorldWith } 
 
 await describeSeeds('raft-repair', 1, 25);
 
+test('a leader that compacts its log before it finds its corruption again needs a backup', () => {
+  expect(hunt(repairWorldWith(), { first: 9100829, last: 9100829 })).toBeNull();
+});
+
 describe('planted bugs in log compaction and repair are found', () => {
   const bugs = [
     { mutant: mutants.compactedBeforeFlush, invariant: invariants.flushedFirst },

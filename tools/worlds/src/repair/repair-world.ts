@@ -121,7 +121,15 @@ class RepairRun {
     yield* pass(faultsMs + 100);
     yield* this.#writeMore();
     yield* this.#settle();
-    yield* this.#damageMajority();
+    if (yield* this.#damageMajority()) yield* this.#restartAll();
+    this.#history.registers.check();
+    yield* pass(0);
+    return { steps: world.steps, coverage: pickCounts(world, counted) };
+  }
+
+  /** Checks what remains on the disks, and that it suffices after a power cut. */
+  *#restartAll(): Scenario {
+    const world = this.#world;
     yield* this.#checkFiles();
     for (const name of this.#names) world.crash(name);
     for (const name of this.#names) world.restart(name);
@@ -132,9 +140,6 @@ class RepairRun {
       if (voters.length < this.#names.length)
         world.fail(repairInvariants.configurationKept, `${name} knows the voters ${voters.join()}`);
     }
-    this.#history.registers.check();
-    yield* pass(0);
-    return { steps: world.steps, coverage: pickCounts(world, counted) };
   }
 
   #repeat(everyMs: number, action: () => void): void {
@@ -200,19 +205,27 @@ class RepairRun {
     yield* pass(1000);
   }
 
-  *#settle(): Scenario {
+  get #isSettled(): boolean {
     const isWhole = ({ replica, database }: Node): boolean =>
       !database.isDamaged &&
       replica?.core.corruption === null &&
       replica.core.configuration.voters.length === this.#names.length &&
       replica.core.appliedIndex === this.#checker.committedIndex;
-    yield* this.#expect(() => this.#leader !== undefined && this.#nodes.every(isWhole));
+    return this.#leader !== undefined && this.#nodes.every(isWhole);
+  }
+
+  /** @param withinMs the rest of the deadline. */
+  *#settle(withinMs = settleMs): Scenario {
+    yield* this.#expect(() => this.#isSettled, withinMs);
     this.#checker.compareLogs();
     for (const { name, database } of this.#nodes) this.#history.verify(name, database.state);
   }
 
-  /** The one healthy node lacks the last entry, so it cannot be elected until a corrupt node has replicated that. */
-  *#damageMajority(): Scenario {
+  /**
+   * The one healthy node lacks the last entry, so it cannot be elected until a corrupt node has replicated that.
+   * @returns false if the group needs a backup.
+   */
+  *#damageMajority(): Scenario<boolean> {
     const world = this.#world;
     const leader = this.#leader;
     const healthy = this.#nodes.findLast(({ replica }) => replica !== leader) as Node;
@@ -230,8 +243,15 @@ class RepairRun {
     }
     for (const name of this.#names) world.restart(name);
     yield* pass(100);
-    yield* this.#settle();
+    // A node that has restarted may also compact its log before it finds the corruption again.
+    const needsBackup = ({ replica, witness }: Node): boolean =>
+      replica === this.#leader && witness.coveredIndex > healthy.witness.lastIndex;
+    const isSettled = yield* until(() => this.#isSettled, settleMs);
+    if (!isSettled && others.every(({ database }) => database.isDamaged) && others.some(needsBackup))
+      return false;
+    yield* this.#settle(0);
     if (isRepairable) world.counters.add('majoritiesRepaired');
+    return true;
   }
 
   *#checkFiles(): Scenario {
@@ -251,8 +271,8 @@ class RepairRun {
     if (!isClean()) this.#world.fail(repairInvariants.noFilesLeft, JSON.stringify([...left]));
   }
 
-  *#expect(reached: () => boolean): Scenario {
-    if (yield* until(reached, settleMs)) return;
+  *#expect(reached: () => boolean, withinMs = settleMs): Scenario {
+    if (yield* until(reached, withinMs)) return;
     const replicas = this.#nodes.map(({ name, replica }) => describeReplica(name, replica));
     this.#world.fail(repairInvariants.repaired, `not within ${settleMs} ms: ${replicas.join(', ')}`);
   }
