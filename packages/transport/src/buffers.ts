@@ -55,9 +55,14 @@ export class Block {
 
   /** The connection reads a part of the block until it has flushed `givenBytes`. */
   lend(target: number, givenBytes: number): void {
-    if (this.#target !== target && this.#target !== null) this.#hasFormerReader = true;
+    if (this.isLentBeyond(target)) this.#hasFormerReader = true;
     this.#target = target;
     this.#givenBytes = givenBytes;
+  }
+
+  /** Whether another connection may still read parts of the block. */
+  isLentBeyond(target: number): boolean {
+    return this.#target !== target && this.#target !== null;
   }
 
   /** Whether no connection reads from the block any more. */

@@ -429,7 +429,7 @@ export class Connection implements FrameSink {
       return this.#gather(session, null, null, room, nowMs);
     }
     // An acknowledgement alone would wake the peer needlessly, which costs more than copying a frame after it.
-    if (!isWrittenInPlace(frame) || session.owesAck)
+    if (!isWrittenInPlace(frame, this.id) || session.owesAck)
       return this.#gather(session, remainder, frame, room, nowMs);
     if (remainder === null || follows(remainder, frame))
       return this.#spanInPlace(session, remainder, frame, room, nowMs);
@@ -482,7 +482,10 @@ export class Connection implements FrameSink {
     if (remainder !== null) bytes.set(remainder.block.bytes.subarray(remainder.from, remainder.to), from);
     if (first === null || session.owesAck) at = session.writeAck(bytes, at);
     for (let frame = first; frame !== null; frame = session.nextFrame(nowMs)) {
-      if (bytes.length - at < headerBytes + frame.length || (frame !== first && isWrittenInPlace(frame))) {
+      if (
+        bytes.length - at < headerBytes + frame.length ||
+        (frame !== first && isWrittenInPlace(frame, this.id))
+      ) {
         this.#postponed = frame;
         break;
       }
@@ -509,9 +512,15 @@ export class Connection implements FrameSink {
   }
 }
 
-/** Whether a frame can be written directly from its block: there is room for its header, and enough bytes follow it. */
-const isWrittenInPlace = ({ block, bytes, isFramed, from }: OutgoingFrame): boolean =>
-  isFramed && bytes === block?.bytes && block.used - from >= inPlaceBytesMin;
+/**
+ * Whether a frame can be written directly from its block: there is room for its header, and enough bytes follow it. A replaced
+ * connection may not have flushed the frame yet, so its header must not get the sequence number of another session.
+ */
+const isWrittenInPlace = ({ block, bytes, isFramed, from }: OutgoingFrame, connection: number): boolean =>
+  isFramed &&
+  bytes === block?.bytes &&
+  block.used - from >= inPlaceBytesMin &&
+  !block.isLentBeyond(connection);
 
 /** Whether the frame follows directly after the span in the same block. */
 const follows = ({ block, to }: Span, { block: of, bytes, isFramed, from }: OutgoingFrame): boolean =>
