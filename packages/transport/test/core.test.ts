@@ -128,3 +128,32 @@ describe('two nodes that dial each other simultaneously', () => {
     expect(kinds(connected()(...comes('new')))).toEqual(expect.arrayContaining(['lose', 'attach']));
   });
 });
+
+describe('a HELLO of a stopped process that arrives after its successor has connected', () => {
+  const accepted = (connection: number): TransportInput => ({
+    type: 'ACCEPTED',
+    connection,
+    identity,
+    refusal: null,
+  });
+  const greets = (connection: number, bootId: string): TransportInput => ({
+    type: 'HELLO',
+    connection,
+    hello: helloOfB({ bootId, proposedId: `session-${connection}` }),
+  });
+
+  it('is refused, and does not lock out the successor', () => {
+    const tell = core();
+    tell(accepted(1), accepted(3), greets(3, 'successor'));
+    const late = kinds(tell(greets(1, 'stopped')));
+    expect(late).toContain('sendRefused');
+    expect(late).not.toContain('lose');
+    expect(kinds(tell(accepted(5), greets(5, 'successor')))).toContain('attach');
+  });
+
+  it('does not keep a later process from replacing that successor', () => {
+    const tell = core();
+    tell(accepted(1), accepted(3), greets(3, 'successor'), greets(1, 'stopped'));
+    expect(kinds(tell(accepted(5), greets(5, 'next')))).toEqual(expect.arrayContaining(['lose', 'attach']));
+  });
+});

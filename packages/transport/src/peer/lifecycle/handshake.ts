@@ -139,6 +139,8 @@ export interface AdmittingParty extends LocalParty {
   readonly hasShare: boolean;
   /** This side has sent its own HELLO to this peer, and has no response yet. */
   readonly isGreeting: boolean;
+  /** Another process of this peer is connected, over a connection that began later than this one. */
+  readonly isOvertaken: boolean;
 }
 
 /** Why a connection is refused after its HELLO or HELLO_ACK; null: it is not. */
@@ -164,7 +166,9 @@ export function judgeAdmission(
     };
   // The peer sent this HELLO before it accepted the connection that this side had dialled. A session for it would end
   // the one that has just begun.
-  if (peer?.open != null && hello.proposedId !== null && hello.proposedId === peer.outdatedId)
+  const isOutdated = peer?.open != null && hello.proposedId !== null && hello.proposedId === peer.outdatedId;
+  // A late HELLO of a stopped process would count as a newer boot, and lock out its successor.
+  if (isOutdated || party.isOvertaken)
     return { code: duplicateCode, reason: `${identity.id} has a newer connection` };
   if (party.isGreeting && party.nodeId < identity.id)
     return {

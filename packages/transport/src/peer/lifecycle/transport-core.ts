@@ -296,6 +296,8 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       hasShare: key === null || peer !== undefined || this.#pool.hasShare(key),
       peers: this.#state.peers.size,
       isGreeting: ours?.machine.in('greeting') ?? false,
+      isOvertaken:
+        peer?.open != null && peer.bootId !== hello.bootId && this.#beganBefore(connection.id, peer.open),
     };
     const refusal = judgeAdmission(connection, hello, peer, party);
     if (refusal !== null || key === null) return refusal;
@@ -306,6 +308,11 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       for (const one of [identity.id, bulkKey(identity.id)]) this.#past.reinstate(one, hello.bootId);
     }
     return this.#past.judge(key, hello.bootId, connection.dialled ? null : hello.proposedId, nowMs);
+  }
+
+  /** The map is in the order in which the connections were dialled or accepted. */
+  #beganBefore(id: number, other: number): boolean {
+    return this.#state.connections.keys().find((one) => one === id || one === other) === id;
   }
 
   #accept({ connection: id, identity, refusal }: AcceptedInput, nowMs: number, out: Out): void {
