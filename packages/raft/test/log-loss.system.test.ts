@@ -1,7 +1,8 @@
 /** A node whose write-ahead log is corrupt, or has lost acknowledged entries at its end. */
 import { type Disk, type DiskFile, type Done, memoryDisk, type Outcome, Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
-import { type LogStorage, WriteAheadLog } from '../src/index.ts';
+import { type StorageRecord, withLoss } from '../src/core/storages.ts';
+import { type LogStorage, type RecoveredLog, WriteAheadLog } from '../src/index.ts';
 import { changeAndWait, proposeAndWait, TestGroup, type TestNode, valueOf } from './support/group.ts';
 
 const names = ['a', 'b', 'c'];
@@ -126,6 +127,24 @@ it('a node with a truncated log does not wait for a voter that was wiped', () =>
   group.replace(behind, logOn(memoryDisk()));
   restart(damaged, leader);
   for (const { ledger } of group.nodes.values()) expect(ledger.lines).toEqual(orders);
+});
+
+it('a node that has lost every entry, but not the record of its log ID, is refilled', () => {
+  const { group, leader, damaged, behind, diskOf, restart } = afterOrders(true);
+  const { hardState, storage } = now<RecoveredLog>((done) => logOn(diskOf(damaged)).recover(0, done));
+  expect(storage?.log).toBeGreaterThan(0);
+  const disk = memoryDisk();
+  const rest = logOn(disk);
+  now((done) => rest.recover(0, done));
+  const record = withLoss(storage as StorageRecord, 'members');
+  now((done) =>
+    rest.write(0, { hardState, base: null, truncateAfter: null, entries: [], storage: record }, done),
+  );
+  group.replace(damaged, logOn(disk));
+  restart(leader, behind);
+  const { ledger, replica } = group.node(damaged);
+  expect(ledger.lines).toEqual(orders);
+  expect(replica.status()).toMatchObject({ isLogIncomplete: false, voters: expect.arrayContaining(names) });
 });
 
 describe('a minority of logs truncated at a random byte, and restarts in a random order', () => {

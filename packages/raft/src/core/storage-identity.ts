@@ -464,7 +464,8 @@ export class StorageIdentity {
 
   #makeLabel(to: string, calledAs: number): Label {
     return {
-      log: this.storages?.log ?? (this.#isFresh() ? this.#founders : this.#committedLogId || this.origin),
+      // A log that was discarded as corrupt is empty, but keeps its committed ID.
+      log: this.storages?.log ?? (this.#committedLogId || (this.#isFresh() ? this.#founders : this.origin)),
       isAgreed: this.#committedLogId !== 0,
       start: this.start,
       knownAs: this.#knownAsOf(to),
