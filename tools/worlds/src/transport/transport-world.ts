@@ -207,7 +207,9 @@ class TransportRun {
       }),
     );
     for (const [name, { metrics, talker }] of this.#running) {
-      const told = metrics.value('messages_dropped') - talker.refusedPosts;
+      // The handlers of a predecessor's messages can overload a receiver, which then rejects posts.
+      const rejected = metrics.value('posts_refused', { reason: 'overloaded' });
+      const told = metrics.value('messages_dropped') + rejected - talker.refusedPosts;
       const missing = this.#checker.missing(talker.sender);
       if (missing > told)
         this.#world.fail(
