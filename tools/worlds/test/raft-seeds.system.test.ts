@@ -24,6 +24,9 @@ test.each([
 test.each([
   [822024804, 'a state machine would stall during the deadline for catching up'],
   [9100776, 'a removed voter has missed the last start of a node that would be rolled back'],
+  [9200693, 'a corrupt log loses every entry, but keeps its log ID'],
+  [9200906, 'a deposed leader still has all nodes as voters'],
+  [9203313, 'a removed node has only the entries of a failed bootstrap'],
   [9100944, 'the only electable voter has backed off further than a candidate without pre-vote'],
 ])(
   'seed %i: %s',

@@ -129,9 +129,16 @@ export class Churn {
       [...known, ...before].some((id) => members.has(id));
     // A node without a log that learns of one only introduces itself, and does not ask for votes.
     const onlyGreets = ({ role, log }: typeof leader): boolean => role === 'follower' && log.lastIndex === 0;
+    // A node that has only uncommitted entries with another log ID cannot trust a report of its removal.
+    const hasOtherLog = ({ storages }: typeof leader): boolean =>
+      storages !== null && storages.log !== leader.storages?.log;
     return [...this.#replicas].every(
       ([node, { core }]) =>
-        members.has(node) || core.role === 'learner' || onlyGreets(core) || !asksMembers(core),
+        members.has(node) ||
+        core.role === 'learner' ||
+        onlyGreets(core) ||
+        hasOtherLog(core) ||
+        !asksMembers(core),
     );
   }
 
@@ -147,6 +154,13 @@ export class Churn {
     const replica = this.#leader();
     if (replica === undefined) return false;
     const { configuration, configurationIndex, commitIndex, currentTerm, log } = replica.core;
+    // A deposed leader may not know yet that the members have changed.
+    if (
+      [...this.#replicas.values()].some(
+        ({ core }) => core.currentTerm > currentTerm && core.role === 'leader',
+      )
+    )
+      return false;
     // Before that, another node may become the leader, whose log has a change that this leader does not know.
     if (log.termAt(commitIndex) !== currentTerm) return false;
     const { voters, outgoing } = configuration;
