@@ -55,13 +55,13 @@ export class Block {
 
   /** The connection reads a part of the block until it has flushed `givenBytes`. */
   lend(target: number, givenBytes: number): void {
-    if (this.isLentBeyond(target)) this.#hasFormerReader = true;
+    if (this.isLentToAnother(target)) this.#hasFormerReader = true;
     this.#target = target;
     this.#givenBytes = givenBytes;
   }
 
   /** Whether another connection may still read parts of the block. */
-  isLentBeyond(target: number): boolean {
+  isLentToAnother(target: number): boolean {
     return this.#target !== target && this.#target !== null;
   }
 

@@ -520,7 +520,7 @@ const isWrittenInPlace = ({ block, bytes, isFramed, from }: OutgoingFrame, conne
   isFramed &&
   bytes === block?.bytes &&
   block.used - from >= inPlaceBytesMin &&
-  !block.isLentBeyond(connection);
+  !block.isLentToAnother(connection);
 
 /** Whether the frame follows directly after the span in the same block. */
 const follows = ({ block, to }: Span, { block: of, bytes, isFramed, from }: OutgoingFrame): boolean =>

@@ -163,7 +163,9 @@ export class Connections {
     this.#opened(connection, stream);
     stream.handlers = this.#listenTo(connection);
     const surplus = this.#handshakes.add(hostOf(connection), connection);
-    this.#local.dispatch({ type: 'ACCEPTED', connection: connection.id, ...stream.certified });
+    const { certified, handshakeMs } = stream;
+    const timing = handshakeMs === undefined ? {} : { handshakeMs };
+    this.#local.dispatch({ type: 'ACCEPTED', connection: connection.id, ...certified, ...timing });
     if (surplus !== null)
       this.#local.dispatch({ type: 'BROKEN', connection: surplus.id, refusal: tooManyConnections });
   }

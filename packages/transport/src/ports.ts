@@ -55,6 +55,8 @@ export interface SecureStream extends Duplex {
   readonly unsentBytes?: number;
   /** `onData` may use its bytes until it returns; then their memory is reused for the next read. Default: false. */
   readonly lendsReads?: boolean;
+  /** For an accepted stream: how long ago its TCP connection was accepted, in ms. Default: 0. */
+  readonly handshakeMs?: number | undefined;
   /** The relay that carries the stream, if any. */
   readonly relay?: string | undefined;
   /** Called when the peer's certificate is revoked. The owner of the stream sets it, and notifies the peer before closing. */

@@ -151,6 +151,18 @@ describe('a HELLO of a stopped process that arrives after its successor has conn
     expect(kinds(tell(accepted(5), greets(5, 'successor')))).toContain('attach');
   });
 
+  it('is refused also if the end of its TLS handshake was delayed with it', () => {
+    const tell = core();
+    tell(accepted(1), greets(1, 'successor'), {
+      type: 'ACCEPTED',
+      connection: 3,
+      identity,
+      refusal: null,
+      handshakeMs: 300,
+    });
+    expect(kinds(tell(greets(3, 'stopped')))).toContain('sendRefused');
+  });
+
   it('does not keep a later process from replacing that successor', () => {
     const tell = core();
     tell(accepted(1), accepted(3), greets(3, 'successor'), greets(1, 'stopped'));

@@ -117,7 +117,7 @@ export class TlsStreams implements SecureStreamPort {
     const handshakes = new Handshakes<Socket>(handshakesMax);
     // A TLS socket does not reveal the TCP socket below it, but has the same remote address and port.
     const sockets = new Map<string, Socket>();
-    const timers = new WeakMap<Socket, TimerHandle>();
+    const begun = new WeakMap<Socket, { readonly atMs: number; readonly timer: TimerHandle }>();
     server.on('connection', (socket: Socket) => {
       const { remoteAddress = '' } = socket;
       const key = remoteOf(socket);
@@ -125,7 +125,7 @@ export class TlsStreams implements SecureStreamPort {
       const timer = new StallMeter(systemClock).setTimer(handshakeTimeoutMs, () =>
         socket.destroy(timedOut()),
       );
-      timers.set(socket, timer);
+      begun.set(socket, { atMs: systemClock.nowMs(), timer });
       socket.once('close', () => {
         timer.cancel();
         if (sockets.get(key) === socket) sockets.delete(key);
@@ -145,11 +145,12 @@ export class TlsStreams implements SecureStreamPort {
       const key = remoteOf(socket);
       const plain = sockets.get(key);
       sockets.delete(key);
-      if (plain !== undefined) {
-        handshakes.delete(socket.remoteAddress ?? '', plain);
-        timers.get(plain)?.cancel();
-      }
-      accept(this.#opened(socket, noHandlers));
+      if (plain !== undefined) handshakes.delete(socket.remoteAddress ?? '', plain);
+      const handshake = plain && begun.get(plain);
+      handshake?.timer.cancel();
+      const stream = this.#opened(socket, noHandlers);
+      stream.handshakeMs = handshake && systemClock.nowMs() - handshake.atMs;
+      accept(stream);
     });
     server.on('tlsClientError', (error: Error, socket: TLSSocket) => {
       socket.destroy();
@@ -315,6 +316,7 @@ class TlsStream implements SecureStream {
   handlers: DuplexHandlers;
   readonly relay: string | undefined;
   onRevoked: ((refusal: Refusal) => void) | undefined;
+  handshakeMs: number | undefined;
   readonly #socket: TLSSocket;
   readonly #certificate: X509Certificate | undefined;
   /** Until it gets a buffer of its own. */

@@ -53,6 +53,8 @@ export type ConnectionInput = { readonly connection: number } & (
 export interface AcceptedInput extends Certified {
   readonly type: 'ACCEPTED';
   readonly connection: number;
+  /** How long ago its TCP connection was accepted. */
+  readonly handshakeMs?: number;
 }
 
 /** An event of a stream, which is named by peer, side and number. Null: the stream was opened. */

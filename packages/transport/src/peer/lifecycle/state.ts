@@ -32,6 +32,8 @@ export class ConnectionState {
   /** The last frame of the session that the peer has received, as it says in its HELLO. */
   peerReceived = 0;
   finished = false;
+  /** When it was dialled, or when its TCP connection was accepted. */
+  beganMs = 0;
 
   constructor(id: number, peer: string | null, machine: ConnectionState['machine']) {
     this.id = id;

@@ -80,6 +80,9 @@ const streamStepper = new Stepper(streamMachine);
 /** How many connections the draining processes of one node may keep. Beyond that, the oldest is closed. */
 const drainingConnectionsMax = 8;
 
+const beganBefore = (a: ConnectionState, b: ConnectionState): boolean =>
+  (a.beganMs - b.beganMs || a.id - b.id) < 0;
+
 /** What a checkpoint contains. */
 type Checkpoint = Omit<CoreState, 'connections' | 'peers'> & {
   readonly connections: readonly ConnectionState[];
@@ -290,14 +293,14 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     const key = connection.peer ?? (identity === null ? null : peerKey(identity, hello.line, hello.bootId));
     const peer = key === null ? undefined : this.#state.peers.get(key);
     const ours = peer?.dialing == null ? undefined : this.#state.connections.get(peer.dialing);
+    const open = peer?.open == null ? undefined : this.#state.connections.get(peer.open);
     const party = {
       ...this.#config,
       isFull: this.#pool.isFull(hello.line),
       hasShare: key === null || peer !== undefined || this.#pool.hasShare(key),
       peers: this.#state.peers.size,
       isGreeting: ours?.machine.in('greeting') ?? false,
-      isOvertaken:
-        peer?.open != null && peer.bootId !== hello.bootId && this.#beganBefore(connection.id, peer.open),
+      isOvertaken: open !== undefined && peer?.bootId !== hello.bootId && beganBefore(connection, open),
     };
     const refusal = judgeAdmission(connection, hello, peer, party);
     if (refusal !== null || key === null) return refusal;
@@ -310,16 +313,16 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     return this.#past.judge(key, hello.bootId, connection.dialled ? null : hello.proposedId, nowMs);
   }
 
-  /** The map is in the order in which the connections were dialled or accepted. */
-  #beganBefore(id: number, other: number): boolean {
-    return this.#state.connections.keys().find((one) => one === id || one === other) === id;
-  }
-
-  #accept({ connection: id, identity, refusal }: AcceptedInput, nowMs: number, out: Out): void {
+  #accept(
+    { connection: id, identity, refusal, handshakeMs = 0 }: AcceptedInput,
+    nowMs: number,
+    out: Out,
+  ): void {
     const verdict = this.#state.isStopping
       ? shutDown
       : (refusal ?? judgeIdentity(identity, this.#config, null));
     const connection = this.#connect(id, null, nowMs, out);
+    connection.beganMs -= handshakeMs;
     connection.identity = identity;
     connection.refusal = verdict;
     connection.machine.send({ type: 'ACCEPT', refusal: verdict }, nowMs, out);
@@ -327,6 +330,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
 
   #connect(id: number, peer: string | null, nowMs: number, out: Out): ConnectionState {
     const connection = new ConnectionState(id, peer, this.#connectionMachine(id));
+    connection.beganMs = nowMs;
     this.#state.connections.set(id, connection);
     connection.machine.start(this.#config, nowMs, out);
     return connection;
