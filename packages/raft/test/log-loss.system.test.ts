@@ -129,22 +129,36 @@ it('a node with a truncated log does not wait for a voter that was wiped', () =>
   for (const { ledger } of group.nodes.values()) expect(ledger.lines).toEqual(orders);
 });
 
-it('a node that has lost every entry, but not the record of its log ID, is refilled', () => {
-  const { group, leader, damaged, behind, diskOf, restart } = afterOrders(true);
-  const { hardState, storage } = now<RecoveredLog>((done) => logOn(diskOf(damaged)).recover(0, done));
-  expect(storage?.log).toBeGreaterThan(0);
-  const disk = memoryDisk();
-  const rest = logOn(disk);
-  now((done) => rest.recover(0, done));
-  const record = withLoss(storage as StorageRecord, 'members');
-  now((done) =>
-    rest.write(0, { hardState, base: null, truncateAfter: null, entries: [], storage: record }, done),
-  );
-  group.replace(damaged, logOn(disk));
-  restart(leader, behind);
-  const { ledger, replica } = group.node(damaged);
-  expect(ledger.lines).toEqual(orders);
-  expect(replica.status()).toMatchObject({ isLogIncomplete: false, voters: expect.arrayContaining(names) });
+describe('a node that has lost every entry, but not the record of its log ID', () => {
+  function emptied(from: Disk): WriteAheadLog {
+    const { hardState, storage } = now<RecoveredLog>((done) => logOn(from).recover(0, done));
+    expect(storage?.log).toBeGreaterThan(0);
+    const disk = memoryDisk();
+    const rest = logOn(disk);
+    now((done) => rest.recover(0, done));
+    const record = withLoss(storage as StorageRecord, 'members');
+    now((done) =>
+      rest.write(0, { hardState, base: null, truncateAfter: null, entries: [], storage: record }, done),
+    );
+    return logOn(disk);
+  }
+
+  it('is refilled', () => {
+    const { group, leader, damaged, behind, diskOf, restart } = afterOrders(true);
+    group.replace(damaged, emptied(diskOf(damaged)));
+    restart(leader, behind);
+    const { ledger, replica } = group.node(damaged);
+    expect(ledger.lines).toEqual(orders);
+    expect(replica.status()).toMatchObject({ isLogIncomplete: false, voters: expect.arrayContaining(names) });
+  });
+
+  it('begins no other log with a second such node and a wiped one', () => {
+    const { group, leader, damaged, behind, diskOf } = afterOrders(true);
+    for (const name of [leader, damaged]) group.replace(name, emptied(diskOf(name)));
+    group.replace(behind, logOn(memoryDisk()));
+    group.clock.advance(30_000);
+    expect(names.map((name) => group.node(name).replica.core.lastIndex)).toEqual([0, 0, 0]);
+  });
 });
 
 describe('a minority of logs truncated at a random byte, and restarts in a random order', () => {
