@@ -130,8 +130,8 @@ export class Churn {
     // A node without a log that learns of one only introduces itself, and does not ask for votes.
     const onlyGreets = ({ role, log }: typeof leader): boolean => role === 'follower' && log.lastIndex === 0;
     // A node that has only uncommitted entries with another log ID cannot trust a report of its removal.
-    const hasOtherLog = ({ storages }: typeof leader): boolean =>
-      storages !== null && storages.log !== leader.storages?.log;
+    const hasOtherLog = ({ logNumber, storages }: typeof leader): boolean =>
+      logNumber === 0 && storages !== null && storages.log !== leader.storages?.log;
     return [...this.#replicas].every(
       ([node, { core }]) =>
         members.has(node) ||

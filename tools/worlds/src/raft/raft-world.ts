@@ -253,10 +253,16 @@ class RaftRun {
     const world = this.#world;
     this.#losses?.mend();
     const outsidersRest = (): boolean => this.#churn.outsidersRest;
-    if (!(yield* until(outsidersRest, progressMs)) && this.#checker.leaderlessTerms >= backoff.fromTerms)
+    const startMs = world.nowMs;
+    yield* until(outsidersRest, progressMs);
+    const { leaders, leaderlessTerms } = this.#checker;
+    if (leaders.length === 0 && leaderlessTerms >= backoff.fromTerms)
       yield* until(outsidersRest, backoff.timeoutMsMax);
     if (!outsidersRest()) {
-      world.fail('a removed member does not campaign', `not within ${progressMs} ms: ${this.#describe()}`);
+      world.fail(
+        'a removed member does not campaign',
+        `not within ${world.nowMs - startMs} ms: ${this.#describe()}`,
+      );
     }
     if (!(yield* until(() => this.#churn.restores(), progressMs))) {
       world.fail(

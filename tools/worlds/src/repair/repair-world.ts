@@ -122,6 +122,7 @@ class RepairRun {
     yield* this.#writeMore();
     yield* this.#settle();
     if (yield* this.#damageMajority()) yield* this.#restartAll();
+    else this.#checker.compareLogs();
     this.#history.registers.check();
     yield* pass(0);
     return { steps: world.steps, coverage: pickCounts(world, counted) };
