@@ -132,6 +132,35 @@ describe('a partition of three and two under roster-majority', () => {
     ]);
   });
 
+  it.each(Array.from({ length: 10 }, (_, at) => 30 + at))(
+    'readmits members that rejoin after %i s at their first attempt',
+    (seconds) => {
+      const cluster = cut();
+      cluster.world.runFor(seconds * 1000);
+      cluster.acts.length = 0;
+      cluster.world.heal();
+      for (const name of ['n4', 'n5']) cluster.engine(name).rejoin('1b');
+      cluster.world.runFor(10_000);
+      expect(cluster.acts).toEqual([]);
+      expect(cluster.holders).toEqual(cluster.names);
+    },
+  );
+
+  it('fences a member that rejoins, and is cut off again before it is back on the side', () => {
+    const cluster = cut();
+    cluster.world.runFor(30_000);
+    cluster.acts.length = 0;
+    cluster.world.partition([['n1', 'n2', 'n3', 'n4'], ['n5']]);
+    cluster.engine('n4').rejoin('1b');
+    cluster.world.runFor(1100);
+    cluster.world.partition([
+      ['n1', 'n2', 'n3'],
+      ['n4', 'n5'],
+    ]);
+    cluster.world.runFor(30_000);
+    expect(cluster.acts).toContain('n1 takes n4 null');
+  });
+
   it('that heals before it was decided changes nothing', () => {
     const cluster = cut();
     cluster.world.runFor(ttlMs + 3000);

@@ -15,6 +15,8 @@ import { isQuorum, type QuorumRule } from './strategy.ts';
 
 interface Peer {
   boot: string;
+  /** When this process instance was first heard from. */
+  sinceMs: number;
   /** When we sent the latest request that the peer responded to. */
   contactAtMs: number;
   /** When we sent the latest request that the peer granted, in the epoch `grantEpoch`. */
@@ -67,7 +69,7 @@ export class Grants {
 
   /** @returns our response, and whether the requester's side has decided to continue without this member. */
   handleAsk(from: string, ask: Ask, roster: Roster, nowMs: number): { answer: Answer; fencesUs: boolean } {
-    const peer = this.#peer(from, ask.boot);
+    const peer = this.#peer(from, ask.boot, nowMs);
     peer.reach = new Set(ask.reach);
     peer.reachAtMs = nowMs;
     const own = lifeOf(this.#config.name, this.#boot);
@@ -97,7 +99,7 @@ export class Grants {
   handleAnswer(from: string, answer: Answer, roster: Roster): boolean {
     const askedAtMs = this.#requests.get(answer.seq);
     if (askedAtMs === undefined || answer.to !== this.#boot) return false;
-    const peer = this.#peer(from, answer.boot);
+    const peer = this.#peer(from, answer.boot, askedAtMs);
     peer.contactAtMs = Math.max(peer.contactAtMs, askedAtMs);
     if (answer.refusal === null && answer.epoch === roster.epoch) {
       peer.grantAtMs = Math.max(peer.grantAtMs, askedAtMs);
@@ -136,6 +138,11 @@ export class Grants {
   lifeOf(name: string): string | undefined {
     const boot = this.#peers.get(name)?.boot;
     return boot === undefined ? undefined : lifeOf(name, boot);
+  }
+
+  /** Whether the member's latest process instance is so new that not all members may have reported reaching it. */
+  isNew(name: string, nowMs: number): boolean {
+    return this.#isFresh(this.#peers.get(name)?.sinceMs ?? -Infinity, nowMs);
   }
 
   /** Whether a quorum of the roster grants. Only members that fence all the given process instances count. */
@@ -185,13 +192,14 @@ export class Grants {
       this.#peers.set(name, { ...peer, fencing: new Set(peer.fencing), reach: new Set(peer.reach) });
   }
 
-  #peer(name: string, boot: string): Peer {
+  #peer(name: string, boot: string, sinceMs: number): Peer {
     let peer = this.#peers.get(name);
     if (peer === undefined || peer.boot !== boot) {
       const never = -Infinity;
       const fencing = new Set<string>();
       peer = {
         boot,
+        sinceMs,
         contactAtMs: never,
         grantAtMs: never,
         grantEpoch: 0,

@@ -437,7 +437,13 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
       return out.emit({ type: 'takeOver', names: names.toSorted(), epoch: null });
     }
     if (this.#evidence === 'lease') return;
-    const lives = state.missing.map((name) => this.#grants.lifeOf(name)).filter((life) => life !== undefined);
+    // A member that was taken over needs a few heartbeats to return. If it were fenced meanwhile, it would have to start again.
+    const isReturning = (name: string): boolean =>
+      this.#grants.isNew(name, nowMs) && state.taken.some((life) => nameOf(life) === name);
+    const lives = state.missing
+      .filter((name) => !isReturning(name))
+      .map((name) => this.#grants.lifeOf(name))
+      .filter((life) => life !== undefined);
     for (const life of lives) this.#grants.fence(life, nowMs);
     state.excluding = [...new Set([...state.excluding, ...lives])];
   }
