@@ -448,6 +448,23 @@ describe('the high-water mark', () => {
     expect(seeds.map((seed) => lossAfterPowerCut(last, seed, false))).toContain(undefined);
   });
 
+  it('is flushed by recovery if the process was killed before it had flushed the mark of a vote', () => {
+    const losses = seeds.map((seed) => {
+      const disk = new TornDisk();
+      const wal = openWal(disk.port(), (purpose) => (disk.skipNextSync = purpose === 'highWaterMark'));
+      recovered(wal);
+      put(wal, { hardState: { term: 1, vote: null }, entries: [entry(1)] });
+      const end = endOf(disk.file(first).current);
+      put(wal, { hardState: { term: 1, vote: 'b' } });
+      disk.kill();
+      recovered(openWal(disk.port()));
+      disk.power(Prng.fromSeed(seed, 'mark'));
+      disk.file(first).current.fill(0, end);
+      return recovered(openWal(disk.port())).loss;
+    });
+    expect(new Set(losses)).toEqual(new Set(['state']));
+  });
+
   it('is not needed to find a deleted oldest segment whose entries were compacted, but which held the vote', () => {
     const disk = new TornDisk();
     const wal = openWal(disk.port());

@@ -124,11 +124,19 @@ function* readAll(
       state: sequence,
       members: Math.max(members, configuredAt),
     });
-  }
+  } else if (entries === chain.sequence && entries > 0 && (state === entries || recordsLoss(groups)))
+    // The mark of such a frame has to be durable, and a killed process may not have flushed it.
+    yield* mark.writeDurably({ entries, state, members });
   const newest = current?.number ?? 0;
   const sound = segments.filter(({ number }) => number <= newest);
   return { groups, chain, segments: sound, current, loss };
 }
+
+const recordsLoss = (groups: Groups): boolean =>
+  groups
+    .states()
+    .values()
+    .some(({ storage }) => storage?.loss !== undefined);
 
 /** Passes the records of one segment on to `groups`, and notes each group's usage, and each configuration. */
 const tracking = (
