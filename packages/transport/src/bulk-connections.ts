@@ -111,7 +111,11 @@ export class BulkConnections {
     const { session } = peer;
     if (isDrainingKey(peer.key)) {
       if (this.#openings.get(session.peer)?.bulk === peer) this.#openings.delete(session.peer);
-    } else if (session.line === 'bulk' && !session.hasLostFrames) this.#leave(session.peer);
+      return;
+    }
+    // Frames on a connection that this side has closed may still arrive, and messages on control would overtake them.
+    const mayArrive = session.hasLostFrames || session.unacknowledged.size > 0;
+    if (session.line === 'bulk' && !mayArrive) this.#leave(session.peer);
   }
 
   /** The peer drains, and is about to get another key. Messages to its successor begin on control. */
@@ -135,7 +139,7 @@ export class BulkConnections {
 
   #leave(node: string): void {
     const opening = this.#openings.get(node);
-    if (opening !== undefined) opening.bulk.session.isPaused = false;
+    if (opening !== undefined && !isDrainingKey(opening.bulk.key)) opening.bulk.session.isPaused = false;
     this.#openings.delete(node);
     this.#inUse.delete(node);
   }
@@ -167,7 +171,8 @@ export class BulkConnections {
   }
 
   /** Sends the marker frames. When they are acknowledged, everything before them has arrived. */
-  #sendMarkers({ session }: Peer, opening: Opening): void {
+  #sendMarkers(control: Peer, opening: Opening): void {
+    const { session } = control;
     opening.isStale = false;
     opening.left = moved.length;
     const round = ++opening.round;
@@ -175,6 +180,8 @@ export class BulkConnections {
       this.#openings.get(session.peer) === opening && opening.round === round && !opening.isStale;
     const listener: FrameListener = {
       acknowledged: () => {
+        // A successor's acknowledgement says nothing about frames that are in flight to the draining process.
+        if (isDrainingKey(opening.bulk.key) && !isDrainingKey(control.key)) return;
         if (isCurrent() && --opening.left === 0) this.#begin(session.peer, opening);
       },
       abandoned: () => {
