@@ -166,9 +166,11 @@ export class RaftChecker {
       .map(({ logged }) => logged.latest.voters);
   }
 
-  /** The number of terms that have begun since the last one with a leader. */
+  /** The number of consecutive terms without a leader: before the current leader's, or up to now if there is none. */
   get leaderlessTerms(): number {
-    return Math.max(0, ...this.#running.map(({ term }) => term)) - Math.max(0, ...this.#leaderOf.keys());
+    const [last = 0, before = 0] = [...this.#leaderOf.keys()].toSorted((a, b) => b - a);
+    if (this.leaders.length > 0) return last - before - 1;
+    return Math.max(0, ...this.#running.map(({ term }) => term)) - last;
   }
 
   get leaders(): readonly string[] {

@@ -69,6 +69,11 @@ export class DiskDamage {
     return [...this.#damaged];
   }
 
+  /** Whether a write of this node may have been lost. A power cut could then set its high-water mark back, and hide that. */
+  misleads(node: string): boolean {
+    return node === this.#misled;
+  }
+
   /**
    * Corrupts files at random moments, among all other faults.
    * @param writesFail whether writes to the disks may fail, which leaves the high-water mark behind like a power cut.
@@ -79,7 +84,14 @@ export class DiskDamage {
       if (world.nowMs > untilMs - downMaxMs) return;
       const node = this.#prng.pick(this.#options.nodes) ?? '';
       const unsound = [...this.damaged, node];
-      const isAllowed = this.#options.configurations().every((voters) => isMinority(voters, unsound));
+      // A staged learner may be promoted before anything shows its corruption.
+      const promoted = ({ voters, outgoing, staging = [] }: VotersView): VotersView => ({
+        voters: [...voters, ...staging.filter((one) => unsound.includes(one))],
+        outgoing,
+      });
+      const isAllowed = this.#options
+        .configurations()
+        .every((one) => isMinority(one, unsound) && isMinority(promoted(one), unsound));
       if (isAllowed && this.#options.progressOf(node) !== undefined) {
         this.#strike(node, writesFail);
         world.after(downMaxMs * this.#prng.float(), () => world.restart(node));

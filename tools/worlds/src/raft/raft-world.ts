@@ -255,9 +255,8 @@ class RaftRun {
     const outsidersRest = (): boolean => this.#churn.outsidersRest;
     const startMs = world.nowMs;
     yield* until(outsidersRest, progressMs);
-    const { leaders, leaderlessTerms } = this.#checker;
-    if (leaders.length === 0 && leaderlessTerms >= backoff.fromTerms)
-      yield* until(outsidersRest, backoff.timeoutMsMax);
+    // A removed node learns of its removal only when its own timeout ends.
+    if (this.#checker.leaderlessTerms >= backoff.fromTerms) yield* until(outsidersRest, backoff.timeoutMsMax);
     if (!outsidersRest()) {
       world.fail(
         'a removed member does not campaign',
@@ -557,7 +556,7 @@ class RaftRun {
     }
     world.counters.add('storageFailures');
     clock.setTimer(superviseMs, () => {
-      world.crash(name);
+      world.crash(name, { keepsMemory: this.#damage.misleads(name) });
       world.after(superviseMs, () => world.restart(name));
     });
   }
