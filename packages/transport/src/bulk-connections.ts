@@ -138,10 +138,12 @@ export class BulkConnections {
   }
 
   #leave(node: string): void {
-    const opening = this.#openings.get(node);
-    if (opening !== undefined && !isDrainingKey(opening.bulk.key)) opening.bulk.session.isPaused = false;
-    this.#openings.delete(node);
     this.#inUse.delete(node);
+    const opening = this.#openings.get(node);
+    // A bulk connection to a draining process still waits for that process to acknowledge its marker frames.
+    if (opening === undefined || isDrainingKey(opening.bulk.key)) return;
+    opening.bulk.session.isPaused = false;
+    this.#openings.delete(node);
   }
 
   #handleCongestion(control: Peer): void {

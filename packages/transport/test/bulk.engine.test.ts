@@ -369,6 +369,44 @@ describe('message order across the switch of connections', () => {
   });
 });
 
+describe('a draining node whose bulk connection is still paused', () => {
+  it.each<[string, BootOptions]>([
+    ['with', patient],
+    ['without', { bulkConnection: false }],
+  ])('gets all messages in order, beside a successor %s bulk connections', (_which, successor) => {
+    const options = { ...patient, drainTimeoutMs: 20_000 };
+    const world = new EngineWorld(1);
+    const [a, b] = [world.boot('a', options), world.boot('b', options)];
+    world.network.latencyMs = 20;
+    const numbers: number[] = [];
+    let blocked: (() => void)[] | null = [];
+    b.engine.handle(type, (bytes, _context, answer) => {
+      numbers.push(toNumber(bytes));
+      const finish = (): void => answer({ ok: true, value: undefined });
+      if (blocked === null) finish();
+      else blocked.push(finish);
+    });
+    const talk = new Talk(a, 'b');
+    while (opened(a) === 0) {
+      talk.post('Normal', 60);
+      world.run(20);
+    }
+    talk.post('Normal', 5, 8);
+    world.run(500);
+    const release = b.engine.hold();
+    b.engine.close(() => undefined);
+    world.run(50);
+    world.boot('b', successor).engine.ping('a', 1000, () => undefined);
+    world.run(300);
+    const handlers = blocked;
+    blocked = null;
+    for (const finish of handlers) finish();
+    world.run(15_000);
+    release();
+    expect(numbers).toEqual(talk.sent('Normal'));
+  });
+});
+
 describe('a peer that restarts without bulk connections', () => {
   it('is sent everything over the existing connection', () => {
     const { world, a, b } = stage(patient, patient);
