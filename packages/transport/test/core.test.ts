@@ -163,6 +163,10 @@ describe('a HELLO of a stopped process that arrives after its successor has conn
     expect(kinds(tell(greets(3, 'stopped')))).toContain('sendRefused');
   });
 
+  it('is not assumed for a connection that is accepted in the same millisecond as an earlier dial', () => {
+    expect(kinds(connected()(accepted(1), greets(1, 'successor')))).toContain('attach');
+  });
+
   it('does not keep a later process from replacing that successor', () => {
     const tell = core();
     tell(accepted(1), accepted(3), greets(3, 'successor'), greets(1, 'stopped'));

@@ -80,9 +80,6 @@ const streamStepper = new Stepper(streamMachine);
 /** How many connections the draining processes of one node may keep. Beyond that, the oldest is closed. */
 const drainingConnectionsMax = 8;
 
-const beganBefore = (a: ConnectionState, b: ConnectionState): boolean =>
-  (a.beganMs - b.beganMs || a.id - b.id) < 0;
-
 /** What a checkpoint contains. */
 type Checkpoint = Omit<CoreState, 'connections' | 'peers'> & {
   readonly connections: readonly ConnectionState[];
@@ -300,7 +297,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       hasShare: key === null || peer !== undefined || this.#pool.hasShare(key),
       peers: this.#state.peers.size,
       isGreeting: ours?.machine.in('greeting') ?? false,
-      isOvertaken: open !== undefined && peer?.bootId !== hello.bootId && beganBefore(connection, open),
+      isOvertaken: open !== undefined && peer?.bootId !== hello.bootId && this.#beganBefore(connection, open),
     };
     const refusal = judgeAdmission(connection, hello, peer, party);
     if (refusal !== null || key === null) return refusal;
@@ -311,6 +308,11 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       for (const one of [identity.id, bulkKey(identity.id)]) this.#past.reinstate(one, hello.bootId);
     }
     return this.#past.judge(key, hello.bootId, connection.dialled ? null : hello.proposedId, nowMs);
+  }
+
+  #beganBefore(a: ConnectionState, b: ConnectionState): boolean {
+    if (a.beganMs !== b.beganMs) return a.beganMs < b.beganMs;
+    return this.#state.connections.values().find((one) => one === a || one === b) === a;
   }
 
   #accept(
