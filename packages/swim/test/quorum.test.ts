@@ -146,6 +146,25 @@ describe('a partition of three and two under roster-majority', () => {
     },
   );
 
+  it.each(Array.from({ length: 10 }, (_, at) => 30 + at))(
+    'readmits a member at its first attempt, %i s after a survivor has restarted',
+    (seconds) => {
+      const cluster = new Cluster(5);
+      cluster.begin();
+      cluster.world.partition([['n1', 'n2', 'n3', 'n4'], ['n5']]);
+      cluster.world.runFor(30_000);
+      cluster.world.crash('n1');
+      cluster.world.restart('n1');
+      cluster.world.runFor(seconds * 1000);
+      cluster.acts.length = 0;
+      cluster.world.heal();
+      cluster.engine('n5').rejoin('1b');
+      cluster.world.runFor(10_000);
+      expect(cluster.acts).toEqual([]);
+      expect(cluster.holders).toEqual(cluster.names);
+    },
+  );
+
   it('fences a member that rejoins, and is cut off again before it is back on the side', () => {
     const cluster = cut();
     cluster.world.runFor(30_000);

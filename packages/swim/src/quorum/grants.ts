@@ -17,6 +17,8 @@ interface Peer {
   boot: string;
   /** When this process instance was first heard from. */
   sinceMs: number;
+  /** No earlier process instance of the member was heard from. */
+  isFirst: boolean;
   /** When we sent the latest request that the peer responded to. */
   contactAtMs: number;
   /** When we sent the latest request that the peer granted, in the epoch `grantEpoch`. */
@@ -145,6 +147,11 @@ export class Grants {
     return this.#isFresh(this.#peers.get(name)?.sinceMs ?? -Infinity, nowMs);
   }
 
+  /** Whether only one process instance of the member has been heard from since this process started. */
+  isFirst(name: string): boolean {
+    return this.#peers.get(name)?.isFirst === true;
+  }
+
   /** Whether a quorum of the roster grants. Only members that fence all the given process instances count. */
   holds(rule: QuorumRule, roster: Roster, fenced: Iterable<string>, nowMs: number): boolean {
     const lives = [...fenced];
@@ -200,6 +207,7 @@ export class Grants {
       peer = {
         boot,
         sinceMs,
+        isFirst: peer === undefined,
         contactAtMs: never,
         grantAtMs: never,
         grantEpoch: 0,

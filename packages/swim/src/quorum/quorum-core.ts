@@ -438,8 +438,10 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     }
     if (this.#evidence === 'lease') return;
     // A member that was taken over needs a few heartbeats to return. If it were fenced meanwhile, it would have to start again.
+    // A takeover from before this process started is not in `taken`.
     const isReturning = (name: string): boolean =>
-      this.#grants.isNew(name, nowMs) && state.taken.some((life) => nameOf(life) === name);
+      this.#grants.isNew(name, nowMs) &&
+      (this.#grants.isFirst(name) || state.taken.some((life) => nameOf(life) === name));
     const lives = state.missing
       .filter((name) => !isReturning(name))
       .map((name) => this.#grants.lifeOf(name))
