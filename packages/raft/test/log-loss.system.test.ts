@@ -152,7 +152,7 @@ describe('a node that has lost every entry, but not the record of its log ID', (
     expect(replica.status()).toMatchObject({ isLogIncomplete: false, voters: expect.arrayContaining(names) });
   });
 
-  it('begins no other log with a second such node and a wiped one', () => {
+  it('bootstraps no other log with a second such node and a wiped one', () => {
     const { group, leader, damaged, behind, diskOf } = afterOrders(true);
     for (const name of [leader, damaged]) group.replace(name, emptied(diskOf(name)));
     group.replace(behind, logOn(memoryDisk()));

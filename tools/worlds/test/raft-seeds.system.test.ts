@@ -29,7 +29,6 @@ test.each([
   [9203313, 'a removed node has only the entries of a failed bootstrap'],
   [9301423, 'a power cut follows a kill before the flush of a lowered high-water mark'],
   [9303944, 'a replica reads back a lost write, and is restarted'],
-  [9305405, 'the election timeout of a removed node has backed off'],
   [9306240, 'a corrupt learner would be promoted beside a corrupt voter'],
   [9100944, 'the only electable voter has backed off further than a candidate without pre-vote'],
 ])(

@@ -621,7 +621,7 @@ export class StorageIdentity {
   #isComplete(): boolean {
     const own = this.#own;
     if (own === null) return true;
-    // An empty log with a committed ID has lost its entries. Its node must not begin another log with its peers.
+    // An empty log with a committed ID has lost its entries. Its node must not bootstrap another log with its peers.
     if (this.#isFresh() && this.#committedLogId !== 0 && this.#membership.electorate.length > 0) return false;
     // The voters that relied on this storage may be gone permanently, together with their log. So the node waits for a limited time
     // only, unless its replica was deleted on purpose.
