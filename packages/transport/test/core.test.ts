@@ -32,8 +32,9 @@ const helloOfB = (changes: Partial<Hello>): Hello => ({
   ...changes,
 });
 
-/** The core of node `a`, which takes inputs and returns effects. */
-function core(): (...inputs: (TransportInput | TimerInput)[]) => TransportEffect[] {
+/** The core of node `a`, which takes inputs and returns effects. Each input comes `stepMs` after the last. */
+function core(stepMs = 0): (...inputs: (TransportInput | TimerInput)[]) => TransportEffect[] {
+  let nowMs = 0;
   const ms = 1000;
   const made = new TransportCore({
     ...party,
@@ -54,7 +55,7 @@ function core(): (...inputs: (TransportInput | TimerInput)[]) => TransportEffect
   return (...inputs) => {
     const effects: TransportEffect[] = [];
     for (const input of inputs)
-      made.handle(input, 0, {
+      made.handle(input, (nowMs += stepMs), {
         observer: null,
         emit: (effect) => void effects.push(effect as TransportEffect),
       });
@@ -161,6 +162,31 @@ describe('a HELLO of a stopped process that arrives after its successor has conn
       handshakeMs: 300,
     });
     expect(kinds(tell(greets(3, 'stopped')))).toContain('sendRefused');
+  });
+
+  it('is refused also if this node had begun to dial the successor before', () => {
+    const tell = core(1);
+    const [sent] = tell({ type: 'NEEDED', peer: 'b' }, accepted(1), {
+      type: 'DIALLED',
+      connection: 2,
+      identity,
+      refusal: null,
+    }).filter((effect) => effect.type === 'sendHello');
+    const hello = helloOfB({ bootId: 'successor', sessionId: sent?.hello.proposedId ?? null });
+    expect(kinds(tell({ type: 'HELLO_ACK', connection: 2, hello }))).toContain('attach');
+    expect(kinds(tell(greets(1, 'stopped')))).toContain('sendRefused');
+  });
+
+  it('is refused also if the connection of the successor has broken meanwhile', () => {
+    const tell = core(1);
+    const refusal = { code: 'TRANSPORT_CONNECTION_LOST', reason: 'cut' };
+    tell(accepted(1), accepted(3), greets(3, 'successor'), {
+      type: 'CLOSED',
+      connection: 3,
+      refusal,
+      redial: true,
+    });
+    expect(kinds(tell(greets(1, 'stopped')))).toContain('sendRefused');
   });
 
   it('is not assumed for a connection that is accepted in the same millisecond as an earlier dial', () => {

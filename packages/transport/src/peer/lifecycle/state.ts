@@ -32,7 +32,7 @@ export class ConnectionState {
   /** The last frame of the session that the peer has received, as it says in its HELLO. */
   peerReceived = 0;
   finished = false;
-  /** When it was dialled, or when its TCP connection was accepted. */
+  /** When its TCP connection was accepted, or its dial succeeded. */
   beganMs = 0;
 
   constructor(id: number, peer: string | null, machine: ConnectionState['machine']) {
@@ -59,6 +59,8 @@ export class PeerState implements PeerMachines {
   open: number | null = null;
   /** Its last connection was one that this side had dialled. */
   wasDialled = false;
+  /** When its last connection began. */
+  beganMs = 0;
   dialing: number | null = null;
   bootId: string | null = null;
   sessionId: string | null = null;

@@ -142,6 +142,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     switch (input.type) {
       case 'DIALLED': {
         connection.identity = input.identity;
+        connection.beganMs = nowMs;
         const refusal =
           input.refusal ?? judgeIdentity(input.identity, this.#config, peer === null ? null : peerOf(peer));
         connection.refusal ??= refusal;
@@ -290,14 +291,14 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     const key = connection.peer ?? (identity === null ? null : peerKey(identity, hello.line, hello.bootId));
     const peer = key === null ? undefined : this.#state.peers.get(key);
     const ours = peer?.dialing == null ? undefined : this.#state.connections.get(peer.dialing);
-    const open = peer?.open == null ? undefined : this.#state.connections.get(peer.open);
     const party = {
       ...this.#config,
       isFull: this.#pool.isFull(hello.line),
       hasShare: key === null || peer !== undefined || this.#pool.hasShare(key),
       peers: this.#state.peers.size,
       isGreeting: ours?.machine.in('greeting') ?? false,
-      isOvertaken: open !== undefined && peer?.bootId !== hello.bootId && this.#beganBefore(connection, open),
+      isOvertaken:
+        peer?.bootId != null && peer.bootId !== hello.bootId && this.#beganBefore(connection, peer),
     };
     const refusal = judgeAdmission(connection, hello, peer, party);
     if (refusal !== null || key === null) return refusal;
@@ -310,9 +311,10 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     return this.#past.judge(key, hello.bootId, connection.dialled ? null : hello.proposedId, nowMs);
   }
 
-  #beganBefore(a: ConnectionState, b: ConnectionState): boolean {
-    if (a.beganMs !== b.beganMs) return a.beganMs < b.beganMs;
-    return this.#state.connections.values().find((one) => one === a || one === b) === a;
+  /** Whether a connection began before the peer's last one. */
+  #beganBefore({ id, beganMs }: ConnectionState, peer: PeerState): boolean {
+    if (beganMs !== peer.beganMs || peer.open === null) return beganMs < peer.beganMs;
+    return this.#state.connections.keys().find((one) => one === id || one === peer.open) === id;
   }
 
   #accept(
@@ -440,6 +442,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     const rivals = [peer.open, peer.dialing].filter((rival) => rival !== null && rival !== id);
     const wasOpen = peer.open !== null;
     peer.open = id;
+    peer.beganMs = connection.beganMs;
     peer.dialing = null;
     peer.isExtended = false;
     peer.lastRefusal = null;
