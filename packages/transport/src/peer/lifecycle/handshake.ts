@@ -139,7 +139,7 @@ export interface AdmittingParty extends LocalParty {
   readonly hasShare: boolean;
   /** This side has sent its own HELLO to this peer, and has no response yet. */
   readonly isGreeting: boolean;
-  /** Another process of this peer is connected, over a connection that began later than this one. */
+  /** Another process of this peer was admitted, over a connection that began later than this one. */
   readonly isOvertaken: boolean;
 }
 
