@@ -109,10 +109,7 @@ export class BulkConnections {
   /** The bulk connection could not be made, or its peer is forgotten. */
   ended(peer: Peer): void {
     const { session } = peer;
-    if (isDrainingKey(peer.key)) {
-      if (this.#openings.get(session.peer)?.bulk === peer) this.#openings.delete(session.peer);
-      return;
-    }
+    if (isDrainingKey(peer.key)) return;
     // Frames on a connection that this side has closed may still arrive, and messages on control would overtake them.
     const mayArrive = session.hasLostFrames || session.unacknowledged.size > 0;
     if (session.line === 'bulk' && !mayArrive) this.#leave(session.peer);
@@ -121,7 +118,10 @@ export class BulkConnections {
   /** The peer drains, and is about to get another key. Messages to its successor begin on control. */
   setAside({ session, key }: Peer): void {
     this.#congestedSinceMs.delete(key);
-    if (session.line === 'bulk') this.#inUse.delete(session.peer);
+    if (session.line !== 'bulk') return;
+    // If it is paused, the marker frames that are in flight can still release it.
+    this.#openings.delete(session.peer);
+    this.#inUse.delete(session.peer);
   }
 
   /** One of the two peers of a node is forgotten. If neither is left, there are no messages whose order matters. */
@@ -133,17 +133,24 @@ export class BulkConnections {
 
   /** Called regularly: a paused bulk connection waits for control. If control could not be reached, nothing else might reconnect it. */
   remind(): void {
-    for (const [node, { bulk, isStale }] of this.#openings)
-      if (isStale && bulk.session.frames > 0) this.#peers.getOrAdd(node).wake();
+    for (const [node, opening] of this.#openings) {
+      if (!opening.isStale || opening.bulk.session.frames === 0) continue;
+      const control = this.#peers.getOrAdd(node);
+      if (control.connection === null) control.wake();
+      else if (!this.#reachDifferentProcesses(control, opening.bulk)) this.#sendMarkers(control, opening);
+    }
+  }
+
+  #reachDifferentProcesses(control: Peer, bulk: Peer): boolean {
+    const { core } = this.#local;
+    return bulk.connection !== null && core.peer(bulk.key)?.bootId !== core.peer(control.key)?.bootId;
   }
 
   #leave(node: string): void {
-    this.#inUse.delete(node);
     const opening = this.#openings.get(node);
-    // A bulk connection to a draining process still waits for that process to acknowledge its marker frames.
-    if (opening === undefined || isDrainingKey(opening.bulk.key)) return;
-    opening.bulk.session.isPaused = false;
+    if (opening !== undefined) opening.bulk.session.isPaused = false;
     this.#openings.delete(node);
+    this.#inUse.delete(node);
   }
 
   #handleCongestion(control: Peer): void {
@@ -178,13 +185,16 @@ export class BulkConnections {
     opening.isStale = false;
     opening.left = moved.length;
     const round = ++opening.round;
-    const isCurrent = (): boolean =>
-      this.#openings.get(session.peer) === opening && opening.round === round && !opening.isStale;
+    const { bulk } = opening;
+    const isWaiting = (): boolean =>
+      isDrainingKey(bulk.key) ? bulk.connection !== null : this.#openings.get(session.peer) === opening;
+    const isCurrent = (): boolean => isWaiting() && opening.round === round && !opening.isStale;
     const listener: FrameListener = {
       acknowledged: () => {
-        // A successor's acknowledgement says nothing about frames that are in flight to the draining process.
-        if (isDrainingKey(opening.bulk.key) && !isDrainingKey(control.key)) return;
-        if (isCurrent() && --opening.left === 0) this.#begin(session.peer, opening);
+        if (!isCurrent() || --opening.left > 0) return;
+        // A successor's acknowledgement says nothing about the frames that are in flight to its predecessor.
+        if (this.#reachDifferentProcesses(control, bulk)) opening.isStale = true;
+        else this.#begin(session.peer, opening);
       },
       abandoned: () => {
         if (isCurrent()) opening.isStale = true;
@@ -201,7 +211,7 @@ export class BulkConnections {
   }
 
   #begin(node: string, { bulk }: Opening): void {
-    this.#openings.delete(node);
+    if (!isDrainingKey(bulk.key)) this.#openings.delete(node);
     bulk.session.isPaused = false;
     bulk.wake();
   }

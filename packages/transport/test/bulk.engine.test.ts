@@ -370,10 +370,11 @@ describe('message order across the switch of connections', () => {
 });
 
 describe('a draining node whose bulk connection is still paused', () => {
-  it.each<[string, BootOptions]>([
-    ['with', patient],
-    ['without', { bulkConnection: false }],
-  ])('gets all messages in order, beside a successor %s bulk connections', (_which, successor) => {
+  it.each<[string, BootOptions, boolean]>([
+    ['that is idle', patient, false],
+    ['that gets a bulk connection too', patient, true],
+    ['without bulk connections', { bulkConnection: false }, false],
+  ])('gets all messages in order, beside a successor %s', (_which, successor, isCongested) => {
     const options = { ...patient, drainTimeoutMs: 20_000 };
     const world = new EngineWorld(1);
     const [a, b] = [world.boot('a', options), world.boot('b', options)];
@@ -396,8 +397,11 @@ describe('a draining node whose bulk connection is still paused', () => {
     const release = b.engine.hold();
     b.engine.close(() => undefined);
     world.run(50);
-    world.boot('b', successor).engine.ping('a', 1000, () => undefined);
+    const next = world.boot('b', successor);
+    listen(next);
+    next.engine.ping('a', 1000, () => undefined);
     world.run(300);
+    if (isCongested) new Talk(a, 'b').crowd(world);
     const handlers = blocked;
     blocked = null;
     for (const finish of handlers) finish();
@@ -405,6 +409,33 @@ describe('a draining node whose bulk connection is still paused', () => {
     release();
     expect(numbers).toEqual(talk.sent('Normal'));
   });
+});
+
+describe('a draining node whose GOAWAY arrives after its successor has connected', () => {
+  it.each<[string, BootOptions]>([
+    ['with', patient],
+    ['without', { bulkConnection: false }],
+  ])(
+    'gets the backlog of its bulk connection, beside a successor %s bulk connections',
+    (_which, successor) => {
+      const options = { ...patient, drainTimeoutMs: 20_000 };
+      const { world, a, b, heard } = stage(options, options);
+      const talk = new Talk(a, 'b');
+      talk.crowd(world);
+      world.run(500);
+      talk.post('Normal', 100);
+      world.run(5);
+      const release = b.engine.hold();
+      world.network.latencyMs = 400;
+      b.engine.close(() => undefined);
+      world.run(2);
+      world.network.latencyMs = 20;
+      world.boot('b', successor).engine.ping('a', 1000, () => undefined);
+      world.run(15_000);
+      release();
+      expect(heard.numbers.get('Normal')).toEqual(talk.sent('Normal'));
+    },
+  );
 });
 
 describe('a peer that restarts without bulk connections', () => {

@@ -448,9 +448,6 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     peer.lastRefusal = null;
     for (const rival of rivals)
       if (rival !== null) this.#supersede(rival, resumes && !connection.dialled, nowMs, out);
-    // Bulk frames would still go to the replaced process, and could overtake those on its control connection.
-    const bulk = key === identity.id ? this.peer(bulkKey(key)) : undefined;
-    if (bulk?.open != null && bulk.bootId !== hello.bootId) this.#supersede(bulk.open, false, nowMs, out);
     this.#past.admitted(key, hello.bootId, peer.bootId, nowMs);
     if (!resumes && !peer.session.in('absent')) this.#forgetSession(peer, nowMs);
     peer.bootId = hello.bootId;
