@@ -171,7 +171,7 @@ describe('a HELLO of a stopped process that arrives after its successor has conn
       connection: 2,
       identity,
       refusal: null,
-    }).filter((effect) => effect.type === 'sendHello');
+    }).flatMap((effect) => (effect.type === 'sendHello' ? [effect] : []));
     const hello = helloOfB({ bootId: 'successor', sessionId: sent?.hello.proposedId ?? null });
     expect(kinds(tell({ type: 'HELLO_ACK', connection: 2, hello }))).toContain('attach');
     expect(kinds(tell(greets(1, 'stopped')))).toContain('sendRefused');
