@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 
 test('responses and streams type-check with Node and web APIs, also when DOM types are loaded', () => {
   // `pnpm check` compiles the same file without them.
-  const options = ['--target es2023 --lib es2023,dom,dom.iterable,dom.asynciterable --types node --strict'];
+  const options = ['--target es2025 --lib es2026,dom,dom.iterable,dom.asynciterable --types node --strict'];
   options.push('--module nodenext --customConditions @cluster/source --allowImportingTsExtensions --noEmit');
   const compiler = join(import.meta.dirname, '../../../node_modules/typescript/bin/tsc');
   const program = join(import.meta.dirname, 'node-and-web.ts');
