@@ -19,9 +19,6 @@ export interface NodeChangesOptions {
   readonly isOpen: () => boolean;
 }
 
-/** A replica refuses a lost index immediately. Any other request is a long poll. */
-const goneTimeoutMs = 500;
-
 /** A change feed sends at most one entry, its anchor, and no term. */
 const hasPayload = ({ entries, term }: MessageOf<'ReplicationLog'>): boolean =>
   entries.some((entry, at) => at > 0 || term !== 0 || !isAnchor(entry));
@@ -41,11 +38,9 @@ export class NodeChanges {
     const warn = ignoredPayloadWarning(context.logger, 'ReplicationLog');
     dispatcher.setBuiltIn('ReplicationLog', async (request, from, { role, signal }) => {
       if (hasPayload(request)) warn(from);
-      const { mayForward, replica } = replicas.route(request.group, 'pinned');
-      if (role === 'client' && replica === null) {
-        if (mayForward) return this.#forward(request, signal);
-        await this.#refuseIfGone(request, signal);
-      }
+      // A client may know or reach no replica at all.
+      if (role === 'client' && replicas.route(request.group, 'pinned').replica === null)
+        return this.#forward(request, signal);
       return source.answer(request, signal);
     });
   }
@@ -79,19 +74,6 @@ export class NodeChanges {
     throw compacted > hosts.length / 2 && !this.#isStopped
       ? indexGone(`No host of Raft group ${request.group} has index ${request.fromIndex}.`)
       : managerError('MANAGER_NO_ENDPOINT', `No host of Raft group ${request.group} has responded.`);
-  }
-
-  /** A client ends its feed only when all its nodes report that the index is gone. So a node without a replica asks one that has. */
-  async #refuseIfGone(request: MessageOf<'ReplicationLog'>, signal: AbortSignal): Promise<void> {
-    const { dispatcher, replicas } = this.#options;
-    const [replica] = replicas.dataLocator.candidates();
-    if (replica === undefined || request.fromIndex === 0) return;
-    await dispatcher
-      .send(replica, request, { timeoutMs: goneTimeoutMs, failFast: true, signal })
-      .catch((error: unknown) => {
-        if (codeOf(error) === 'RAFT_CHANGES_GONE')
-          throw indexGone(`${replica} no longer has index ${request.fromIndex}.`);
-      });
   }
 
   follow(options: ChangeOptions, shards: ChangeFeedOptions['shards']): AsyncIterableIterator<AppliedEntry> {
