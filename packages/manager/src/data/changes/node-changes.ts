@@ -38,20 +38,27 @@ export class NodeChanges {
     const warn = ignoredPayloadWarning(context.logger, 'ReplicationLog');
     dispatcher.setBuiltIn('ReplicationLog', async (request, from, { role, signal }) => {
       if (hasPayload(request)) warn(from);
+      const { mayForward: isPlaced, replica } = replicas.route(request.group, 'pinned');
       // A client may know or reach no replica at all.
-      if (role === 'client' && replicas.route(request.group, 'pinned').replica === null)
-        return this.#forward(request, signal);
+      if (role === 'client' && replica === null) {
+        const hosts = isPlaced
+          ? replicas.locate(request.group).candidates()
+          : replicas.peersOf(request.group);
+        // A replica that has just moved has little history, so a placed shard's index is gone only if most hosts say so.
+        const goneAfter = isPlaced ? Math.floor(hosts.length / 2) + 1 : 1;
+        if (isPlaced || hosts.length > 0) return this.#forward(request, { hosts, goneAfter }, signal);
+      }
       return source.answer(request, signal);
     });
   }
 
-  /** A replica that has just moved has little history, so the index is gone only if every host that responds says so. */
+  /** Asks one host after the other. If none has the index, it is gone once `goneAfter` of them have said so. */
   async #forward(
     request: MessageOf<'ReplicationLog'>,
+    { hosts, goneAfter }: { readonly hosts: readonly string[]; readonly goneAfter: number },
     signal: AbortSignal,
   ): Promise<ClusterMessage | undefined> {
-    const { dispatcher, replicas } = this.#options;
-    const hosts = replicas.locate(request.group).candidates();
+    const { dispatcher } = this.#options;
     let compacted = 0;
     for (const host of hosts) {
       if (this.#isStopped) break;
@@ -71,7 +78,7 @@ export class NodeChanges {
         this.#forwarded.delete(ended);
       }
     }
-    throw compacted > hosts.length / 2 && !this.#isStopped
+    throw compacted >= goneAfter && !this.#isStopped
       ? indexGone(`No host of Raft group ${request.group} has index ${request.fromIndex}.`)
       : managerError('MANAGER_NO_ENDPOINT', `No host of Raft group ${request.group} has responded.`);
   }
