@@ -13,6 +13,7 @@
  */
 import type { LocalNode } from './local-node.ts';
 import { bulkKey, isDrainingKey } from './peer/lifecycle/identity.ts';
+import { superseded } from './peer/lifecycle/refusal.ts';
 import { isShut } from './peer/lifecycle/state.ts';
 import { empty, type FrameListener, priorityIndex } from './peer/outgoing.ts';
 import type { Peer } from './peer/peer.ts';
@@ -101,6 +102,7 @@ export class BulkConnections {
     // Only control carries marker frames: a paused bulk connection would never send them, and would deadlock.
     if (line === 'bulk') return;
     const opening = this.#openings.get(peer);
+    if (opening !== undefined) this.#closeIfOtherProcess(control, opening.bulk);
     // The node has restarted without support for bulk connections. Frames for the old process do not arrive any more.
     if (!control.takesBulk) this.#leave(peer);
     else if (opening?.isStale === true) this.#sendMarkers(control, opening);
@@ -133,12 +135,18 @@ export class BulkConnections {
 
   /** Called regularly: a paused bulk connection waits for control. If control could not be reached, nothing else might reconnect it. */
   remind(): void {
-    for (const [node, opening] of this.#openings) {
-      if (!opening.isStale || opening.bulk.session.frames === 0) continue;
-      const control = this.#peers.getOrAdd(node);
-      if (control.connection === null) control.wake();
-      else if (!this.#reachDifferentProcesses(control, opening.bulk)) this.#sendMarkers(control, opening);
-    }
+    for (const [node, { bulk, isStale }] of this.#openings)
+      if (isStale && bulk.session.frames > 0) this.#peers.getOrAdd(node).wake();
+  }
+
+  /**
+   * Only the process at its other end could release a paused bulk connection, and control no longer reaches that process.
+   * None of the backlog has been sent, so it goes to the next connection.
+   */
+  #closeIfOtherProcess(control: Peer, bulk: Peer): void {
+    if (bulk.connection === null || !this.#reachDifferentProcesses(control, bulk)) return;
+    const redial = this.#local.isListed(bulk.key);
+    this.#local.dispatch({ type: 'CLOSED', connection: bulk.connection.id, refusal: superseded, redial });
   }
 
   #reachDifferentProcesses(control: Peer, bulk: Peer): boolean {
@@ -193,8 +201,9 @@ export class BulkConnections {
       acknowledged: () => {
         if (!isCurrent() || --opening.left > 0) return;
         // A successor's acknowledgement says nothing about the frames that are in flight to its predecessor.
-        if (this.#reachDifferentProcesses(control, bulk)) opening.isStale = true;
-        else this.#begin(session.peer, opening);
+        if (isDrainingKey(bulk.key) && this.#reachDifferentProcesses(control, bulk)) return;
+        this.#closeIfOtherProcess(control, bulk);
+        this.#begin(session.peer, opening);
       },
       abandoned: () => {
         if (isCurrent()) opening.isStale = true;

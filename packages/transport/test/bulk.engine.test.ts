@@ -369,31 +369,42 @@ describe('message order across the switch of connections', () => {
   });
 });
 
+/** The handlers of `b` do not finish until `unblock`, so the bulk connection to it stays paused. */
+function stagePaused() {
+  const options = { ...patient, drainTimeoutMs: 20_000 };
+  const world = new EngineWorld(1);
+  const [a, b] = [world.boot('a', options), world.boot('b', options)];
+  world.network.latencyMs = 20;
+  const numbers: number[] = [];
+  let blocked: (() => void)[] | null = [];
+  b.engine.handle(type, (bytes, _context, answer) => {
+    numbers.push(toNumber(bytes));
+    const finish = (): void => answer({ ok: true, value: undefined });
+    if (blocked === null) finish();
+    else blocked.push(finish);
+  });
+  const talk = new Talk(a, 'b');
+  while (opened(a) === 0) {
+    talk.post('Normal', 60);
+    world.run(20);
+  }
+  talk.post('Normal', 5, 8);
+  world.run(500);
+  const unblock = (): void => {
+    const handlers = blocked ?? [];
+    blocked = null;
+    for (const finish of handlers) finish();
+  };
+  return { world, a, b, talk, numbers, unblock };
+}
+
 describe('a draining node whose bulk connection is still paused', () => {
   it.each<[string, BootOptions, boolean]>([
     ['that is idle', patient, false],
     ['that gets a bulk connection too', patient, true],
     ['without bulk connections', { bulkConnection: false }, false],
   ])('gets all messages in order, beside a successor %s', (_which, successor, isCongested) => {
-    const options = { ...patient, drainTimeoutMs: 20_000 };
-    const world = new EngineWorld(1);
-    const [a, b] = [world.boot('a', options), world.boot('b', options)];
-    world.network.latencyMs = 20;
-    const numbers: number[] = [];
-    let blocked: (() => void)[] | null = [];
-    b.engine.handle(type, (bytes, _context, answer) => {
-      numbers.push(toNumber(bytes));
-      const finish = (): void => answer({ ok: true, value: undefined });
-      if (blocked === null) finish();
-      else blocked.push(finish);
-    });
-    const talk = new Talk(a, 'b');
-    while (opened(a) === 0) {
-      talk.post('Normal', 60);
-      world.run(20);
-    }
-    talk.post('Normal', 5, 8);
-    world.run(500);
+    const { world, a, b, talk, numbers, unblock } = stagePaused();
     const release = b.engine.hold();
     b.engine.close(() => undefined);
     world.run(50);
@@ -402,12 +413,42 @@ describe('a draining node whose bulk connection is still paused', () => {
     next.engine.ping('a', 1000, () => undefined);
     world.run(300);
     if (isCongested) new Talk(a, 'b').crowd(world);
-    const handlers = blocked;
-    blocked = null;
-    for (const finish of handlers) finish();
+    unblock();
     world.run(15_000);
     release();
     expect(numbers).toEqual(talk.sent('Normal'));
+  });
+});
+
+describe('a paused bulk connection whose node is replaced before its GOAWAY arrives', () => {
+  /** @returns the numbers of the messages that were sent, and of those that each process has received. */
+  function replace(successor: BootOptions, goawayDelayMs: number) {
+    const { world, b, talk, numbers, unblock } = stagePaused();
+    const release = b.engine.hold();
+    world.network.latencyMs = goawayDelayMs;
+    b.engine.close(() => undefined);
+    world.run(2);
+    world.network.latencyMs = 20;
+    const next = world.boot('b', successor);
+    const heard = listen(next);
+    next.engine.ping('a', 1000, () => undefined);
+    world.run(150);
+    unblock();
+    talk.post('Normal', 1, 8);
+    world.run(15_000);
+    release();
+    return { sent: talk.sent('Normal'), old: numbers, next: heard.numbers.get('Normal') ?? [] };
+  }
+
+  it.each([400, 3000])('sends its backlog to the successor in order, if GOAWAY takes %i ms', (delayMs) => {
+    const { sent, next } = replace(patient, delayMs);
+    expect(next).toEqual(sent.slice(next[0]));
+  });
+
+  it('is not released by a successor without bulk connections', () => {
+    const { sent, old, next } = replace({ bulkConnection: false }, 400);
+    expect(old).toEqual(sent.slice(0, old.length));
+    expect(next.at(-1)).toBe(sent.at(-1));
   });
 });
 
