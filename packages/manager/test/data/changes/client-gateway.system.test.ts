@@ -1,26 +1,55 @@
 // Whole nodes in virtual time. The client can reach a gateway, but no replica.
 import { expect, it } from 'vitest';
+import type { ManagerConfigInput } from '../../../src/generated/options.ts';
 import { simulatedClient } from '../../simulated-client.ts';
 import { SimulatedCluster } from '../../simulated-cluster.ts';
+import { StoredKvDatabase } from '../../stored-kv-database.ts';
 
-it("a gateway forwards a client's change feed to a replica", async () => {
-  const cluster = new SimulatedCluster('n1', 'n2');
-  await cluster.startAll(['n1', 'n2'], { voters: ['n1'], clients: { web: { changes: true } } });
-  await cluster.untilReady('n1', 'n2');
-  const { world } = cluster;
-  const client = await simulatedClient(cluster, 'web', ['n2'], (messenger) => ({
+async function stage(cluster: SimulatedCluster, voters: string[], config: ManagerConfigInput = {}) {
+  const names = [...voters, 'gateway'];
+  await cluster.startAll(names, { voters, clients: { web: { changes: true } }, ...config });
+  await cluster.untilReady(...names);
+  return simulatedClient(cluster, 'web', ['gateway'], (messenger) => ({
     ...messenger,
     request: (to, ...rest) =>
-      to === 'n1' ? Promise.reject(new Error('unreachable')) : messenger.request(to, ...rest),
+      to === 'gateway' ? messenger.request(to, ...rest) : Promise.reject(new Error('unreachable')),
   }));
+}
+
+it.each([
+  ['the main database', 0, true],
+  ['a shard', 3, true],
+  ['a shard that it has not configured', 3, false],
+])("a gateway forwards a client's change feed of %s to a replica", async (_what, group, isConfigured) => {
+  const cluster = new SimulatedCluster('n1', 'gateway');
+  cluster.createOptions = (name) => (name === 'gateway' && !isConfigured ? { shards: [] } : {});
+  const client = await stage(cluster, ['n1']);
+  const { world } = cluster;
   const indexes: number[] = [];
   void (async () => {
-    for await (const { index } of client.changes()) indexes.push(index);
+    for await (const { index } of client.changes({ group })) indexes.push(index);
   })();
   await world.pass(1000);
-  const first = await world.settle(cluster.at('n1').query('ADD a 1'));
+  const first = await world.settle(cluster.at('n1').query('ADD a 1', { group }));
   await world.pass(20_000);
-  const second = await world.settle(cluster.at('n1').query('ADD a 1'));
+  const second = await world.settle(cluster.at('n1').query('ADD a 1', { group }));
   await world.pass(1000);
   expect(indexes).toEqual([first.index, second.index]);
+});
+
+it('a forwarded feed of a compacted index ends while one of two voters is down', async () => {
+  const cluster = new SimulatedCluster('n1', 'n2', 'gateway');
+  cluster.createDatabase = (name) => new StoredKvDatabase(cluster.world.diskOf(name), 'kv');
+  const client = await stage(cluster, ['n1', 'n2'], { raft: { snapshotEntries: 10, logTailEntries: 0 } });
+  const { world } = cluster;
+  for (let left = 40; left > 0; left--) await world.settle(cluster.at('n1').query('ADD a 1'));
+  await world.pass(1000);
+  world.crash('n2');
+  const ended: string[] = [];
+  client
+    .changes({ fromIndex: 1 })
+    .next()
+    .catch(({ code }: { readonly code: string }) => ended.push(code));
+  await world.pass(20_000);
+  expect(ended).toEqual(['MANAGER_CHANGES_GONE']);
 });
