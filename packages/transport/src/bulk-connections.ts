@@ -141,7 +141,7 @@ export class BulkConnections {
 
   /**
    * Only the process at its other end could release a paused bulk connection, and control no longer reaches that process.
-   * None of the backlog has been sent, so it goes to the next connection.
+   * None of the backlog has been sent, so the successor gets it, or it fails if the successor accepts no bulk connection.
    */
   #closeIfOtherProcess(control: Peer, bulk: Peer): void {
     if (bulk.connection === null || !this.#reachDifferentProcesses(control, bulk)) return;
