@@ -41,9 +41,10 @@ export class NodeChanges {
       const { mayForward: isPlaced, replica } = replicas.route(request.group, 'pinned');
       // A client may know or reach no replica at all.
       if (role === 'client' && replica === null) {
-        const hosts = isPlaced
-          ? replicas.locate(request.group).candidates()
-          : replicas.peersOf(request.group);
+        const hosts =
+          isPlaced || replicas.ids.includes(request.group)
+            ? replicas.locate(request.group).candidates()
+            : replicas.peersOf(request.group);
         // A replica that has just moved has little history, so a placed shard's index is gone only if most hosts say so.
         const goneAfter = isPlaced ? Math.floor(hosts.length / 2) + 1 : 1;
         if (isPlaced || hosts.length > 0) return this.#forward(request, { hosts, goneAfter }, signal);

@@ -53,3 +53,20 @@ it('a forwarded feed of a compacted index ends while one of two voters is down',
   await world.pass(20_000);
   expect(ended).toEqual(['MANAGER_CHANGES_GONE']);
 });
+
+it('a forwarded feed does not wait for a voter that is partitioned', async () => {
+  const cluster = new SimulatedCluster('n1', 'n2', 'n3', 'gateway');
+  const client = await stage(cluster, ['n1', 'n2', 'n3']);
+  const { world } = cluster;
+  const delaysMs: number[] = [];
+  const feed = client.changes();
+  await world.pass(1000);
+  world.partition([['n1'], ['n2', 'n3', 'gateway', 'web']]);
+  await world.pass(20_000);
+  for (let left = 100; left > 0; left--) {
+    await world.settle(cluster.at('n2').query('ADD a 1'));
+    delaysMs.push((await cluster.outcome(feed.next())).tookMs);
+    await world.pass(1000);
+  }
+  expect(Math.max(...delaysMs)).toBeLessThan(300);
+});
