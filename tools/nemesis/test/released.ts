@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type * as Manager from '@cluster/manager/node';
 import { bundle, bundleWithSql, packagesOf, previousBinding } from '@cluster/programs';
+import type * as Raft from '@cluster/raft/node';
 import type * as Sql from '@cluster/sql';
 
 export interface Release {
@@ -25,9 +26,10 @@ export const releases: readonly Release[] = [
   { version: '0.7', commit: 'cc24f555', binding: 'current' },
   { version: '0.8', commit: '4cad956a', binding: 'current' },
   { version: '0.9', commit: '445692a0', binding: 'current' },
+  { version: '0.10', commit: 'ff97d8145', binding: 'current' },
 ];
 
-export type Packages = typeof Manager & Partial<Pick<typeof Sql, 'sqlite'>>;
+export type Packages = typeof Manager & Pick<typeof Raft, 'startRaft'> & Partial<Pick<typeof Sql, 'sqlite'>>;
 
 const currentSources = fileURLToPath(new URL('../../../packages', import.meta.url));
 
@@ -42,13 +44,20 @@ const load = <Module>(path: string): Promise<Module> => import(/* @vite-ignore *
 
 /** Plain JavaScript: several times quicker to load than through a test's loader. */
 async function bundled(root: string, outdir: string, binding: Release['binding']): Promise<Packages> {
-  const manager = join(root, 'manager/src/node.ts');
-  if (binding === null) return load((await bundle({ programs: { manager }, outdir })).manager);
-  const programs = { manager, sql: join(root, 'sql/src/node.ts') };
+  const programs = { manager: join(root, 'manager/src/node.ts'), raft: join(root, 'raft/src/node.ts') };
+  const withoutSql = async (paths: typeof programs): Promise<Packages> => ({
+    ...(await load<typeof Manager>(paths.manager)),
+    startRaft: (await load<typeof Raft>(paths.raft)).startRaft,
+  });
+  if (binding === null) return withoutSql(await bundle({ programs, outdir }));
   const paths = await bundleWithSql(
-    { programs, outdir, packagesOf: { root, importer: join(root, 'sql') } },
+    {
+      programs: { ...programs, sql: join(root, 'sql/src/node.ts') },
+      outdir,
+      packagesOf: { root, importer: join(root, 'sql') },
+    },
     binding === 'previous' ? previousBinding : undefined,
   );
   const { sqlite } = await load<typeof Sql>(paths.sql);
-  return { ...(await load<typeof Manager>(paths.manager)), sqlite };
+  return { ...(await withoutSql(paths)), sqlite };
 }
