@@ -56,7 +56,7 @@ it("a participant's reason for voting no is redacted in the vote and in the abor
   const step = (reason: string) => ({
     ...({ kind: 'step', seq: 1, t: 0, node: 'a', core: 'transactions', cause: null, machines: [] } as const),
     input: { type: 'VOTE', participant: 'north', vote: 'no', reason },
-    effects: [{ type: 'tellCaller', reason: `north could not commit it (${reason})` }],
+    effects: [{ type: 'notifyCaller', reason: `north could not commit it (${reason})` }],
   });
   expect([...redactValues([step('Key (card)=(4111)\nexists')])]).toEqual([step('redacted')]);
 });

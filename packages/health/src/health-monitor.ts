@@ -412,7 +412,7 @@ export class HealthMonitor {
     if (!this.#core.has(peer) || this.#bug !== null) return;
     // In a cluster of two, no other node could confirm it.
     const needed = Math.min(this.config.observers, this.#core.size);
-    this.#step({ type: 'WORK_JUDGED', peer, observers, needed, failureRatio });
+    this.#step({ type: 'ERROR_RATES_EVALUATED', peer, observers, needed, failureRatio });
   }
 
   #readBandwidthLater(): void {

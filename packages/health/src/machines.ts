@@ -1,4 +1,4 @@
 /** @packageDocumentation The statecharts of path health, for any tool that opens xstate machines. */
 export { pathMachine } from './core/path.machine.ts';
 export { routeMachine } from './core/route.machine.ts';
-export { workMachine } from './core/work.machine.ts';
+export { passiveCheckMachine } from './core/passive-check.machine.ts';

@@ -10,63 +10,78 @@ function outcomeOf(events: readonly Event[]): { readonly done: readonly string[]
   const emit = (effect: { readonly type: string }): void => void done.push(effect.type);
   for (const type of ['WANTED', ...events] as const)
     core.handle({ type, claim: '1' }, 0, { emit, observer: null });
-  return { done, state: core.stateOf('1') ?? 'gone' };
+  return { done, state: core.stateOf('1') ?? 'released' };
 }
 
-const held = ['WRITTEN', 'FIRST'] as const;
-const got: readonly ClaimsEffect['type'][] = ['write', 'look', 'tellHeld'];
+const held = ['WRITTEN', 'FIRST_IN_QUEUE'] as const;
+const got: readonly ClaimsEffect['type'][] = ['write', 'checkQueue', 'notifyAcquired'];
 
 it.each<[string, readonly Event[], readonly ClaimsEffect['type'][], string]>([
   ['is held when it is the first one', held, got, 'held'],
-  ['is removed after its release', [...held, 'RELEASED'], [...got, 'remove'], 'leaving'],
-  ['is gone after its removal', [...held, 'RELEASED', 'REMOVED'], [...got, 'remove', 'forget'], 'gone'],
+  ['is removed after its release', [...held, 'RELEASED'], [...got, 'remove'], 'releasing'],
+  ['is gone after its removal', [...held, 'RELEASED', 'REMOVED'], [...got, 'remove', 'forget'], 'released'],
   [
     'needs no removal once its node lease has ended',
-    [...held, 'RELEASED', 'ENDED'],
+    [...held, 'RELEASED', 'LEASE_ENDED'],
     [...got, 'remove', 'forget'],
-    'gone',
+    'released',
   ],
   [
     'is lost when the node lease lapses, and makes room',
-    [...held, 'LAPSED'],
-    [...got, 'tellLost', 'remove'],
-    'leaving',
+    [...held, 'LEASE_LAPSED'],
+    [...got, 'notifyLost', 'remove'],
+    'releasing',
   ],
-  ['is lost when the node lease ends', [...held, 'ENDED'], [...got, 'tellLost', 'forget'], 'gone'],
-  ['is lost when somebody removes it by hand', [...held, 'REMOVED'], [...got, 'tellLost', 'forget'], 'gone'],
+  [
+    'is lost when the node lease ends',
+    [...held, 'LEASE_ENDED'],
+    [...got, 'notifyLost', 'forget'],
+    'released',
+  ],
+  [
+    'is lost when somebody removes it by hand',
+    [...held, 'REMOVED'],
+    [...got, 'notifyLost', 'forget'],
+    'released',
+  ],
   [
     'is written again when it was removed while it waited',
     ['WRITTEN', 'REMOVED'],
-    ['write', 'look', 'write'],
+    ['write', 'checkQueue', 'write'],
     'writing',
   ],
   [
     'is written again when its node lease ended while it waited',
-    ['WRITTEN', 'ENDED'],
-    ['write', 'look', 'write'],
+    ['WRITTEN', 'LEASE_ENDED'],
+    ['write', 'checkQueue', 'write'],
     'writing',
   ],
-  ['is written again when its node lease ended before', ['ENDED'], ['write', 'write'], 'writing'],
-  ['keeps its place while the node lease has lapsed', ['WRITTEN', 'LAPSED'], ['write', 'look'], 'waiting'],
+  ['is written again when its node lease ended before', ['LEASE_ENDED'], ['write', 'write'], 'writing'],
+  [
+    'keeps its place while the node lease has lapsed',
+    ['WRITTEN', 'LEASE_LAPSED'],
+    ['write', 'checkQueue'],
+    'waiting',
+  ],
   [
     'leaves the line when its caller gives up',
     ['WRITTEN', 'RELEASED'],
-    ['write', 'look', 'remove'],
-    'leaving',
+    ['write', 'checkQueue', 'remove'],
+    'releasing',
   ],
-  ['is removed only after it was written', ['RELEASED', 'WRITTEN'], ['write', 'remove'], 'leaving'],
-  ['is removed after a writing of unknown outcome', ['FAILED'], ['write', 'remove'], 'leaving'],
+  ['is removed only after it was written', ['RELEASED', 'WRITTEN'], ['write', 'remove'], 'releasing'],
+  ['is removed after a writing of unknown outcome', ['FAILED'], ['write', 'remove'], 'releasing'],
   [
     'is removed after such a writing, also when its caller has gone',
     ['RELEASED', 'FAILED'],
     ['write', 'remove'],
-    'leaving',
+    'releasing',
   ],
   [
     'was never written when its caller gave up and the node lease ended',
-    ['RELEASED', 'ENDED'],
+    ['RELEASED', 'LEASE_ENDED'],
     ['write', 'forget'],
-    'gone',
+    'released',
   ],
 ])('a claim %s', (_, events, done, state) => {
   expect(outcomeOf(events)).toEqual({ done, state });

@@ -15,7 +15,7 @@ export { comparisonMachine } from './replication/divergence/comparison.machine.t
 export { deletionMachine } from './topology/placement/deletion/deletion.machine.ts';
 export { divergenceMachine } from './replication/divergence/divergence.machine.ts';
 export { catalogueMachine } from './replication/catalogue/catalogue.machine.ts';
-export { foundingMachine } from './replication/founding/founding.machine.ts';
+export { groupBootstrapMachine } from './replication/founding/group-bootstrap.machine.ts';
 export { leaderBalanceMachine } from './replication/leadership/leader-balance/leader-balance.machine.ts';
 export { leaderGateMachine } from './replication/lineage/leader-gate.machine.ts';
 export { lineageMachine } from './replication/lineage/lineage.machine.ts';
@@ -31,4 +31,4 @@ export { shardRecoveryMachine } from './recovery/shard-recovery/shard-recovery.m
 export { lifecycleMachine } from './operations/lifecycle/lifecycle.machine.ts';
 export { rollingRestartMachine } from './operations/restart/rolling-restart.machine.ts';
 export { slotMachine } from '@cluster/sessions/machines';
-export { participationMachine, transactionMachine } from '@cluster/transactions/machines';
+export { participantMachine, coordinatorMachine } from '@cluster/transactions/machines';

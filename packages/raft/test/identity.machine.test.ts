@@ -25,10 +25,10 @@ describe('a node classifies its own storage regardless of its previous state', (
       'voters from a different cluster',
       { isEmpty: true, isExpected: true, isOutvoted: true },
       'intact',
-      'barred',
+      'ineligible',
     ],
     ['a truncated log', { isTruncated: true }, 'truncated', 'eligible'],
-    ['a rolled-back directory', { lacksStart: true }, 'replaced', 'barred'],
+    ['a rolled-back directory', { lacksStart: true }, 'replaced', 'ineligible'],
     [
       'a rolled-back directory of the only voter',
       { lacksStart: true, isAlone: true },
@@ -38,7 +38,7 @@ describe('a node classifies its own storage regardless of its previous state', (
   ])('%s', (_, evidence, storage, candidacy) => {
     for (const before of [
       { storage: 'intact', candidacy: 'discovering' },
-      { storage: 'replaced', candidacy: 'barred' },
+      { storage: 'replaced', candidacy: 'ineligible' },
       { storage: 'intact', candidacy: 'eligible' },
     ]) {
       const { text } = stepOf(identityMachine, before, { type: 'EVIDENCE_CHANGED', ...none, ...evidence });

@@ -64,7 +64,7 @@ async function started() {
 async function loseThree({ engine, pass, lose }: Awaited<ReturnType<typeof started>>) {
   lose('n7');
   await pass(1);
-  expect(engine.partition).toBe('rostered.asking');
+  expect(engine.partition).toBe('rostered.acquiringLease');
   for (const name of ['n6', 'n5']) {
     await pass(4);
     lose(name);
@@ -76,7 +76,7 @@ test('a majority that holds the lease waits for the members that it has lost las
   const node = await started();
   await loseThree(node);
   await node.pass(2);
-  expect([node.engine.partition, node.decisions]).toEqual(['rostered.upheld', ['n5,n6,n7']]);
+  expect([node.engine.partition, node.decisions]).toEqual(['rostered.surviving', ['n5,n6,n7']]);
 });
 
 test('further losses do not restart the timeout of a node without the lease', async () => {

@@ -11,23 +11,23 @@ const timings = {
   shrinkAfterMs: 10_000,
 };
 const changed = (missing: number, lost = missing, returned = 0) =>
-  ({ type: 'SIDE_CHANGED', missing, lost, returned }) as const;
+  ({ type: 'REACHABILITY_CHANGED', missing, lost, returned }) as const;
 const verdict = { expendable: false, quorate: false, needsLease: false, majority: false };
-const judged = (more: Partial<typeof verdict>) => ({ type: 'JUDGED', ...verdict, ...more }) as const;
-const reasonOf = (rig: Partition): unknown => rig.acts.find(({ type }) => type === 'standDown')?.params;
+const judged = (more: Partial<typeof verdict>) => ({ type: 'DECIDED', ...verdict, ...more }) as const;
+const reasonOf = (rig: Partition): unknown => rig.acts.find(({ type }) => type === 'downSelf')?.params;
 
 const entering = (): Partition => {
   const rig = Rig.instance(partitionMachine);
   rig.send({ type: 'ROSTERED', timings });
   return rig;
 };
-const whole = (): Partition => {
+const allReachable = (): Partition => {
   const rig = entering();
   rig.send({ type: 'QUORUM_REGAINED', missing: 0 });
   return rig;
 };
 const suspected = (): Partition => {
-  const rig = whole();
+  const rig = allReachable();
   rig.send(changed(2));
   return rig;
 };
@@ -36,7 +36,7 @@ const deciding = (): Partition => {
   rig.elapseAfter(7000);
   return rig;
 };
-const upheld = (): Partition => {
+const surviving = (): Partition => {
   const rig = deciding();
   rig.send(judged({ quorate: true }));
   return rig;
@@ -46,7 +46,7 @@ const deferring = (): Partition => {
   rig.send(judged({ needsLease: true }));
   return rig;
 };
-const asking = (): Partition => {
+const acquiringLease = (): Partition => {
   const rig = deciding();
   rig.send(judged({ needsLease: true, majority: true }));
   return rig;
@@ -56,7 +56,7 @@ const downed = (): Partition => {
   rig.send(judged({}));
   return rig;
 };
-const rostered = { entering, whole, suspected, deciding, deferring, asking, upheld };
+const rostered = { entering, allReachable, suspected, deciding, deferring, acquiringLease, surviving };
 
 describe('a node', () => {
   it('is joining, and does not count, until it is on the roster', () => {
@@ -71,13 +71,13 @@ describe('a node', () => {
   it('enters a fully connected cluster when a quorum admits it', () => {
     const rig = entering();
     expect(rig.send({ type: 'QUORUM_REGAINED', missing: 0 })).toEqual(['reportHealed']);
-    expect(rig.state).toBe('rostered.whole');
+    expect(rig.state).toBe('rostered.allReachable');
   });
 
   it('can enter a cluster that is already partitioned', () => {
     const rig = entering();
     expect(rig.send({ type: 'QUORUM_REGAINED', missing: 1 })).toEqual(['reportPartition']);
-    expect(rig.state).toBe('rostered.suspected.settling');
+    expect(rig.state).toBe('rostered.suspected.stabilizing');
   });
 
   it('that has not been admitted yet ignores missing members', () => {
@@ -87,21 +87,21 @@ describe('a node', () => {
   });
 
   it('waits longer after it learns of a larger roster', () => {
-    const rig = whole();
+    const rig = allReachable();
     expect(rig.send({ type: 'ROSTERED', timings: { ...timings, stableMs: 8000 } })).toEqual([]);
-    expect(rig.state).toBe('rostered.whole');
+    expect(rig.state).toBe('rostered.allReachable');
     rig.send(changed(1));
     expect(rig.timers).toContain(8000);
   });
 });
 
-const wavering = (): Partition => {
+const flapping = (): Partition => {
   const rig = suspected();
   rig.send(changed(2, 1, 1));
   return rig;
 };
 
-describe.each(Object.entries({ suspected, wavering, upheld }))(
+describe.each(Object.entries({ suspected, flapping, surviving }))(
   'a scheduled decision of a node that is %s',
   (_name, make) => {
     it.each([
@@ -110,9 +110,9 @@ describe.each(Object.entries({ suspected, wavering, upheld }))(
     ])('is due before the deadline for flapping, with dueInMs %s', (dueInMs, timers) => {
       const rig = make();
       expect(rig.send({ type: 'DECISION_SCHEDULED', dueInMs })).toEqual([]);
-      expect(rig.state).toBe('rostered.suspected.settling');
+      expect(rig.state).toBe('rostered.suspected.stabilizing');
       expect(rig.timers.toSorted((a, b) => a - b)).toEqual(timers);
-      expect(rig.elapseAfter(dueInMs ?? 7000)).toEqual(['weigh']);
+      expect(rig.elapseAfter(dueInMs ?? 7000)).toEqual(['runStrategy']);
     });
   },
 );
@@ -120,7 +120,7 @@ describe.each(Object.entries({ suspected, wavering, upheld }))(
 describe.each(Object.entries(rostered))('a node that is %s', (_name, make) => {
   it('stands down when it is off the roster, and waits to be on it again', () => {
     const rig = make();
-    expect(rig.send({ type: 'UNROSTERED' })).toEqual(['standDown']);
+    expect(rig.send({ type: 'UNROSTERED' })).toEqual(['downSelf']);
     expect(reasonOf(rig)).toEqual({ reason: 'unrostered' });
     expect(rig.state).toBe('joining');
     expect(rig.timers).toEqual([]);
@@ -128,7 +128,7 @@ describe.each(Object.entries(rostered))('a node that is %s', (_name, make) => {
 
   it('stands down when the other side continues without it', () => {
     const rig = make();
-    expect(rig.send({ type: 'FENCED' })).toEqual(['standDown']);
+    expect(rig.send({ type: 'FENCED' })).toEqual(['downSelf']);
     expect(reasonOf(rig)).toEqual({ reason: 'fenced' });
     expect(rig.state).toBe('downed');
     expect(rig.timers).toEqual([]);
@@ -137,24 +137,24 @@ describe.each(Object.entries(rostered))('a node that is %s', (_name, make) => {
 
 describe('a partition', () => {
   it('is suspected when members are missing', () => {
-    const rig = whole();
+    const rig = allReachable();
     expect(rig.send(changed(0))).toEqual([]);
-    expect(rig.state).toBe('rostered.whole');
+    expect(rig.state).toBe('rostered.allReachable');
     expect(rig.send(changed(1))).toEqual(['reportPartition']);
-    expect(rig.state).toBe('rostered.suspected.settling');
+    expect(rig.state).toBe('rostered.suspected.stabilizing');
     expect(rig.timers.toSorted((a, b) => a - b)).toEqual([7000, 12_250]);
   });
 
   it('ends when all members are back before the decision', () => {
     const rig = suspected();
     expect(rig.send(changed(0))).toEqual(['reportHealed']);
-    expect(rig.state).toBe('rostered.whole');
+    expect(rig.state).toBe('rostered.allReachable');
     expect(rig.timers).toEqual([]);
   });
 
   it('is decided once reachability is stable', () => {
     const rig = suspected();
-    expect(rig.elapseAfter(7000)).toEqual(['weigh']);
+    expect(rig.elapseAfter(7000)).toEqual(['runStrategy']);
     expect(rig.state).toBe('rostered.deciding');
     expect(rig.timers).toEqual([]);
   });
@@ -168,7 +168,7 @@ describe('a partition', () => {
     rig.send(later);
     expect(timersOf(rig)).toEqual([7000, 12_250]);
     expect(rig.send(changed(3, 1))).toEqual([]);
-    expect(rig.state).toBe('rostered.suspected.settling');
+    expect(rig.state).toBe('rostered.suspected.stabilizing');
     expect(timersOf(rig)).toEqual([8000, 14_000]);
   });
 
@@ -176,13 +176,13 @@ describe('a partition', () => {
     const rig = suspected();
     rig.send(later);
     expect(rig.send(changed(2, 1, 1))).toEqual([]);
-    expect(rig.state).toBe('rostered.suspected.wavering');
+    expect(rig.state).toBe('rostered.suspected.flapping');
     expect(timersOf(rig)).toEqual([8000, 12_250]);
     rig.send({ ...later, timings: { ...timings, stableMs: 9000, unstableMs: 15_000 } });
     expect(rig.send(changed(3, 1))).toEqual([]);
-    expect(rig.state).toBe('rostered.suspected.wavering');
+    expect(rig.state).toBe('rostered.suspected.flapping');
     expect(timersOf(rig)).toEqual([9000, 12_250]);
-    expect(rig.elapseAfter(9000)).toEqual(['weigh']);
+    expect(rig.elapseAfter(9000)).toEqual(['runStrategy']);
     expect(rig.state).toBe('rostered.deciding');
   });
 
@@ -190,12 +190,12 @@ describe('a partition', () => {
     const rig = suspected();
     rig.send(changed(1, 0, 1));
     expect(rig.send(changed(0, 0, 1))).toEqual(['reportHealed']);
-    expect(rig.state).toBe('rostered.whole');
+    expect(rig.state).toBe('rostered.allReachable');
   });
 
   it('that never stabilises downs the node', () => {
     const rig = suspected();
-    expect(rig.elapseAfter(12_250)).toEqual(['standDown']);
+    expect(rig.elapseAfter(12_250)).toEqual(['downSelf']);
     expect(reasonOf(rig)).toEqual({ reason: 'unstable' });
     expect(rig.state).toBe('downed');
   });
@@ -212,52 +212,52 @@ describe('the verdict', () => {
   it('upholds a side with quorum', () => {
     const rig = deciding();
     expect(rig.send(judged({ quorate: true }))).toEqual(['fenceMissing']);
-    expect(rig.state).toBe('rostered.upheld');
+    expect(rig.state).toBe('rostered.surviving');
   });
 
   it('downs a side without quorum', () => {
     const rig = deciding();
-    expect(rig.send(judged({}))).toEqual(['standDown']);
+    expect(rig.send(judged({}))).toEqual(['downSelf']);
     expect(reasonOf(rig)).toEqual({ reason: 'minority' });
     expect(rig.state).toBe('downed');
   });
 
   it('lets a majority request the lease immediately', () => {
     const rig = deciding();
-    expect(rig.send(judged({ needsLease: true, majority: true, quorate: true }))).toEqual(['askLease']);
-    expect(rig.state).toBe('rostered.asking');
+    expect(rig.send(judged({ needsLease: true, majority: true, quorate: true }))).toEqual(['acquireLease']);
+    expect(rig.state).toBe('rostered.acquiringLease');
   });
 
   it('delays a minority’s lease request, whether or not the old lease makes it quorate', () => {
     const rig = deciding();
     expect(rig.send(judged({ needsLease: true, quorate: true }))).toEqual([]);
     expect(rig.state).toBe('rostered.deferring');
-    expect(rig.elapse()).toEqual(['askLease']);
-    expect(rig.state).toBe('rostered.asking');
+    expect(rig.elapse()).toEqual(['acquireLease']);
+    expect(rig.state).toBe('rostered.acquiringLease');
   });
 });
 
 describe('the lease', () => {
   it('upholds the side that acquires it', () => {
-    const rig = asking();
+    const rig = acquiringLease();
     expect(rig.send({ type: 'LEASE_WON' })).toEqual(['fenceMissing']);
-    expect(rig.state).toBe('rostered.upheld');
+    expect(rig.state).toBe('rostered.surviving');
     expect(rig.timers).toEqual([10_000]);
   });
 
   it('downs the side that does not acquire it in time', () => {
-    const rig = asking();
+    const rig = acquiringLease();
     expect(rig.timers).toEqual([9000]);
-    expect(rig.elapse()).toEqual(['standDown']);
+    expect(rig.elapse()).toEqual(['downSelf']);
     expect(reasonOf(rig)).toEqual({ reason: 'no_lease' });
     expect(rig.state).toBe('downed');
   });
 
-  it.each([deferring, asking])('is not needed once all members are back', (make) => {
+  it.each([deferring, acquiringLease])('is not needed once all members are back', (make) => {
     const rig = make();
     expect(rig.send(changed(1, 0))).toEqual([]);
     expect(rig.send(changed(0))).toEqual(['reportHealed']);
-    expect(rig.state).toBe('rostered.whole');
+    expect(rig.state).toBe('rostered.allReachable');
     expect(rig.timers).toEqual([]);
   });
 
@@ -268,30 +268,30 @@ describe('the lease', () => {
   });
 });
 
-describe('an upheld side', () => {
+describe('a surviving side', () => {
   it('is whole again when all members are back', () => {
-    const rig = upheld();
+    const rig = surviving();
     expect(rig.send(changed(0))).toEqual(['reportHealed']);
-    expect(rig.state).toBe('rostered.whole');
+    expect(rig.state).toBe('rostered.allReachable');
   });
 
-  it('stays upheld when only some members are back', () => {
-    const rig = upheld();
+  it('survives when only some members are back', () => {
+    const rig = surviving();
     expect(rig.send(changed(1, 0))).toEqual([]);
-    expect(rig.state).toBe('rostered.upheld');
+    expect(rig.state).toBe('rostered.surviving');
   });
 
   it('is uncertain again when it loses more members', () => {
-    const rig = upheld();
+    const rig = surviving();
     expect(rig.send(changed(3, 1))).toEqual([]);
-    expect(rig.state).toBe('rostered.suspected.settling');
+    expect(rig.state).toBe('rostered.suspected.stabilizing');
   });
 
   it('proposes to shrink the roster each time it has lasted for the window', () => {
-    const rig = upheld();
+    const rig = surviving();
     for (let turn = 0; turn < 2; turn++) {
       expect(rig.elapse()).toEqual(['proposeShrink', 'fenceMissing']);
-      expect(rig.state).toBe('rostered.upheld');
+      expect(rig.state).toBe('rostered.surviving');
       expect(rig.timers).toEqual([10_000]);
     }
   });

@@ -123,14 +123,20 @@ describe('keep-majority over gossip', () => {
   it('upholds three of five and downs the other two, and all recover once the link is back', async () => {
     const members = await Members.start(5, { strategy: 'keep-majority' });
     const { world } = members;
-    expect(members.states()).toEqual(['whole', 'whole', 'whole', 'whole', 'whole']);
+    expect(members.states()).toEqual([
+      'allReachable',
+      'allReachable',
+      'allReachable',
+      'allReachable',
+      'allReachable',
+    ]);
     world.partition([
       ['n1', 'n2', 'n5'],
       ['n3', 'n4'],
     ]);
     await members.runFor(decidedMs);
     expect(members.holders).toEqual(['n1', 'n2', 'n5']);
-    expect(members.states()).toEqual(['upheld', 'upheld', 'downed', 'downed', 'upheld']);
+    expect(members.states()).toEqual(['surviving', 'surviving', 'downed', 'downed', 'surviving']);
     // Each member is taken over when its own timer expires, and later calls name it again.
     const latest = new Map(members.acts.map((act) => [act.split(' ')[0], act]));
     expect([...latest.values()].toSorted()).toEqual([
@@ -144,7 +150,13 @@ describe('keep-majority over gossip', () => {
     for (const name of ['n3', 'n4']) members.quorums.get(name)?.rejoin('2');
     await members.runFor(40_000);
     expect(members.holders).toEqual(members.names);
-    expect(members.states()).toEqual(['whole', 'whole', 'whole', 'whole', 'whole']);
+    expect(members.states()).toEqual([
+      'allReachable',
+      'allReachable',
+      'allReachable',
+      'allReachable',
+      'allReachable',
+    ]);
     await members.stop();
   });
 
@@ -165,7 +177,7 @@ describe('keep-majority over gossip', () => {
   ] as const)('with %o, three members decide after %i ms', async (config, windowMs) => {
     const members = await Members.start(3, config, outside);
     const { world } = members;
-    const isWaiting = (): boolean => members.states()[0] === 'suspected.settling';
+    const isWaiting = (): boolean => members.states()[0] === 'suspected.stabilizing';
     world.partition([['n1', 'n2'], ['n3']]);
     world.runWhileNot(isWaiting, decidedMs);
     const fromMs = world.nowMs;
@@ -185,7 +197,7 @@ describe('keep-majority over gossip', () => {
       await members.runFor(30_000);
     }
     await members.runFor(120_000);
-    expect(members.states().slice(0, 8)).toEqual(steady.map(() => 'upheld'));
+    expect(members.states().slice(0, 8)).toEqual(steady.map(() => 'surviving'));
     await members.stop();
   });
 
@@ -208,7 +220,7 @@ describe('keep-majority over gossip', () => {
     ]);
     await members.runFor(decidedMs);
     expect(members.holders).toEqual(['n1', 'n4']);
-    expect(members.states()).toEqual(['upheld', 'downed', 'downed', 'upheld']);
+    expect(members.states()).toEqual(['surviving', 'downed', 'downed', 'surviving']);
     await members.stop();
   });
 });
@@ -234,7 +246,7 @@ describe('lease-majority over gossip, with an arbiter reachable from all members
     for (const name of ['n3', 'n4', 'n5']) members.world.crash(name);
     await members.runFor(60_000);
     expect(['n1', 'n2'].map((name) => members.quorums.get(name)?.holdsQuorum)).toEqual([true, true]);
-    expect(members.states().slice(0, 2)).toEqual(['upheld', 'upheld']);
+    expect(members.states().slice(0, 2)).toEqual(['surviving', 'surviving']);
     await members.stop();
   });
 });

@@ -79,7 +79,7 @@ describe('a process that has just started', () => {
     expect(cluster.holders).toEqual([]);
     cluster.world.runFor(2000);
     expect(cluster.holders).toEqual(cluster.names);
-    expect(cluster.states()).toEqual(['whole', 'whole', 'whole']);
+    expect(cluster.states()).toEqual(['allReachable', 'allReachable', 'allReachable']);
   });
 });
 
@@ -105,7 +105,7 @@ describe('a partition of three and two under roster-majority', () => {
     cluster.world.runFor(ttlMs + 5500);
     expect(cluster.acts).toEqual([]);
     cluster.world.runFor(3500);
-    expect(cluster.states()).toEqual(['upheld', 'upheld', 'upheld', 'downed', 'downed']);
+    expect(cluster.states()).toEqual(['surviving', 'surviving', 'surviving', 'downed', 'downed']);
     expect(cluster.acts.toSorted()).toEqual(['n4 down minority', 'n5 down minority']);
     cluster.acts.length = 0;
     cluster.world.runFor(outlastMs + 2000);
@@ -124,7 +124,13 @@ describe('a partition of three and two under roster-majority', () => {
     for (const name of ['n4', 'n5']) cluster.engine(name).rejoin('1b');
     cluster.events.length = 0;
     cluster.world.runFor(10_000);
-    expect(cluster.states()).toEqual(['whole', 'whole', 'whole', 'whole', 'whole']);
+    expect(cluster.states()).toEqual([
+      'allReachable',
+      'allReachable',
+      'allReachable',
+      'allReachable',
+      'allReachable',
+    ]);
     expect(cluster.events).toContain('n1 PartitionHealed');
     expect(cluster.events.filter((event) => event.startsWith('n4'))).toEqual([
       'n4 QuorumRegained',
@@ -185,7 +191,13 @@ describe('a partition of three and two under roster-majority', () => {
     cluster.world.runFor(ttlMs + 3000);
     cluster.world.heal();
     cluster.world.runFor(10_000);
-    expect(cluster.states()).toEqual(['whole', 'whole', 'whole', 'whole', 'whole']);
+    expect(cluster.states()).toEqual([
+      'allReachable',
+      'allReachable',
+      'allReachable',
+      'allReachable',
+      'allReachable',
+    ]);
     expect(cluster.acts).toEqual([]);
   });
 
@@ -260,8 +272,8 @@ describe('the other strategies', () => {
 
   it('keep-oldest upholds the side of the first on the roster', () => {
     expect(after({ strategy: 'keep-oldest' }, twoThree)).toEqual([
-      'upheld',
-      'upheld',
+      'surviving',
+      'surviving',
       'downed',
       'downed',
       'downed',
@@ -272,12 +284,12 @@ describe('the other strategies', () => {
     const alone = [['n1'], ['n2', 'n3', 'n4', 'n5']];
     expect(after({ strategy: 'keep-oldest' }, alone)).toEqual([
       'downed',
-      'upheld',
-      'upheld',
-      'upheld',
-      'upheld',
+      'surviving',
+      'surviving',
+      'surviving',
+      'surviving',
     ]);
-    expect(after({ strategy: 'keep-oldest', downIfAlone: false }, alone)[0]).toBe('upheld');
+    expect(after({ strategy: 'keep-oldest', downIfAlone: false }, alone)[0]).toBe('surviving');
   });
 
   it('down-all upholds no side', () => {
@@ -288,9 +300,9 @@ describe('the other strategies', () => {
     expect(after({ strategy: 'static-quorum', staticQuorum: 3 }, twoThree)).toEqual([
       'downed',
       'downed',
-      'upheld',
-      'upheld',
-      'upheld',
+      'surviving',
+      'surviving',
+      'surviving',
     ]);
   });
 
@@ -307,7 +319,7 @@ describe('the other strategies', () => {
     cluster.world.cut('n4', 'n2');
     cluster.world.runFor(16_000);
     expect(cluster.acts).toEqual(['n4 down expendable']);
-    expect(cluster.states()).toEqual(['upheld', 'upheld', 'upheld', 'downed', 'upheld']);
+    expect(cluster.states()).toEqual(['surviving', 'surviving', 'surviving', 'downed', 'surviving']);
   });
 });
 
@@ -352,10 +364,10 @@ describe('a roster that changes by agreement', () => {
     const { port } = agreed(['n1', 'n2', 'n3']);
     const cluster = new Cluster(4, { rosterFloor: 1 }, port);
     cluster.begin();
-    expect(cluster.states()).toEqual(['whole', 'whole', 'whole', 'joining']);
+    expect(cluster.states()).toEqual(['allReachable', 'allReachable', 'allReachable', 'joining']);
     cluster.engine('n1').proposeRoster({ type: 'add', name: 'n4' }, () => undefined);
     cluster.world.runFor(12_000);
-    expect(cluster.states()).toEqual(['whole', 'whole', 'whole', 'whole']);
+    expect(cluster.states()).toEqual(['allReachable', 'allReachable', 'allReachable', 'allReachable']);
     cluster.engine('n4').proposeRoster({ type: 'remove', name: 'n1' }, () => undefined);
     expect(cluster.acts).toEqual(['n1 down unrostered']);
     expect(cluster.holders).not.toContain('n1');

@@ -27,7 +27,9 @@ test('every guard and action of every statechart links to code that names it', (
 
 test('a guard links to its definition, and an effect to the core that performs it', () => {
   expect(codeOf('swim.member', 'claimIsNewer')).toMatch(/^ +claimIsNewer: \(\{ event \}\) =>/);
-  expect(codeOf('manager.participation', 'resolveOutcome')).toMatch(/^ +case 'settle':\n.*out\.emit/);
+  expect(codeOf('transactions.participant', 'resolveOutcome')).toMatch(
+    /^ +case 'resolveOutcome':\n.*out\.emit/,
+  );
 });
 
 test('a guard links to its own definition, although an earlier guard reads a field of the same name', () => {

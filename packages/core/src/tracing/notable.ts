@@ -283,17 +283,17 @@ const notableStates: Readonly<Record<string, Labels>> = {
     comparing: ['suspicion', 'checksum mismatch'],
   },
   'manager.commandVersion': { blocked: ['change', 'command version upgrade blocked'] },
-  'manager.transaction': { unknown: ['failure', 'transaction outcome unknown'] },
+  'transactions.coordinator': { unknown: ['failure', 'transaction outcome unknown'] },
   'swim.partition': {
     downed: ['failure', 'quorum lost'],
     '*': ['change', 'quorum state changed'],
   },
   'swim.conflict': { '*': ['failure', 'member name conflict'] },
-  life: { lapsed: ['change', 'node lease lapsed'], '*': ['change', 'node lease changed'] },
+  'leases.nodeLease': { lapsed: ['change', 'node lease lapsed'], '*': ['change', 'node lease changed'] },
   suspicion: { ending: ['suspicion', 'node lease revoked'] },
   office: { '*': ['change', 'lease controller changed'] },
   failover: { '*': ['change', 'failover'] },
-  singleton: { '*': ['change', 'singleton job changed'] },
+  'leases.singleton': { '*': ['change', 'singleton job changed'] },
 };
 
 function inMachines({ input, machines }: TraceStep): Notable | null {

@@ -27,16 +27,18 @@ import { Path, type PathQuality, type WorkState } from './path.ts';
 import { evaluateRoute } from './route-evaluation.ts';
 import { routeMachine } from './route.machine.ts';
 import { nearestOther, PeerReports } from './routes.ts';
-import { workMachine } from './work.machine.ts';
+import { passiveCheckMachine } from './passive-check.machine.ts';
 
 type Out = Sink<HealthEffect>;
-type Table<M extends typeof pathMachine | typeof workMachine | typeof routeMachine> = MachineTable<
+type Table<M extends typeof pathMachine | typeof passiveCheckMachine | typeof routeMachine> = MachineTable<
   M,
   HealthEffect
 >;
 
 const pathStepper = new Stepper(pathMachine);
-const workStepper = new Stepper(workMachine);
+const passiveCheckStepper = new Stepper(passiveCheckMachine);
+/** How `PathQuality.work` reports each state of the passive check. */
+const workStates = { healthy: 'working', suspect: 'doubted', failing: 'failing' } as const;
 const routeStepper = new Stepper(routeMachine);
 const probeTimer = 'probe/';
 const timeoutTimer = 'timeout/';
@@ -47,7 +49,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
   readonly #config: HealthConfig;
   readonly #prng: Prng;
   readonly #machines: Table<typeof pathMachine>;
-  readonly #work: Table<typeof workMachine>;
+  readonly #passiveChecks: Table<typeof passiveCheckMachine>;
   readonly #routes: Table<typeof routeMachine>;
   readonly #paths = new Map<string, Path>();
   readonly #reports: PeerReports;
@@ -62,8 +64,11 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     this.#machines = new MachineTable('path', pathStepper, (peer, action, nowMs, out) =>
       this.#perform(peer, action, nowMs, out),
     );
-    this.#work = new MachineTable('work', workStepper, (peer, { type }, nowMs, out) =>
-      this.#notify({ type: type === 'reportFailing' ? 'Failing' : 'Working', peer, atMs: nowMs }, out),
+    this.#passiveChecks = new MachineTable(
+      'passiveCheck',
+      passiveCheckStepper,
+      (peer, { type }, nowMs, out) =>
+        this.#notify({ type: type === 'reportFailing' ? 'Failing' : 'Working', peer, atMs: nowMs }, out),
     );
     this.#routes = new MachineTable('route', routeStepper, (peer, { type }, nowMs, out) =>
       this.#notify(this.#routeEvent(peer, type === 'reportRelayed', nowMs), out),
@@ -81,7 +86,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
   quality(peer: string): PathQuality | undefined {
     return this.#paths.get(peer)?.quality({
       path: this.#machines.state(peer) as PathState,
-      work: this.#work.state(peer) as WorkState,
+      work: this.#workOf(peer),
       route: this.#routes.state(peer) ?? '',
     });
   }
@@ -119,18 +124,22 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
 
   /** For the trace: each path like `path n2: up, 12.5 ms, 2 % lost`, with its relay and failed work where there are any. */
   view(changed: readonly MachineStep[] | null): TraceView {
-    const tables = [this.#machines, this.#work, this.#routes];
+    const tables = [this.#machines, this.#passiveChecks, this.#routes];
     const keys = tables.flatMap((table) => Object.keys(table.view(changed)));
     const peers = new Set([...keys.map((key) => key.slice(key.indexOf(' ') + 1)), ...(this.#probed ?? [])]);
     this.#probed = new Set();
     return Object.fromEntries(Array.from(peers, (peer) => [`path ${peer}`, this.#describe(peer)]));
   }
 
+  #workOf(peer: string): WorkState {
+    return workStates[this.#passiveChecks.state(peer) as keyof typeof workStates];
+  }
+
   #describe(peer: string): string | null {
     const path = this.#paths.get(peer);
     if (path === undefined) return null;
     const { averageMs, route } = path;
-    const work = this.#work.state(peer);
+    const work = this.#workOf(peer);
     const { lossRatio } = path.window;
     return [
       this.#machines.state(peer),
@@ -158,7 +167,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
         if (path !== undefined) path.capacityMbps = input.mbps;
         return;
       }
-      case 'WORK_JUDGED':
+      case 'ERROR_RATES_EVALUATED':
         return this.#handleWorkVerdict(input, nowMs, out);
       case 'REPORTED':
         return this.#handleReport(input.from, input.links, nowMs, out);
@@ -175,7 +184,8 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     const isFirst = this.#paths.size === 0;
     const path = new Path(peer, this.#config);
     this.#paths.set(peer, path);
-    for (const machines of [this.#machines, this.#work, this.#routes]) machines.add(peer, nowMs, out);
+    for (const machines of [this.#machines, this.#passiveChecks, this.#routes])
+      machines.add(peer, nowMs, out);
     // The first probe comes soon, but not at the same time for many paths that are watched together.
     this.#probeLater(path, this.#prng.float() * this.#config.jitter * this.#config.intervalMs, nowMs, out);
     if (isFirst) this.#evaluateRoutesLater(out);
@@ -183,7 +193,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
 
   #unwatch(peer: string, out: Out): void {
     if (!this.#paths.delete(peer)) return;
-    for (const machines of [this.#machines, this.#work, this.#routes]) machines.remove(peer, out);
+    for (const machines of [this.#machines, this.#passiveChecks, this.#routes]) machines.remove(peer, out);
     this.#reports.delete(peer);
     out.emit({ type: 'cancelTimer', timer: probeTimer + peer });
     out.emit({ type: 'cancelTimer', timer: timeoutTimer + peer });
@@ -192,7 +202,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
 
   #timerFired(timer: string, nowMs: number, out: Out): void {
     if (timer === routesTimer) return this.#evaluateRoutes(nowMs, out);
-    if (this.#work.fire(timer, nowMs, out)) return;
+    if (this.#passiveChecks.fire(timer, nowMs, out)) return;
     const isProbe = timer.startsWith(probeTimer);
     const path = this.#paths.get(timer.slice((isProbe ? probeTimer : timeoutTimer).length));
     if (path === undefined) return;
@@ -239,8 +249,8 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     path.addAnswer(roundTripMs, this.#config);
     if (datagrams !== undefined) path.loss.add(datagrams, nowMs, this.#config.lossIntervalMs);
     out.emit({ type: 'answered', peer, roundTripMs });
-    const { answeredInRow: answered } = path;
-    const event = { type: 'PROBE_ANSWERED', answered, rise: this.#config.rise } as const;
+    const { answeredInRow: succeeded } = path;
+    const event = { type: 'PROBE_SUCCEEDED', succeeded, rise: this.#config.rise } as const;
     this.#machines.send(peer, { ...event, ...path.figures(this.#config) }, nowMs, out);
   }
 
@@ -270,13 +280,17 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     out.emit({ type: 'notify', event });
   }
 
-  #handleWorkVerdict(input: Extract<HealthInput, { type: 'WORK_JUDGED' }>, nowMs: number, out: Out): void {
+  #handleWorkVerdict(
+    input: Extract<HealthInput, { type: 'ERROR_RATES_EVALUATED' }>,
+    nowMs: number,
+    out: Out,
+  ): void {
     const { peer, observers, needed, failureRatio } = input;
     const path = this.#paths.get(peer);
     if (path === undefined) return;
     path.failureRatio = failureRatio;
     const { workRetryMs: retryMs } = this.#config;
-    this.#work.send(peer, { type: 'WORK_JUDGED', observers, needed, retryMs }, nowMs, out);
+    this.#passiveChecks.send(peer, { type: 'ERROR_RATES_EVALUATED', observers, needed, retryMs }, nowMs, out);
   }
 
   #handleReport(from: string, links: readonly ReportedLink[], nowMs: number, out: Out): void {
@@ -332,7 +346,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
       probes: this.#probes,
       prng: this.#prng.state,
       machines: this.#machines.checkpoint(),
-      work: this.#work.checkpoint(),
+      work: this.#passiveChecks.checkpoint(),
       routes: this.#routes.checkpoint(),
       paths: Array.from(this.#paths.values(), (path) => path.checkpoint()),
       reported: this.#reports.checkpoint(),
@@ -348,7 +362,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     this.#probes = state.probes;
     this.#prng.restore(state.prng);
     this.#machines.restore(state.machines);
-    this.#work.restore(state.work);
+    this.#passiveChecks.restore(state.work);
     this.#routes.restore(state.routes);
     this.#reports.restore(state.reported);
     this.#paths.clear();

@@ -25,7 +25,7 @@ export type HealthInput =
   | { readonly type: 'BANDWIDTH_MEASURED'; readonly peer: string; readonly mbps: number }
   /** The verdict on a peer from live traffic. */
   | {
-      readonly type: 'WORK_JUDGED';
+      readonly type: 'ERROR_RATES_EVALUATED';
       readonly peer: string;
       readonly observers: number;
       readonly needed: number;

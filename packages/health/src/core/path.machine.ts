@@ -19,8 +19,8 @@ export interface PathFigures {
 
 export type PathEvent =
   | ({
-      readonly type: 'PROBE_ANSWERED';
-      /** Consecutive. */ readonly answered: number;
+      readonly type: 'PROBE_SUCCEEDED';
+      /** Consecutive. */ readonly succeeded: number;
       readonly rise: number;
     } & PathFigures)
   | ({
@@ -34,14 +34,14 @@ export const pathMachine = setup({
   types: { events: {} as PathEvent },
   guards: {
     fallIsReached: ({ event }) => event.type === 'PROBE_LOST' && event.lost >= event.fall,
-    riseIsReached: ({ event }) => event.type === 'PROBE_ANSWERED' && event.answered >= event.rise,
+    riseIsReached: ({ event }) => event.type === 'PROBE_SUCCEEDED' && event.succeeded >= event.rise,
     riseIsReachedButPathIsPoor: ({ event }) =>
-      event.type === 'PROBE_ANSWERED' &&
-      event.answered >= event.rise &&
+      event.type === 'PROBE_SUCCEEDED' &&
+      event.succeeded >= event.rise &&
       (event.latencyMs > event.latencyMaxMs || event.lossRatio > event.lossMax),
     riseIsReachedAndPathIsGood: ({ event }) =>
-      event.type === 'PROBE_ANSWERED' &&
-      event.answered >= event.rise &&
+      event.type === 'PROBE_SUCCEEDED' &&
+      event.succeeded >= event.rise &&
       event.latencyMs <= event.latencyMaxMs * event.recoverRatio &&
       event.lossRatio <= event.lossMax * event.recoverRatio,
     pathIsPoor: ({ event }) => event.latencyMs > event.latencyMaxMs || event.lossRatio > event.lossMax,
@@ -58,7 +58,7 @@ export const pathMachine = setup({
     unknown: {
       description: 'No probe has succeeded yet, and fewer than `fall` have failed.',
       on: {
-        PROBE_ANSWERED: [{ guard: 'pathIsPoor', target: 'degraded' }, { target: 'up' }],
+        PROBE_SUCCEEDED: [{ guard: 'pathIsPoor', target: 'degraded' }, { target: 'up' }],
         PROBE_LOST: { guard: 'fallIsReached', target: 'down' },
       },
     },
@@ -66,7 +66,7 @@ export const pathMachine = setup({
       description: 'Probes succeed, with latency and loss within their thresholds.',
       entry: 'reportUp',
       on: {
-        PROBE_ANSWERED: { guard: 'pathIsPoor', target: 'degraded' },
+        PROBE_SUCCEEDED: { guard: 'pathIsPoor', target: 'degraded' },
         PROBE_LOST: [
           { guard: 'fallIsReached', target: 'down' },
           { guard: 'pathIsPoor', target: 'degraded' },
@@ -77,7 +77,7 @@ export const pathMachine = setup({
       description: 'Probes succeed, but latency or loss is high. Use the path only as a fallback.',
       entry: 'reportDegraded',
       on: {
-        PROBE_ANSWERED: { guard: 'riseIsReachedAndPathIsGood', target: 'up' },
+        PROBE_SUCCEEDED: { guard: 'riseIsReachedAndPathIsGood', target: 'up' },
         PROBE_LOST: { guard: 'fallIsReached', target: 'down' },
       },
     },
@@ -86,7 +86,7 @@ export const pathMachine = setup({
       entry: 'reportDown',
       on: {
         // PROBE_LOST: it is down already.
-        PROBE_ANSWERED: [
+        PROBE_SUCCEEDED: [
           { guard: 'riseIsReachedButPathIsPoor', target: 'degraded' },
           { guard: 'riseIsReached', target: 'up' },
         ],

@@ -17,21 +17,21 @@ export function evaluateRoute(
   const savesMs = best === null || directMs === Infinity ? 0 : directMs - best.costMs;
   const isBetter = savesMs >= relayGainMs && savesMs >= relayGainRatio * directMs;
   // A relay in use stays while it saves half of what is needed to choose it.
-  const isPointless = savesMs < relayGainMs / 2 || savesMs < (relayGainRatio / 2) * directMs;
+  const isDirectSufficient = savesMs < relayGainMs / 2 || savesMs < (relayGainRatio / 2) * directMs;
   route.betterInRow = isBetter ? route.betterInRow + 1 : 0;
-  route.pointlessInRow = isPointless && !isDead ? route.pointlessInRow + 1 : 0;
-  const isOther = best !== null && route.relay !== best.node;
+  route.pointlessInRow = isDirectSufficient && !isDead ? route.pointlessInRow + 1 : 0;
+  const isNewRelay = best !== null && route.relay !== best.node;
   route.relay = best?.node ?? null;
   route.savesMs = savesMs;
   const event: RouteEvent = {
-    type: 'ROUTE_JUDGED',
+    type: 'ROUTE_EVALUATED',
     isDead,
     hasRelay: best !== null,
-    isOther,
-    isWorthIt: route.betterInRow >= relayRounds,
-    isPointless: isPointless && (route.wasDead || route.pointlessInRow >= relayRounds),
+    isNewRelay,
+    isRelayFaster: route.betterInRow >= relayRounds,
+    isDirectSufficient: isDirectSufficient && (route.wasDead || route.pointlessInRow >= relayRounds),
   };
   if (isDead) route.wasDead = true;
-  else if (isPointless) route.wasDead = false;
+  else if (isDirectSufficient) route.wasDead = false;
   return event;
 }

@@ -6,16 +6,16 @@ import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
 export interface RouteEvent {
-  readonly type: 'ROUTE_JUDGED';
+  readonly type: 'ROUTE_EVALUATED';
   /** The direct path is down. */
   readonly isDead: boolean;
   /** There is a node that reaches the peer, and that can be reached. */
   readonly hasRelay: boolean;
   /** The best relay is not the one in use. */
-  readonly isOther: boolean;
+  readonly isNewRelay: boolean;
   /** For long enough, the relay's gain has been large enough to use it, or small enough to drop it. */
-  readonly isWorthIt: boolean;
-  readonly isPointless: boolean;
+  readonly isRelayFaster: boolean;
+  readonly isDirectSufficient: boolean;
 }
 
 /** Whether a peer is reached directly or through a relay. */
@@ -23,10 +23,10 @@ export const routeMachine = setup({
   types: { events: {} as RouteEvent },
   guards: {
     pathIsDead: ({ event }) => event.isDead && event.hasRelay,
-    relayIsWorthIt: ({ event }) => event.isWorthIt,
+    relayIsFaster: ({ event }) => event.isRelayFaster,
     relayIsGone: ({ event }) => !event.hasRelay,
-    relayIsPointless: ({ event }) => !event.isDead && event.isPointless,
-    relayIsAnother: ({ event }) => event.isOther,
+    directPathSuffices: ({ event }) => !event.isDead && event.isDirectSufficient,
+    relayChanged: ({ event }) => event.isNewRelay,
   },
   actions: { reportRelayed: effect(), reportDirect: effect() },
 }).createMachine({
@@ -36,9 +36,9 @@ export const routeMachine = setup({
     direct: {
       description: 'Messages take the direct path.',
       on: {
-        ROUTE_JUDGED: [
+        ROUTE_EVALUATED: [
           { guard: 'pathIsDead', target: 'relayed' },
-          { guard: 'relayIsWorthIt', target: 'relayed' },
+          { guard: 'relayIsFaster', target: 'relayed' },
         ],
       },
     },
@@ -46,10 +46,10 @@ export const routeMachine = setup({
       description: 'A relay forwards messages, because the direct path is down or much slower.',
       entry: 'reportRelayed',
       on: {
-        ROUTE_JUDGED: [
+        ROUTE_EVALUATED: [
           { guard: 'relayIsGone', target: 'direct', actions: 'reportDirect' },
-          { guard: 'relayIsPointless', target: 'direct', actions: 'reportDirect' },
-          { guard: 'relayIsAnother', target: 'relayed', reenter: true },
+          { guard: 'directPathSuffices', target: 'direct', actions: 'reportDirect' },
+          { guard: 'relayChanged', target: 'relayed', reenter: true },
         ],
       },
     },

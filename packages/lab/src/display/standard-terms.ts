@@ -25,44 +25,6 @@ export const standardTerms: Readonly<Record<string, MachineTerms>> = {
       welcomeBack: 'returnToService',
     },
   },
-  'health.path': { core: 'health', names: { PROBE_ANSWERED: 'PROBE_SUCCEEDED' } },
-  'health.route': {
-    core: 'health',
-    names: {
-      ROUTE_JUDGED: 'ROUTE_EVALUATED',
-      relayIsWorthIt: 'relayIsFaster',
-      relayIsPointless: 'directPathSuffices',
-      relayIsAnother: 'relayChanged',
-    },
-  },
-  'health.work': {
-    core: 'health',
-    id: 'health.passiveCheck',
-    names: {
-      working: 'healthy',
-      doubted: 'suspect',
-      WORK_JUDGED: 'ERROR_RATES_EVALUATED',
-      enoughSeeItFail: 'failureIsConfirmed',
-      somebodySeesItFail: 'failureIsObserved',
-      nobodySeesItFail: 'noFailureIsObserved',
-      reportWorking: 'reportHealthy',
-    },
-  },
-  claim: {
-    core: 'claims',
-    id: 'leases.lock',
-    names: {
-      withdrawing: 'cancelling',
-      leaving: 'releasing',
-      gone: 'released',
-      FIRST: 'FIRST_IN_QUEUE',
-      ENDED: 'LEASE_ENDED',
-      LAPSED: 'LEASE_LAPSED',
-      look: 'checkQueue',
-      tellHeld: 'notifyAcquired',
-      tellLost: 'notifyLost',
-    },
-  },
   failover: {
     core: 'steward',
     id: 'leases.failover',
@@ -71,27 +33,6 @@ export const standardTerms: Readonly<Record<string, MachineTerms>> = {
       EVEN: 'BALANCED',
       headStart: 'exclusivePeriod',
       participantsAway: 'participantTimeout',
-    },
-  },
-  'leases.fencingFloor': {
-    core: 'fencing',
-    names: { asking: 'polling', PEERS_ANSWERED: 'PEERS_RESPONDED', askPeers: 'pollPeers' },
-  },
-  life: {
-    core: 'life',
-    id: 'leases.nodeLease',
-    instance: 'life',
-    names: {
-      taking: 'acquiring',
-      ending: 'releasing',
-      TAKEN: 'ACQUIRED',
-      BEAT_CONFIRMED: 'HEARTBEAT_ACKED',
-      CLOCKS_DIFFER: 'CLOCK_SKEW',
-      takeLife: 'acquireLease',
-      beat: 'sendHeartbeat',
-      tellHeld: 'notifyHeld',
-      tellLapsed: 'notifyLapsed',
-      tellEnded: 'notifyEnded',
     },
   },
   office: {
@@ -106,8 +47,6 @@ export const standardTerms: Readonly<Record<string, MachineTerms>> = {
       leave: 'resign',
     },
   },
-  once: { core: 'once', id: 'leases.once', names: { TAKEN: 'WON_BY_OTHER', UNDECIDED: 'OUTCOME_UNKNOWN' } },
-  singleton: { core: 'singleton', id: 'leases.singleton', names: {} },
   suspicion: {
     core: 'steward',
     id: 'leases.suspicion',
@@ -116,27 +55,6 @@ export const standardTerms: Readonly<Record<string, MachineTerms>> = {
       ending: 'expiring',
       OUTLASTED: 'TTL_EXPIRED',
       endLife: 'expireLease',
-    },
-  },
-  'raft.configuration': {
-    core: 'raft',
-    names: {
-      CHANGE_ASKED: 'CHANGE_PROPOSED',
-      LEAVE_ASKED: 'LEAVE_JOINT_PROPOSED',
-      tellMembers: 'reportMembership',
-    },
-  },
-  'raft.identity': { core: 'raft', names: { barred: 'ineligible' } },
-  'raft.progress': {
-    core: 'raft',
-    names: { BEHIND_LOG: 'ENTRIES_COMPACTED', JOINED_LOG: 'SNAPSHOT_INSTALLED' },
-  },
-  'raft.repair': {
-    core: 'raft',
-    names: {
-      handingOver: 'transferringLeadership',
-      inviteSuccessor: 'transferLeadership',
-      handOver: 'transferTimeout',
     },
   },
   'raft.role': {
@@ -194,25 +112,6 @@ export const standardTerms: Readonly<Record<string, MachineTerms>> = {
       silence: 'chunkTimeout',
     },
   },
-  'manager.slot': {
-    core: 'slots',
-    id: 'sessions.slot',
-    names: {
-      elsewhere: 'notOwned',
-      copying: 'replicating',
-      holding: 'draining',
-      handing: 'handingOff',
-      WANTED: 'MIGRATION_REQUESTED',
-      UNWANTED: 'MIGRATION_CANCELLED',
-      COPIED: 'CAUGHT_UP',
-      COPY_SILENT: 'BACKUP_TIMEOUT',
-      QUIET: 'DRAINED',
-      copyToNext: 'replicateToTarget',
-      stopCopying: 'stopReplicating',
-      commitAlone: 'commitWithoutBackup',
-      patience: 'drainTimeout',
-    },
-  },
   'swim.agent': {
     core: 'swim',
     names: {
@@ -258,24 +157,6 @@ export const standardTerms: Readonly<Record<string, MachineTerms>> = {
       offerNews: 'gossipUpdates',
     },
   },
-  'swim.partition': {
-    core: 'quorum',
-    names: {
-      whole: 'allReachable',
-      settling: 'stabilizing',
-      wavering: 'flapping',
-      asking: 'acquiringLease',
-      upheld: 'surviving',
-      SIDE_CHANGED: 'REACHABILITY_CHANGED',
-      JUDGED: 'DECIDED',
-      nobodyIsMissing: 'allAreReachable',
-      somebodyIsMissing: 'someAreUnreachable',
-      nobodyIsBack: 'noneRecovered',
-      weigh: 'runStrategy',
-      askLease: 'acquireLease',
-      standDown: 'downSelf',
-    },
-  },
   'swim.probe': {
     core: 'swim',
     names: {
@@ -310,21 +191,6 @@ export const standardTerms: Readonly<Record<string, MachineTerms>> = {
       growingWait: 'backoff',
     },
   },
-  'manager.participation': {
-    core: 'participations',
-    id: 'transactions.participant',
-    names: { settling: 'resolving', settle: 'resolveOutcome' },
-  },
-  'manager.transaction': {
-    core: 'transactions',
-    id: 'transactions.coordinator',
-    names: {
-      LIFE_LOST: 'LEASE_LOST',
-      askForVotes: 'sendPrepare',
-      tellCaller: 'notifyCaller',
-      tellParticipants: 'notifyParticipants',
-    },
-  },
   'transport.breaker': {
     core: 'transport',
     names: {
@@ -355,29 +221,6 @@ export const standardTerms: Readonly<Record<string, MachineTerms>> = {
       endedThere: 'halfClosedRemote',
       tellEnd: 'notifyEnd',
       tellReset: 'notifyReset',
-    },
-  },
-  'manager.bootstrap': {
-    core: 'bootstrap',
-    names: {
-      noClusterAnswered: 'noClusterResponded',
-      askRivals: 'pollRivals',
-      standAside: 'becomeNonMember',
-    },
-  },
-  'manager.founding': {
-    core: 'founding',
-    id: 'manager.groupBootstrap',
-    names: { askMembers: 'pollMembers' },
-  },
-  'manager.replicaProgress': { core: 'replicaProgress', names: { vouchFor: 'publishBound' } },
-  'manager.rollingRestart': {
-    core: 'rollingRestart',
-    names: {
-      returning: 'rejoining',
-      RETURNED: 'REJOINED',
-      returnTimeout: 'rejoinTimeout',
-      patience: 'stepTimeout',
     },
   },
 };

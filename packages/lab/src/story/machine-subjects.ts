@@ -64,7 +64,7 @@ export function explainInstances(id: string, steps: readonly TraceStep[]): Findi
 
 /** The latest changes of a session slot, on whichever nodes owned it. */
 export function explainSlot(slot: string, steps: readonly TraceStep[]): Findings {
-  const moves = movesOf(slot, steps).filter(({ machine }) => machine.machine === 'manager.slot');
+  const moves = movesOf(slot, steps).filter(({ machine }) => machine.machine === 'sessions.slot');
   const seqs = new Set(seqsOf(moves));
   const concerns: Concern = ({ seq, input }) =>
     seqs.has(seq) || String((input as Fields)['slot']) === slot ? 'about' : null;
@@ -147,7 +147,7 @@ export function explainLock(name: string, { nodes }: TraceBreak, steps: readonly
   const holders = ofNamed.length > 1 ? ofNamed.toSorted((a, b) => a.step.seq - b.step.seq) : grants.slice(-2);
   const [earlier] = holders;
   const leaseChange = allMoves(steps.filter(({ node }) => node === earlier?.step.node)).findLast(
-    (move) => move.machine.machine === 'life' && changesState(move),
+    (move) => move.machine.machine === 'leases.nodeLease' && changesState(move),
   );
   const lapse = leaseChange?.machine.to === 'held' ? undefined : leaseChange;
   return { deciding: [...holders, lapse].map(lineOf), related: seqsOf(moves), concerns: about(name, moves) };

@@ -11,32 +11,32 @@ import {
   type TraceView,
   unpackPlain,
 } from '@cluster/core';
-import { type ClaimEvent, claimMachine } from './claim.machine.ts';
+import { type LockEvent, lockMachine } from './lock.machine.ts';
 
 /** An input of the core. `claim` is the claim's number at this node. */
 export type ClaimsInput = (
-  | ClaimEvent
+  | LockEvent
   | { readonly type: 'WANTED'; /** The lock, for traces. */ readonly name?: string }
 ) & { readonly claim: string };
 
 /** An effect for one claim. */
 export interface ClaimsEffect {
-  readonly type: 'write' | 'look' | 'remove' | 'tellHeld' | 'tellLost' | 'forget';
+  readonly type: 'write' | 'checkQueue' | 'remove' | 'notifyAcquired' | 'notifyLost' | 'forget';
   readonly claim: string;
 }
 
-const stepper = new Stepper(claimMachine);
+const stepper = new Stepper(lockMachine);
 
 /** The pure core of the claims of a node. */
 export class ClaimsCore implements ProtocolCore<ClaimsInput, ClaimsEffect> {
-  readonly #claims = new MachineTable<typeof claimMachine, ClaimsEffect>(
-    'claim',
+  readonly #claims = new MachineTable<typeof lockMachine, ClaimsEffect>(
+    'lock',
     stepper,
     (claim, action, _now, out) => out.emit({ type: action.type, claim }),
   );
 
   /** Undefined if the claim no longer exists. One that is being requeued counts as `writing`. */
-  stateOf(claim: string): 'writing' | 'withdrawing' | 'waiting' | 'held' | 'leaving' | undefined {
+  stateOf(claim: string): 'writing' | 'cancelling' | 'waiting' | 'held' | 'releasing' | undefined {
     const state = this.#claims.state(claim);
     return (state === 'requeuing' ? 'writing' : state) as 'writing' | undefined;
   }
@@ -47,7 +47,7 @@ export class ClaimsCore implements ProtocolCore<ClaimsInput, ClaimsEffect> {
     if (input.type === 'WANTED') return this.#claims.add(claim, nowMs, out);
     if (!this.#claims.has(claim)) return;
     this.#claims.send(claim, input, nowMs, out);
-    if (this.#claims.state(claim) === 'gone') this.#claims.remove(claim, out);
+    if (this.#claims.state(claim) === 'released') this.#claims.remove(claim, out);
   }
 
   view(changed: readonly MachineStep[] | null): TraceView {

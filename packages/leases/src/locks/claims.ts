@@ -122,8 +122,12 @@ export class Claims {
     this.#queues = new LockQueues(options);
     this.#driver = new Driver({
       node: nodeId,
-      name: 'claims',
-      completions: { WRITTEN: ['write', 'claim'], FIRST: ['look', 'claim'], REMOVED: ['remove', 'claim'] },
+      name: 'locks',
+      completions: {
+        WRITTEN: ['write', 'claim'],
+        FIRST_IN_QUEUE: ['checkQueue', 'claim'],
+        REMOVED: ['remove', 'claim'],
+      },
       core: claimsCore,
       clock,
       tracer,
@@ -185,7 +189,7 @@ export class Claims {
         if (!this.#claims.has(claim)) return done();
         own.released.push(done);
         this.#dispatch('RELEASED', claim);
-        if (own.sent === null) this.#dispatch('ENDED', claim);
+        if (own.sent === null) this.#dispatch('LEASE_ENDED', claim);
       },
     };
   }
@@ -223,7 +227,7 @@ export class Claims {
     const subject = this.#claims.get(instance)?.name;
     const { type } = event as ClaimsInput;
     const { lossReason } = this.#options.lease;
-    if ((type !== 'LAPSED' && type !== 'ENDED') || lossReason === undefined) return { subject };
+    if ((type !== 'LEASE_LAPSED' && type !== 'LEASE_ENDED') || lossReason === undefined) return { subject };
     return lossReason === null ? null : { subject, reason: `${reason}: ${lossReason}` };
   }
 
@@ -235,13 +239,13 @@ export class Claims {
         this.#dropRecord(own);
         own.writtenAt = Infinity;
         return this.#write(claim, own);
-      case 'look':
+      case 'checkQueue':
         return this.#queues.read(own.name);
       case 'remove':
         return this.#remove(claim, own);
-      case 'tellHeld':
+      case 'notifyAcquired':
         return this.#grant(claim, own);
-      case 'tellLost':
+      case 'notifyLost':
         return own.listener.lost();
       case 'forget':
         this.#dropRecord(own);
@@ -279,7 +283,7 @@ export class Claims {
         }
         own.writtenAt = outcome.value.revision;
         // Refused: an earlier attempt, whose response was lost, has written the claim.
-        this.#dispatch(outcome.value.result === 'lost' ? 'ENDED' : 'WRITTEN', claim);
+        this.#dispatch(outcome.value.result === 'lost' ? 'LEASE_ENDED' : 'WRITTEN', claim);
       },
     );
   }
@@ -288,7 +292,7 @@ export class Claims {
     const { lease } = this.#options;
     const { sent } = own;
     if (sent === null || sent.by !== lease.id)
-      return void this.#timers.setTimer(0, () => own.sent === sent && this.#dispatch('ENDED', claim));
+      return void this.#timers.setTimer(0, () => own.sent === sent && this.#dispatch('LEASE_ENDED', claim));
     this.#removals.run<OwnedCommit>(
       (done) => this.#commit(sent.by, { ...nothing, remove: [sent.key] }, done),
       (outcome) => {
@@ -336,7 +340,7 @@ export class Claims {
     const last = this.#holders.get(own.name);
     if (last !== undefined && !places.has(this.#claims.get(last)?.sent?.key ?? ''))
       this.#dispatch('REMOVED', last);
-    this.#dispatch('FIRST', claim);
+    this.#dispatch('FIRST_IN_QUEUE', claim);
     if (ended.length > 0)
       this.#options.controlStore.commit({ ...nothing, remove: ended.slice(0, removedMax) }, () => undefined);
   }
@@ -344,7 +348,7 @@ export class Claims {
   #nodeLeaseChanged({ type, id }: NodeLeaseChange): void {
     for (const [claim, own] of this.#claims)
       if (type !== 'held') {
-        if (own.sent?.by === id) this.#dispatch(type === 'ended' ? 'ENDED' : 'LAPSED', claim);
+        if (own.sent?.by === id) this.#dispatch(type === 'ended' ? 'LEASE_ENDED' : 'LEASE_LAPSED', claim);
       } else if (own.sent === null) this.#write(claim, own);
       else this.#queues.read(own.name);
   }

@@ -7,7 +7,7 @@ export type FencingFloorEvent =
   /** The floor has risen, or the control store was replaced. */
   | { readonly type: 'FLOOR_SET' }
   | { readonly type: 'ERA_READ'; readonly era: 'sufficient' | 'low' | 'none' }
-  | { readonly type: 'PEERS_ANSWERED'; readonly hasOlderNode: boolean }
+  | { readonly type: 'PEERS_RESPONDED'; readonly hasOlderNode: boolean }
   /** The write was committed, or its condition has failed. */
   | { readonly type: 'WRITTEN' }
   | { readonly type: 'FAILED' };
@@ -15,11 +15,11 @@ export type FencingFloorEvent =
 /** Keeps fencing tokens rising when a node moves to another control store. */
 export const fencingFloorMachine = setup({
   types: { events: {} as FencingFloorEvent },
-  actions: { readEra: effect(), askPeers: effect(), writeEra: effect(), resumeCallers: effect() },
+  actions: { readEra: effect(), pollPeers: effect(), writeEra: effect(), resumeCallers: effect() },
   guards: {
     eraIsSufficient: ({ event }) => event.type === 'ERA_READ' && event.era === 'sufficient',
     storeIsNew: ({ event }) => event.type === 'ERA_READ' && event.era === 'none',
-    hasOlderNode: ({ event }) => event.type === 'PEERS_ANSWERED' && event.hasOlderNode,
+    hasOlderNode: ({ event }) => event.type === 'PEERS_RESPONDED' && event.hasOlderNode,
   },
   delays: { retryPause: 100, upgradePoll: 10_000 },
 }).createMachine({
@@ -42,15 +42,15 @@ export const fencingFloorMachine = setup({
         ERA_READ: [
           { guard: 'eraIsSufficient', target: 'settled', actions: 'resumeCallers' },
           { guard: 'storeIsNew', target: 'writing' },
-          { target: 'asking' },
+          { target: 'polling' },
         ],
       },
     },
-    asking: {
+    polling: {
       description: 'Asking the other nodes whether they support a raised era.',
-      entry: 'askPeers',
+      entry: 'pollPeers',
       on: {
-        PEERS_ANSWERED: [
+        PEERS_RESPONDED: [
           { guard: 'hasOlderNode', target: 'postponed', actions: 'resumeCallers' },
           { target: 'writing' },
         ],

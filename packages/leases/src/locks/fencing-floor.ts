@@ -59,9 +59,9 @@ export class FencingFloor {
       name: 'fencing',
       completions: {
         ERA_READ: ['readEra'],
-        PEERS_ANSWERED: ['askPeers'],
+        PEERS_RESPONDED: ['pollPeers'],
         WRITTEN: ['writeEra'],
-        FAILED: [['readEra', 'askPeers', 'writeEra']],
+        FAILED: [['readEra', 'pollPeers', 'writeEra']],
       },
       core,
       clock,
@@ -120,8 +120,8 @@ export class FencingFloor {
           [this.#format] = outcome.value.entries;
           send({ type: 'ERA_READ', era: this.#compareEra() });
         });
-      case 'askPeers':
-        return this.#askPeers(send);
+      case 'pollPeers':
+        return this.#pollPeers(send);
       case 'writeEra':
         return this.#writeEra(send);
       case 'resumeCallers':
@@ -137,7 +137,7 @@ export class FencingFloor {
     return format === undefined || currentEra(format) >= eraAbove(this.#floor) ? 'sufficient' : 'low';
   }
 
-  #askPeers(send: Send): void {
+  #pollPeers(send: Send): void {
     const { askSupport, clock, others } = this.#options;
     const sinceMs = (this.#askingSinceMs ??= clock.nowMs());
     const nodes = others();
@@ -147,7 +147,7 @@ export class FencingFloor {
       if (answers.length < nodes.length) return;
       if (answers.includes(null) && clock.nowMs() - sinceMs < peerRetryMs)
         send({ type: 'FAILED' }, { nodeId: unreachable, reason: 'a peer is unreachable' });
-      else send({ type: 'PEERS_ANSWERED', hasOlderNode: answers.includes(false) });
+      else send({ type: 'PEERS_RESPONDED', hasOlderNode: answers.includes(false) });
     };
     finish();
     for (const node of nodes)

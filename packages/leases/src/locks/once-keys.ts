@@ -96,7 +96,7 @@ export class OnceKeys {
           if (outcome.ok) received(outcome.value);
           else if (outcome.error.retry === 'useless' || outcome.error.code === 'MANAGER_RECORDS_LIMIT')
             cancel(outcome.error);
-          else machine.send('UNDECIDED');
+          else machine.send('OUTCOME_UNKNOWN');
         },
       );
     records.start();
@@ -113,7 +113,7 @@ export class OnceKeys {
           (respond) => controlStore.read([put.key], respond),
           ({ entries: [entry] }) => {
             if (onceRecord.tryDecode(entry)?.by === by) win();
-            else machine.send(entry === undefined ? 'UNDECIDED' : 'TAKEN');
+            else machine.send(entry === undefined ? 'OUTCOME_UNKNOWN' : 'WON_BY_OTHER');
           },
         ),
       run: () => finish({ ok: true, value: true }),

@@ -13,9 +13,9 @@ export type OnceEvent =
   | { readonly type: 'WON' }
   | { readonly type: 'REFUSED' }
   /** The record names another caller. */
-  | { readonly type: 'TAKEN' }
+  | { readonly type: 'WON_BY_OTHER' }
   /** The control store did not respond, or the record expired before it was read. */
-  | { readonly type: 'UNDECIDED' }
+  | { readonly type: 'OUTCOME_UNKNOWN' }
   /** The call timed out or was aborted, this node stopped, or the control store failed permanently. */
   | { readonly type: 'CANCELLED' };
 
@@ -25,12 +25,12 @@ export const onceMachine = setup({
   actions: { write: effect(), read: effect(), run: effect(), skip: effect(), fail: effect() },
   delays: { backoff: 100 },
 }).createMachine({
-  id: 'once',
+  id: 'leases.once',
   meta: failures({
     what: 'once() undecided',
     code: 'MANAGER_RECORDS_UNAVAILABLE',
     on: {
-      UNDECIDED: 'the control store did not respond, or the record expired before it was read',
+      OUTCOME_UNKNOWN: 'the control store did not respond, or the record expired before it was read',
     },
   }),
   initial: 'writing',
@@ -38,12 +38,12 @@ export const onceMachine = setup({
     writing: {
       description: 'Creating the record of the key, unless it exists.',
       entry: 'write',
-      on: { WON: 'won', REFUSED: 'reading', UNDECIDED: 'backingOff', CANCELLED: 'failed' },
+      on: { WON: 'won', REFUSED: 'reading', OUTCOME_UNKNOWN: 'backingOff', CANCELLED: 'failed' },
     },
     reading: {
       description: 'The record exists. Reading which caller wrote it.',
       entry: 'read',
-      on: { WON: 'won', TAKEN: 'skipped', UNDECIDED: 'backingOff', CANCELLED: 'failed' },
+      on: { WON: 'won', WON_BY_OTHER: 'skipped', OUTCOME_UNKNOWN: 'backingOff', CANCELLED: 'failed' },
     },
     backingOff: {
       description: 'The outcome is unknown. The write is retried.',

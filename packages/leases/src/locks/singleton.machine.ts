@@ -23,7 +23,7 @@ export const singletonMachine = setup({
   actions: { claim: effect(), run: effect(), abort: effect(), release: effect(), finish: effect() },
   delays: { backoff: 1000 },
 }).createMachine({
-  id: 'singleton',
+  id: 'leases.singleton',
   meta: failures({
     what: 'singleton job failed',
     code: 'MANAGER_LEASE_LOST',

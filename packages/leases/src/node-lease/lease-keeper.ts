@@ -99,8 +99,8 @@ export class LeaseKeeper implements NodeLease {
     this.#clockWatch = new ClockWatch(clock, wallClock, timings.ttlMs);
     this.#driver = new Driver({
       node: nodeId,
-      name: 'life',
-      completions: { TAKEN: ['takeLife'] },
+      name: 'nodeLease',
+      completions: { ACQUIRED: ['acquireLease'] },
       core: this.#core,
       clock,
       tracer,
@@ -115,7 +115,7 @@ export class LeaseKeeper implements NodeLease {
         this.stop();
         onBug(error);
       },
-      view: () => ({ life: this.#id, state: this.#core.state || 'absent', steward: this.#controller }),
+      view: () => ({ lease: this.#id, state: this.#core.state || 'absent', controller: this.#controller }),
     });
     this.#watch = records.onChange(() => this.#recordsChanged());
   }
@@ -130,7 +130,7 @@ export class LeaseKeeper implements NodeLease {
 
   isHeld(): boolean {
     if (this.#stopped || this.#core.state !== 'held') return false;
-    if (this.#clocksDiffer()) this.#driver.dispatch({ type: 'CLOCKS_DIFFER' });
+    if (this.#clocksDiffer()) this.#driver.dispatch({ type: 'CLOCK_SKEW' });
     else if (this.#options.clock.nowMs() >= this.#heldUntilMs) this.#driver.dispatch({ type: 'EXPIRED' });
     return this.#core.state === 'held';
   }
@@ -244,19 +244,19 @@ export class LeaseKeeper implements NodeLease {
   #execute({ type }: NodeLeaseEffect): void {
     const id = this.#id;
     switch (type) {
-      case 'takeLife':
+      case 'acquireLease':
         assert(id === null, 'a node has at most one lease');
         return this.#take(this.#options.randomId());
-      case 'beat':
+      case 'sendHeartbeat':
         return this.#heartbeat();
-      case 'tellHeld':
+      case 'notifyHeld':
         assert(id !== null, 'a held lease is in the control store');
         this.#armExpiry();
         return this.#notify({ type: 'held', id });
-      case 'tellLapsed':
+      case 'notifyLapsed':
         if (id !== null) this.#notify({ type: 'lapsed', id });
         return;
-      case 'tellEnded':
+      case 'notifyEnded':
         this.#id = null;
         this.#record = null;
         this.#heldUntilMs = -Infinity;
@@ -342,7 +342,7 @@ export class LeaseKeeper implements NodeLease {
     this.#heldUntilMs = firstAttemptMs + timings.ttlMs;
     // If the clocks diverged while the lease was being acquired, the lease is held only after a confirmed heartbeat.
     this.#clocksDiffer();
-    this.#driver.dispatch({ type: 'TAKEN' });
+    this.#driver.dispatch({ type: 'ACQUIRED' });
     this.#scheduleHeartbeat();
     this.#declareNeeds();
     // The response may have taken so long that the lease controller has ended the lease meanwhile.
@@ -360,7 +360,7 @@ export class LeaseKeeper implements NodeLease {
   /** Updates the record of this lease when the needs of this node have changed. */
   #declareNeeds(): void {
     const record = this.#record;
-    if (record === null || this.#core.state === 'ending') return;
+    if (record === null || this.#core.state === 'releasing') return;
     const { sessions, participants } = nodeLeaseRecord.decode(record.entry);
     const declared = this.#declaredNeeds();
     if (JSON.stringify({ sessions, participants }) === JSON.stringify(declared)) return;
@@ -389,7 +389,7 @@ export class LeaseKeeper implements NodeLease {
   #heartbeat(): void {
     const { clock, controlStore, records, timings, heartbeat, passHeartbeat } = this.#options;
     const id = this.#id;
-    if (id === null || this.#stopped || this.#core.state === 'ending') return;
+    if (id === null || this.#stopped || this.#core.state === 'releasing') return;
     const controller = records.get(controllerRecord)?.value.node ?? controlStore.leader();
     const askedMs = clock.nowMs();
     const number = ++this.#heartbeatsSent;
@@ -402,7 +402,7 @@ export class LeaseKeeper implements NodeLease {
       if (number <= this.#lastDoubtfulHeartbeat || untilMs <= Math.max(this.#heldUntilMs, clock.nowMs()))
         return;
       this.#heldUntilMs = untilMs;
-      this.#driver.dispatch({ type: 'BEAT_CONFIRMED' });
+      this.#driver.dispatch({ type: 'HEARTBEAT_ACKED' });
     };
     heartbeat(controller, id, answer);
     const confirmedMs = this.#heldUntilMs - timings.ttlMs;

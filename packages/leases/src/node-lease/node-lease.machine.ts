@@ -7,12 +7,12 @@ export type NodeLeaseEvent =
   /** A part of this node wants to own something. */
   | { readonly type: 'NEEDED' }
   /** The new lease is in the control store. */
-  | { readonly type: 'TAKEN' }
-  | { readonly type: 'BEAT_CONFIRMED' }
+  | { readonly type: 'ACQUIRED' }
+  | { readonly type: 'HEARTBEAT_ACKED' }
   /** The last confirmed heartbeat is too old. */
   | { readonly type: 'EXPIRED' }
   /** The monotonic clock and the wall clock have diverged: the machine was suspended, or one of them jumped. */
-  | { readonly type: 'CLOCKS_DIFFER' }
+  | { readonly type: 'CLOCK_SKEW' }
   /** The control store may have lost its records, and would then not wait for this lease. */
   | { readonly type: 'STORE_IN_DOUBT' }
   /** The node has handed off what it owned, and releases its lease. */
@@ -24,21 +24,21 @@ export type NodeLeaseEvent =
 export const nodeLeaseMachine = setup({
   types: { events: {} as NodeLeaseEvent },
   actions: {
-    takeLife: effect(),
-    beat: effect(),
-    tellHeld: effect(),
-    tellLapsed: effect(),
-    tellEnded: effect(),
+    acquireLease: effect(),
+    sendHeartbeat: effect(),
+    notifyHeld: effect(),
+    notifyLapsed: effect(),
+    notifyEnded: effect(),
   },
 }).createMachine({
-  id: 'life',
+  id: 'leases.nodeLease',
   meta: failures(
     {
       what: 'node lease lapsed',
       code: 'MANAGER_LIFE_LOST',
       on: {
         EXPIRED: 'no lease heartbeat was acknowledged within the TTL',
-        CLOCKS_DIFFER: 'the host was suspended, or its clock jumped',
+        CLOCK_SKEW: 'the host was suspended, or its clock jumped',
         STORE_IN_DOUBT: 'the control store may have lost its records',
       },
     },
@@ -56,40 +56,40 @@ export const nodeLeaseMachine = setup({
   states: {
     absent: {
       description: 'No lease: the node owns nothing and sends no heartbeats.',
-      on: { NEEDED: 'taking' },
+      on: { NEEDED: 'acquiring' },
     },
-    taking: {
+    acquiring: {
       description: "Writing a new lease to the control store, once this node's previous lease has ended.",
-      entry: 'takeLife',
-      on: { TAKEN: 'held' },
+      entry: 'acquireLease',
+      on: { ACQUIRED: 'held' },
     },
     held: {
       description:
         'A heartbeat was acknowledged within the TTL, so the lease cannot have expired. The node may use what it owns.',
-      entry: 'tellHeld',
+      entry: 'notifyHeld',
       on: {
         EXPIRED: 'lapsed',
-        CLOCKS_DIFFER: 'lapsed',
+        CLOCK_SKEW: 'lapsed',
         STORE_IN_DOUBT: 'lapsed',
-        RELEASED: 'ending',
+        RELEASED: 'releasing',
         ENDED: 'ended',
       },
     },
     lapsed: {
       description: 'The lease may have expired. The node does not use it until a heartbeat is acknowledged.',
-      entry: ['tellLapsed', 'beat'],
-      on: { BEAT_CONFIRMED: 'held', RELEASED: 'ending', ENDED: 'ended' },
+      entry: ['notifyLapsed', 'sendHeartbeat'],
+      on: { HEARTBEAT_ACKED: 'held', RELEASED: 'releasing', ENDED: 'ended' },
     },
-    ending: {
+    releasing: {
       description:
         'Releasing the lease; heartbeats have stopped. If the release is not committed, the lease controller expires it.',
-      entry: 'tellLapsed',
+      entry: 'notifyLapsed',
       on: { ENDED: 'ended' },
     },
     ended: {
       description: 'The lease has ended and other nodes take over its work. The node needs a new lease.',
-      entry: 'tellEnded',
-      on: { NEEDED: 'taking' },
+      entry: 'notifyEnded',
+      on: { NEEDED: 'acquiring' },
     },
   },
 });

@@ -63,7 +63,7 @@ export class Changes {
     this.#registration = registration;
     this.#promotions = new Promotions((id) => shared.config.electionTimeoutMinMs * shared.links.scale(id));
     this.#machine = new MachineInstance('configuration', stepper, (action, nowMs, out) => {
-      if (action.type === 'tellMembers') this.#reportMembers(out);
+      if (action.type === 'reportMembership') this.#reportMembers(out);
       else this.#append(nowMs, out);
     });
   }
@@ -94,7 +94,7 @@ export class Changes {
     // The new configuration takes effect immediately. If this leader could not reach a majority of it, the leader could not undo the
     // change either.
     if (!this.#replication.canDecide(changed.configuration, nowMs)) return refuse('votersSilent');
-    const event = isJoint(configuration) ? 'LEAVE_ASKED' : 'CHANGE_ASKED';
+    const event = isJoint(configuration) ? 'LEAVE_JOINT_PROPOSED' : 'CHANGE_PROPOSED';
     if (!this.#begin(changed.configuration, event, nowMs, out)) return refuse('underWay');
     this.#waiting = { ref, term };
     out.emit({ type: 'setTimer', timer, delayMs: timeoutMs });
@@ -140,7 +140,8 @@ export class Changes {
     const lost = this.#registration.lostVoter;
     const isIdle = !configuration.autoLeave && configuration.staging.length === 0 && lost === undefined;
     if (isIdle || holdsProposals || !membership.isCommitted || !this.#isReady()) return;
-    if (configuration.autoLeave) return this.#propose(leaveJoint(configuration), 'LEAVE_ASKED', nowMs, out);
+    if (configuration.autoLeave)
+      return this.#propose(leaveJoint(configuration), 'LEAVE_JOINT_PROPOSED', nowMs, out);
     if (isJoint(configuration)) return;
     if (lost !== undefined && this.#readmit(lost, nowMs, out)) return;
     const nodeId = this.#promotions.next(
@@ -150,7 +151,7 @@ export class Changes {
       nowMs,
     );
     if (nodeId === null) return;
-    this.#propose(simpleChange(configuration, [{ nodeId, becomes: 'voter' }]), 'CHANGE_ASKED', nowMs, out);
+    this.#propose(simpleChange(configuration, [{ nodeId, becomes: 'voter' }]), 'CHANGE_PROPOSED', nowMs, out);
   }
 
   /**
@@ -166,16 +167,26 @@ export class Changes {
     // any other.
     const isPossible =
       'configuration' in changed && this.#replication.canDecide(changed.configuration, nowMs);
-    if (isPossible) this.#propose(changed, 'CHANGE_ASKED', nowMs, out);
+    if (isPossible) this.#propose(changed, 'CHANGE_PROPOSED', nowMs, out);
     return isPossible;
   }
 
-  #propose(changed: Changed, event: 'CHANGE_ASKED' | 'LEAVE_ASKED', nowMs: number, out: Out): void {
+  #propose(
+    changed: Changed,
+    event: 'CHANGE_PROPOSED' | 'LEAVE_JOINT_PROPOSED',
+    nowMs: number,
+    out: Out,
+  ): void {
     if ('configuration' in changed) this.#begin(changed.configuration, event, nowMs, out);
   }
 
   /** @returns whether the machine allowed the change. */
-  #begin(next: Configuration, type: 'CHANGE_ASKED' | 'LEAVE_ASKED', nowMs: number, out: Out): boolean {
+  #begin(
+    next: Configuration,
+    type: 'CHANGE_PROPOSED' | 'LEAVE_JOINT_PROPOSED',
+    nowMs: number,
+    out: Out,
+  ): boolean {
     this.#next = next;
     this.#machine.send({ type }, nowMs, out);
     const isBegun = this.#next === null;

@@ -14,15 +14,15 @@ export type ConfigurationEvent =
   /** The configuration in effect is committed. */
   | { readonly type: 'COMMITTED' }
   /** A membership change was requested at this leader. */
-  | { readonly type: 'CHANGE_ASKED' }
+  | { readonly type: 'CHANGE_PROPOSED' }
   /** The joint configuration is to end, and this node leads. */
-  | { readonly type: 'LEAVE_ASKED' };
+  | { readonly type: 'LEAVE_JOINT_PROPOSED' };
 
 /** Whether the configuration is committed, or a membership change is in progress. */
 export const configurationMachine = setup({
   types: { events: {} as ConfigurationEvent },
   actions: {
-    tellMembers: effect(),
+    reportMembership: effect(),
     appendChange: effect(),
     appendLeave: effect(),
   },
@@ -45,8 +45,8 @@ export const configurationMachine = setup({
         },
         committed: {
           description: 'The configuration is committed. The next change may begin (thesis 4.1).',
-          entry: 'tellMembers',
-          on: { CHANGE_ASKED: { actions: 'appendChange' } },
+          entry: 'reportMembership',
+          on: { CHANGE_PROPOSED: { actions: 'appendChange' } },
         },
       },
     },
@@ -67,8 +67,8 @@ export const configurationMachine = setup({
         committed: {
           description:
             'The leader can leave the joint configuration: automatically, or on request for an explicit transition (thesis 4.3).',
-          entry: 'tellMembers',
-          on: { LEAVE_ASKED: { actions: 'appendLeave' } },
+          entry: 'reportMembership',
+          on: { LEAVE_JOINT_PROPOSED: { actions: 'appendLeave' } },
         },
       },
     },

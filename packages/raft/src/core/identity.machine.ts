@@ -86,8 +86,8 @@ export const identityMachine = setup({
       on: {
         EVIDENCE_CHANGED: [
           { guard: 'isAlone', target: '.eligible' },
-          { guard: 'hasStaleLog', target: '.barred' },
-          { guard: 'isOutvoted', target: '.barred' },
+          { guard: 'hasStaleLog', target: '.ineligible' },
+          { guard: 'isOutvoted', target: '.ineligible' },
           { guard: 'groupExists', target: '.joining' },
           { guard: 'awaitsVoters', target: '.discovering' },
           { target: '.eligible' },
@@ -109,7 +109,7 @@ export const identityMachine = setup({
             'The log is empty, and an existing group counts this node as a member. The node waits for that leader to replicate its log (thesis 3.5).',
           entry: 'delayCampaign',
         },
-        barred: {
+        ineligible: {
           description:
             'The log may lack committed entries, which a leader must have (thesis 3.6.1), or the other voters belong to a different cluster. The node acts as a learner.',
           entry: 'forbidCampaign',

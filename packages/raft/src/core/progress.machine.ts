@@ -11,9 +11,9 @@ export type ProgressEvent =
   /** The follower lacks the entry that precedes those it was sent. */
   | { readonly type: 'REJECTED' }
   /** The follower lacks entries that are no longer in the leader's log. */
-  | { readonly type: 'BEHIND_LOG' }
+  | { readonly type: 'ENTRIES_COMPACTED' }
   /** The follower has everything up to the beginning of the leader's log. */
-  | { readonly type: 'JOINED_LOG' };
+  | { readonly type: 'SNAPSHOT_INSTALLED' };
 
 /** How the leader replicates to one follower: probe, replicate or snapshot. */
 export const progressMachine = setup({
@@ -32,20 +32,20 @@ export const progressMachine = setup({
       description:
         'The match index is unknown. The leader sends one append at a time, and backtracks by whole terms (thesis 3.5). A further REJECTED only changes the probed index.',
       entry: 'sendOneAtATime',
-      on: { ACKED: 'replicate', BEHIND_LOG: 'snapshot' },
+      on: { ACKED: 'replicate', ENTRIES_COMPACTED: 'snapshot' },
     },
     replicate: {
       description:
         'The logs match. The leader pipelines appends within the in-flight window (thesis 10.2.1). A further ACKED only advances the window.',
       entry: 'pipeline',
-      on: { REJECTED: 'probe', BEHIND_LOG: 'snapshot' },
+      on: { REJECTED: 'probe', ENTRIES_COMPACTED: 'snapshot' },
     },
     snapshot: {
       description:
         'The follower needs compacted entries. The leader sends a snapshot, and no entries meanwhile (thesis 5.1).',
       entry: 'sendSnapshot',
       exit: 'endSnapshot',
-      on: { JOINED_LOG: 'probe' },
+      on: { SNAPSHOT_INSTALLED: 'probe' },
     },
   },
 });

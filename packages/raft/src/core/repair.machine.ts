@@ -10,7 +10,7 @@ export interface RepairInput {
   /** A snapshot request is repeated after this time. */
   readonly requestMs: number;
   /** A corrupt leader looks for a successor at this interval. */
-  readonly handOverMs: number;
+  readonly transferTimeoutMs: number;
 }
 
 export type RepairEvent =
@@ -34,9 +34,12 @@ export const repairMachine = setup({
     quarantine: effect(),
     resume: effect(),
     requestSnapshot: effect(),
-    inviteSuccessor: effect(),
+    transferLeadership: effect(),
   },
-  delays: { request: ({ context }) => context.requestMs, handOver: ({ context }) => context.handOverMs },
+  delays: {
+    request: ({ context }) => context.requestMs,
+    transferTimeout: ({ context }) => context.transferTimeoutMs,
+  },
 }).createMachine({
   id: 'raft.repair',
   context: ({ input }) => input,
@@ -56,18 +59,18 @@ export const repairMachine = setup({
           description: 'The node asks the leader for a snapshot, and does not campaign (thesis 5.1).',
           entry: 'requestSnapshot',
           after: { request: { target: 'requesting', reenter: true } },
-          on: { LEADING: 'handingOver', LEADERLESS: 'campaigning' },
+          on: { LEADING: 'transferringLeadership', LEADERLESS: 'campaigning' },
         },
         campaigning: {
           description:
             'The node campaigns as a last resort: its log may hold entries without which no healthy voter can be elected (thesis 3.6.1).',
-          on: { LEADING: 'handingOver', FOLLOWING: 'requesting' },
+          on: { LEADING: 'transferringLeadership', FOLLOWING: 'requesting' },
         },
-        handingOver: {
+        transferringLeadership: {
           description:
             'The node replicates its log, appends no proposals, and transfers leadership to a healthy voter that has caught up (thesis 3.10).',
-          entry: 'inviteSuccessor',
-          after: { handOver: { target: 'handingOver', reenter: true } },
+          entry: 'transferLeadership',
+          after: { transferTimeout: { target: 'transferringLeadership', reenter: true } },
           on: { FOLLOWING: 'requesting', LEADERLESS: 'campaigning' },
         },
       },

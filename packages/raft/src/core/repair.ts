@@ -67,9 +67,9 @@ export class Repair {
     this.#machine.start(this.#intervals, nowMs, out);
   }
 
-  get #intervals(): { readonly requestMs: number; readonly handOverMs: number } {
-    const { electionTimeoutMinMs: requestMs, heartbeatMs: handOverMs } = this.#parts.shared.config;
-    return { requestMs, handOverMs };
+  get #intervals(): { readonly requestMs: number; readonly transferTimeoutMs: number } {
+    const { electionTimeoutMinMs: requestMs, heartbeatMs: transferTimeoutMs } = this.#parts.shared.config;
+    return { requestMs, transferTimeoutMs };
   }
 
   corrupt(reason: string, nowMs: number, out: Out): void {
@@ -93,7 +93,7 @@ export class Repair {
     this.#ledMs = Math.max(this.#ledMs, isLeader ? nowMs : (leaderContactMs ?? 0));
     const isLeaderless = nowMs - this.#ledMs > leaderlessTimeouts * timeouts.electionTimeoutMaxMs;
     if (isLeader) {
-      if (!machine.in('corrupt.handingOver')) machine.send({ type: 'LEADING' }, nowMs, out);
+      if (!machine.in('corrupt.transferringLeadership')) machine.send({ type: 'LEADING' }, nowMs, out);
     } else if (isLeaderless) {
       if (!machine.in('corrupt.campaigning')) machine.send({ type: 'LEADERLESS' }, nowMs, out);
     } else if (!machine.in('corrupt.requesting')) machine.send({ type: 'FOLLOWING' }, nowMs, out);
@@ -123,15 +123,15 @@ export class Repair {
         const { index } = corruption;
         return shared.sendWhenTermIsDurable(out, leaderId, { type: 'snapshotRequest', term, index });
       }
-      case 'inviteSuccessor':
-        return this.#inviteSuccessor(nowMs, out);
+      case 'transferLeadership':
+        return this.#transferLeadership(nowMs, out);
       default:
         return unreachable(action);
     }
   }
 
   /** Each healthy voter with the whole log gets an election timeout in turn, so that two do not split the vote. */
-  #inviteSuccessor(nowMs: number, out: Out): void {
+  #transferLeadership(nowMs: number, out: Out): void {
     const { shared, replication, sending, readRounds } = this.#parts;
     const { membership, log, term, config } = shared;
     const able = membership.electorate.filter(

@@ -198,7 +198,7 @@ export class Replication {
     if (only === undefined) this.#catchUpLimit.heartbeat();
     for (const peer of this.#peers.values()) {
       if (only?.includes(peer.id) === false) continue;
-      if (this.#lacksEntries(peer)) this.#table.send(peer.id, { type: 'BEHIND_LOG' }, nowMs, out);
+      if (this.#lacksEntries(peer)) this.#table.send(peer.id, { type: 'ENTRIES_COMPACTED' }, nowMs, out);
       if (peer.skipsHeartbeat === true && only === undefined) peer.skipsHeartbeat = false;
       else if (!peer.snapshotting) this.#sendAppend(peer, [], out);
       this.#sending.heartbeat(peer.id, out);
@@ -269,7 +269,7 @@ export class Replication {
     if (match < this.#shared.log.base.index) return this.#sending.outgrown(peer.id, match, nowMs, out);
     peer.next = peer.match + 1;
     peer.returns = true;
-    this.#table.send(peer.id, { type: 'JOINED_LOG' }, nowMs, out);
+    this.#table.send(peer.id, { type: 'SNAPSHOT_INSTALLED' }, nowMs, out);
     if (!this.advanceCommit(out)) this.#replicateTo(peer, out);
   }
 
@@ -316,7 +316,7 @@ export class Replication {
     peer.match = Math.min(peer.match, Math.max(agreed, 0));
     peer.next = agreed + 1;
     peer.probing = false;
-    if (this.#lacksEntries(peer)) this.#table.send(from, { type: 'BEHIND_LOG' }, nowMs, out);
+    if (this.#lacksEntries(peer)) this.#table.send(from, { type: 'ENTRIES_COMPACTED' }, nowMs, out);
     else if (peer.pipelining) this.#table.send(from, { type: 'REJECTED' }, nowMs, out);
     this.#replicateTo(peer, out);
   }

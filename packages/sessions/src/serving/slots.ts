@@ -104,7 +104,7 @@ export class Slots {
       clock,
       tracer,
       explain: ({ event, instance }) => {
-        const isOfBackup = (event as SlotEvent).type === 'COPY_SILENT';
+        const isOfBackup = (event as SlotEvent).type === 'BACKUP_TIMEOUT';
         const backup = isOfBackup ? this.#owned[Number(instance)]?.copy?.lease : null;
         return { subject: `slot ${instance}`, nodeId: backup ? nodeOfLease(backup) : undefined };
       },
@@ -227,7 +227,7 @@ export class Slots {
     else if ((this.#options.store.get(slot)?.epoch ?? 0) > now.value.epoch) return;
     else this.#dispatch(slot, { type: 'OWNED' });
     // Dispatched before anything else happens to the slot. It tells a handover that its commit has happened already, or never will.
-    this.#dispatch(slot, { type: next === null ? 'UNWANTED' : 'WANTED' });
+    this.#dispatch(slot, { type: next === null ? 'MIGRATION_CANCELLED' : 'MIGRATION_REQUESTED' });
     if (owned !== undefined && owned.copy !== track) this.#runner.copyAgain(owned);
   }
 
@@ -328,9 +328,9 @@ export class Slots {
     switch (type) {
       case 'release':
         return this.#release(owned);
-      case 'copyToNext':
+      case 'replicateToTarget':
         return this.#replicateToNext(owned);
-      case 'stopCopying':
+      case 'stopReplicating':
         return this.#replicateTo(owned, []);
       case 'holdRequests':
         owned.isHolding = true;
@@ -340,7 +340,7 @@ export class Slots {
         return this.#runner.resume(owned);
       case 'commitHandover':
         return this.#commitHandover(owned);
-      case 'commitAlone':
+      case 'commitWithoutBackup':
         return this.#commitWithoutBackup(owned);
     }
   }
@@ -421,8 +421,8 @@ export class Slots {
     const { slot } = owned;
     if (this.#owned[slot] !== owned) return;
     const state = this.#core.state(slot);
-    if (state === 'owned.holding' && owned.isQuiet) return this.#dispatch(slot, { type: 'QUIET' });
-    if (state !== 'owned.copying' || !owned.isNearlyCopied) return;
+    if (state === 'owned.draining' && owned.isQuiet) return this.#dispatch(slot, { type: 'DRAINED' });
+    if (state !== 'owned.replicating' || !owned.isNearlyCopied) return;
     // New requests need not wait for an unresponsive lease. Its next response calls this again.
     if (owned.next.some((track) => track.isSilent && !track.isUpToDate)) return;
     const nowMs = this.#options.clock.nowMs();
@@ -432,13 +432,13 @@ export class Slots {
     // Without a backup replica no caller gets a response, so the handover delays no caller.
     if (owned.isAwaitingCopy)
       return this.#dispatch(slot, {
-        type: 'COPIED',
-        patienceMs: Math.max(handoverWaitMs, owned.dueMs - nowMs),
+        type: 'CAUGHT_UP',
+        drainTimeoutMs: Math.max(handoverWaitMs, owned.dueMs - nowMs),
       });
     const mayDefer = nowMs - nextSinceMs < deferMs;
     if (mayDefer && owned.runningRequests > 0 && this.#runner.longestRunMs(owned) > longRunMs)
       return this.#recheck(owned);
-    this.#dispatch(slot, { type: 'COPIED', patienceMs: mayDefer ? handoverWaitMs : deferMs * 6 });
+    this.#dispatch(slot, { type: 'CAUGHT_UP', drainTimeoutMs: mayDefer ? handoverWaitMs : deferMs * 6 });
   }
 
   #recheck(owned: OwnedSlot): void {
@@ -481,7 +481,7 @@ export class Slots {
     const { owner, copy } = record.next ?? record;
     const isSilent = (lease: string | null): boolean =>
       lease !== null && this.#senders.get(lease)?.isSilent === true;
-    if (owned.isChangingCopy || this.#core.state(slot) === 'owned.handing') return;
+    if (owned.isChangingCopy || this.#core.state(slot) === 'owned.handingOff') return;
     if (!isSilent(owner) && !isSilent(copy)) return;
     const next = isSilent(owner) ? record.owner : owner;
     const others = this.#serving.filter((lease) => lease !== next && !isSilent(lease));
@@ -504,7 +504,7 @@ export class Slots {
    */
   #keepBackup(owned: OwnedSlot): void {
     const { record, revision, slot, replacement } = owned;
-    if (owned.isChangingCopy || this.#core.state(slot) === 'owned.handing') return;
+    if (owned.isChangingCopy || this.#core.state(slot) === 'owned.handingOff') return;
     owned.replacement = null;
     if (record.next?.owner !== record.owner || record.next.copy !== replacement) return;
     owned.isChangingCopy = true;
@@ -518,7 +518,7 @@ export class Slots {
     if (!isRefused) return this.#options.table.learn(slot, now);
     if (owned === undefined) return;
     if (change !== owned.handover) return void (owned.isChangingCopy = false);
-    if (this.#core.state(slot) !== 'owned.handing') return;
+    if (this.#core.state(slot) !== 'owned.handingOff') return;
     this.#dispatch(slot, { type: 'REFUSED' });
     // One of the leases in `next` has ended. The lease controller will change `next`. If it does not, the handover is tried again.
     this.#timers.setTimer(recheckMs * 4, () => {
@@ -527,7 +527,7 @@ export class Slots {
         this.#core.state(slot) === 'owned.serving' &&
         owned.record.next !== null
       )
-        this.#dispatch(slot, { type: 'WANTED' });
+        this.#dispatch(slot, { type: 'MIGRATION_REQUESTED' });
     });
   }
 
@@ -567,7 +567,7 @@ export class Slots {
   /** Callers get their responses without a backup replica, because no other lease can hold one, or because they have waited too long. */
   #respondWithoutBackup(owned: OwnedSlot): void {
     if (owned.copy === null) this.#runner.copyAgain(owned);
-    else this.#dispatch(owned.slot, { type: 'COPY_SILENT' });
+    else this.#dispatch(owned.slot, { type: 'BACKUP_TIMEOUT' });
   }
 
   #senderTo(lease: string): BackupSender<OwnedSlot> {

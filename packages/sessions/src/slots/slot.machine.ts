@@ -15,17 +15,17 @@ export type SlotEvent =
   /** The record names another owner, or this lease has ended. */
   | { readonly type: 'MOVED' }
   /** This lease has seen a new record, which has a `next`. */
-  | { readonly type: 'WANTED' }
+  | { readonly type: 'MIGRATION_REQUESTED' }
   /** This lease has seen a new record, which has no `next`. */
-  | { readonly type: 'UNWANTED' }
-  /** The leases in `next` have nearly every state. `patienceMs`: how long new requests may wait for the running ones. */
-  | { readonly type: 'COPIED'; readonly patienceMs: number }
+  | { readonly type: 'MIGRATION_CANCELLED' }
+  /** The leases in `next` have nearly every state. `drainTimeoutMs`: how long new requests may wait for the running ones. */
+  | { readonly type: 'CAUGHT_UP'; readonly drainTimeoutMs: number }
   /** No request is running, and the leases in `next` have every state. */
-  | { readonly type: 'QUIET' }
+  | { readonly type: 'DRAINED' }
   /** The handover was refused, and the record is as it was. */
   | { readonly type: 'REFUSED' }
   /** Callers have waited too long for a silent backup replica, or no other lease can hold one. */
-  | { readonly type: 'COPY_SILENT' };
+  | { readonly type: 'BACKUP_TIMEOUT' };
 
 /** Whether this node serves a slot of the sessions. */
 export const slotMachine = setup({
@@ -33,22 +33,22 @@ export const slotMachine = setup({
   actions: {
     takeOver: effect(),
     release: effect(),
-    copyToNext: effect(),
-    stopCopying: effect(),
+    replicateToTarget: effect(),
+    stopReplicating: effect(),
     holdRequests: effect(),
     resumeRequests: effect(),
     commitHandover: effect(),
-    commitAlone: effect(),
+    commitWithoutBackup: effect(),
   },
-  delays: { patience: ({ event }) => (event.type === 'COPIED' ? event.patienceMs : 0) },
+  delays: { drainTimeout: ({ event }) => (event.type === 'CAUGHT_UP' ? event.drainTimeoutMs : 0) },
 }).createMachine({
-  id: 'manager.slot',
+  id: 'sessions.slot',
   meta: failures(
     {
       what: 'slot handover failed',
       code: 'MANAGER_SESSION_TIMEOUT',
       on: {
-        'after patience': 'a running call or the next owner did not finish in time',
+        'after drainTimeout': 'a running call or the next owner did not finish in time',
         REFUSED: 'the control store refused the handover',
       },
     },
@@ -56,13 +56,13 @@ export const slotMachine = setup({
       what: 'session backup dropped',
       code: 'MANAGER_PEER_LOST',
       on: {
-        COPY_SILENT: 'the backup replica does not respond',
+        BACKUP_TIMEOUT: 'the backup replica does not respond',
       },
     },
   ),
-  initial: 'elsewhere',
+  initial: 'notOwned',
   states: {
-    elsewhere: {
+    notOwned: {
       description: 'Another lease owns the slot, or it has no owner. This lease may hold the backup replica.',
       on: { OWNED: 'owned' },
     },
@@ -71,42 +71,42 @@ export const slotMachine = setup({
       entry: 'takeOver',
       exit: 'release',
       initial: 'serving',
-      on: { MOVED: 'elsewhere' },
+      on: { MOVED: 'notOwned' },
       states: {
         serving: {
           description: 'No migration is pending.',
-          on: { WANTED: 'copying', COPY_SILENT: { actions: 'commitAlone' } },
+          on: { MIGRATION_REQUESTED: 'replicating', BACKUP_TIMEOUT: { actions: 'commitWithoutBackup' } },
         },
-        copying: {
+        replicating: {
           description: 'Serving, while the next owner and backup replica catch up.',
-          entry: 'copyToNext',
+          entry: 'replicateToTarget',
           on: {
-            COPIED: 'holding',
-            WANTED: { target: 'copying', reenter: true },
-            UNWANTED: { target: 'serving', actions: 'stopCopying' },
-            COPY_SILENT: { actions: 'commitAlone' },
+            CAUGHT_UP: 'draining',
+            MIGRATION_REQUESTED: { target: 'replicating', reenter: true },
+            MIGRATION_CANCELLED: { target: 'serving', actions: 'stopReplicating' },
+            BACKUP_TIMEOUT: { actions: 'commitWithoutBackup' },
           },
         },
-        holding: {
+        draining: {
           description:
             'New requests are queued until those in flight finish. If one takes too long, the queue resumes first.',
           entry: 'holdRequests',
-          after: { patience: { target: 'copying', actions: 'resumeRequests' } },
+          after: { drainTimeout: { target: 'replicating', actions: 'resumeRequests' } },
           on: {
-            QUIET: 'handing',
-            WANTED: { target: 'copying', actions: 'resumeRequests' },
-            UNWANTED: { target: 'serving', actions: ['stopCopying', 'resumeRequests'] },
-            COPY_SILENT: { actions: 'commitAlone' },
+            DRAINED: 'handingOff',
+            MIGRATION_REQUESTED: { target: 'replicating', actions: 'resumeRequests' },
+            MIGRATION_CANCELLED: { target: 'serving', actions: ['stopReplicating', 'resumeRequests'] },
+            BACKUP_TIMEOUT: { actions: 'commitWithoutBackup' },
           },
         },
-        handing: {
+        handingOff: {
           description: 'The handover commit is in flight. No request is served until its outcome is known.',
           entry: 'commitHandover',
           on: {
             // The record has changed and still names this lease, so the commit has happened already, or never will.
-            WANTED: { target: 'copying', actions: 'resumeRequests' },
-            UNWANTED: { target: 'serving', actions: ['stopCopying', 'resumeRequests'] },
-            REFUSED: { target: 'serving', actions: ['stopCopying', 'resumeRequests'] },
+            MIGRATION_REQUESTED: { target: 'replicating', actions: 'resumeRequests' },
+            MIGRATION_CANCELLED: { target: 'serving', actions: ['stopReplicating', 'resumeRequests'] },
+            REFUSED: { target: 'serving', actions: ['stopReplicating', 'resumeRequests'] },
           },
         },
       },

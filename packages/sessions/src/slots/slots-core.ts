@@ -21,12 +21,12 @@ export interface SlotEffect {
   readonly type:
     | 'takeOver'
     | 'release'
-    | 'copyToNext'
-    | 'stopCopying'
+    | 'replicateToTarget'
+    | 'stopReplicating'
     | 'holdRequests'
     | 'resumeRequests'
     | 'commitHandover'
-    | 'commitAlone';
+    | 'commitWithoutBackup';
   readonly slot: number;
 }
 
@@ -39,9 +39,9 @@ export class SlotsCore implements ProtocolCore<SlotInput, SlotEffect> {
     (slot, action, _nowMs, out) => out.emit({ type: action.type, slot: Number(slot) }),
   );
 
-  /** `elsewhere`, `owned.serving`, `owned.copying`, … */
+  /** `notOwned`, `owned.serving`, `owned.replicating`, … */
   state(slot: number): string {
-    return this.#slots.state(String(slot)) ?? 'elsewhere';
+    return this.#slots.state(String(slot)) ?? 'notOwned';
   }
 
   handle(input: SlotInput | TimerInput, nowMs: number, out: Sink<SlotEffect>): void {

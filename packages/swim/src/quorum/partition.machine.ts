@@ -17,7 +17,7 @@ export type PartitionEvent =
   | { readonly type: 'QUORUM_REGAINED'; readonly missing: number }
   /** The set of reachable members has changed. */
   | {
-      readonly type: 'SIDE_CHANGED';
+      readonly type: 'REACHABILITY_CHANGED';
       readonly missing: number;
       readonly lost: number;
       readonly returned: number;
@@ -25,7 +25,7 @@ export type PartitionEvent =
   /** keep-majority: the first of the missing members' own timers expires after this time, which replaces the stability window. Null: no timer runs. */
   | { readonly type: 'DECISION_SCHEDULED'; readonly dueInMs: number | null }
   | {
-      readonly type: 'JUDGED';
+      readonly type: 'DECIDED';
       /** Only some members reach this node, so it stands down first, whatever the strategy says of the others. */
       readonly expendable: boolean;
       readonly quorate: boolean;
@@ -43,7 +43,7 @@ export type PartitionEvent =
 /** The reason why a node has stood down. */
 export type StandDownReason = 'minority' | 'unstable' | 'fenced' | 'expendable' | 'no_lease' | 'unrostered';
 
-const standDown = (reason: StandDownReason) => ({ type: 'standDown', params: { reason } }) as const;
+const downSelf = (reason: StandDownReason) => ({ type: 'downSelf', params: { reason } }) as const;
 
 /** How this node reacts to a partition. */
 export const partitionMachine = setup({
@@ -58,24 +58,24 @@ export const partitionMachine = setup({
     ),
     reportPartition: effect(),
     reportHealed: effect(),
-    /** Computes the verdict and sends it back as JUDGED. */
-    weigh: effect(),
-    askLease: effect(),
+    /** Computes the verdict and sends it back as DECIDED. */
+    runStrategy: effect(),
+    acquireLease: effect(),
     /** Refuses grants to the missing members' process instances from now on, so that they can be taken over later. */
     fenceMissing: effect(),
     proposeShrink: effect(),
-    standDown: effect<{ reason: StandDownReason }>(),
+    downSelf: effect<{ reason: StandDownReason }>(),
   },
   guards: {
-    nobodyIsMissing: ({ event }) =>
-      (event.type === 'SIDE_CHANGED' || event.type === 'QUORUM_REGAINED') && event.missing === 0,
-    somebodyIsMissing: ({ event }) => event.type === 'SIDE_CHANGED' && event.missing > 0,
-    moreAreLost: ({ event }) => event.type === 'SIDE_CHANGED' && event.lost > 0,
-    nobodyIsBack: ({ event }) => event.type === 'SIDE_CHANGED' && event.returned === 0,
-    isExpendable: ({ event }) => event.type === 'JUDGED' && event.expendable,
-    isQuorate: ({ event }) => event.type === 'JUDGED' && event.quorate,
-    majorityNeedsLease: ({ event }) => event.type === 'JUDGED' && event.needsLease && event.majority,
-    minorityNeedsLease: ({ event }) => event.type === 'JUDGED' && event.needsLease,
+    allAreReachable: ({ event }) =>
+      (event.type === 'REACHABILITY_CHANGED' || event.type === 'QUORUM_REGAINED') && event.missing === 0,
+    someAreUnreachable: ({ event }) => event.type === 'REACHABILITY_CHANGED' && event.missing > 0,
+    moreAreLost: ({ event }) => event.type === 'REACHABILITY_CHANGED' && event.lost > 0,
+    noneRecovered: ({ event }) => event.type === 'REACHABILITY_CHANGED' && event.returned === 0,
+    isExpendable: ({ event }) => event.type === 'DECIDED' && event.expendable,
+    isQuorate: ({ event }) => event.type === 'DECIDED' && event.quorate,
+    majorityNeedsLease: ({ event }) => event.type === 'DECIDED' && event.needsLease && event.majority,
+    minorityNeedsLease: ({ event }) => event.type === 'DECIDED' && event.needsLease,
     isRostered: ({ event }) => event.type === 'REJOIN' && event.rostered,
   },
   delays: {
@@ -94,7 +94,7 @@ export const partitionMachine = setup({
     to: 'downed',
     on: {
       FENCED: 'the active side has fenced this node',
-      JUDGED: 'this node is on the losing side of a partition',
+      DECIDED: 'this node is on the losing side of a partition',
       'after unstableDeadline': 'reachability kept changing',
       'after leaseTimeout': 'this side did not get the quorum lease in time',
     },
@@ -112,57 +112,61 @@ export const partitionMachine = setup({
       initial: 'entering',
       on: {
         ROSTERED: { actions: 'noteTimings' },
-        UNROSTERED: { target: 'joining', actions: standDown('unrostered') },
-        FENCED: { target: 'downed', actions: standDown('fenced') },
+        UNROSTERED: { target: 'joining', actions: downSelf('unrostered') },
+        FENCED: { target: 'downed', actions: downSelf('fenced') },
       },
       states: {
         entering: {
           description: 'A new boot ID, which owns nothing yet. It waits for grants from a quorum.',
           on: {
             QUORUM_REGAINED: [
-              { guard: 'nobodyIsMissing', target: 'whole', actions: 'reportHealed' },
+              { guard: 'allAreReachable', target: 'allReachable', actions: 'reportHealed' },
               { target: 'suspected', actions: 'reportPartition' },
             ],
-            // SIDE_CHANGED: this process instance owns nothing yet, so it need not stand down.
+            // REACHABILITY_CHANGED: this process instance owns nothing yet, so it need not stand down.
           },
         },
-        whole: {
-          id: 'partitionWhole',
+        allReachable: {
+          id: 'partitionAllReachable',
           description: 'All members of the roster are reachable.',
           on: {
-            SIDE_CHANGED: { guard: 'somebodyIsMissing', target: 'suspected', actions: 'reportPartition' },
+            REACHABILITY_CHANGED: {
+              guard: 'someAreUnreachable',
+              target: 'suspected',
+              actions: 'reportPartition',
+            },
           },
         },
         suspected: {
           id: 'partitionSuspected',
           description:
             'Members are missing. Nothing is decided or taken over until reachability has not changed for the stability window, or until a scheduled decision is due.',
-          initial: 'settling',
+          initial: 'stabilizing',
           after: {
-            unstableDeadline: { target: '#partitionDowned', actions: standDown('unstable') },
+            unstableDeadline: { target: '#partitionDowned', actions: downSelf('unstable') },
           },
           on: { DECISION_SCHEDULED: { target: 'suspected', reenter: true, actions: 'noteSchedule' } },
           states: {
-            settling: {
+            stabilizing: {
               description:
                 'Members have only been lost. Each loss restarts the window and the deadline, because gossip detects the failures one after another. In a large pool that takes longer than the window.',
               after: { stabilityWindow: '#partitionDeciding' },
               on: {
-                SIDE_CHANGED: [
-                  { guard: 'nobodyIsMissing', target: '#partitionWhole', actions: 'reportHealed' },
-                  { guard: 'nobodyIsBack', target: '#partitionSuspected', reenter: true },
-                  { target: 'wavering' },
+                REACHABILITY_CHANGED: [
+                  { guard: 'allAreReachable', target: '#partitionAllReachable', actions: 'reportHealed' },
+                  { guard: 'noneRecovered', target: '#partitionSuspected', reenter: true },
+                  { target: 'flapping' },
                 ],
               },
             },
-            wavering: {
+            flapping: {
               description:
                 'Some members came back while others were missing. Each change restarts the window, but not the deadline.',
               after: { stabilityWindow: '#partitionDeciding' },
               on: {
-                SIDE_CHANGED: [
-                  { guard: 'nobodyIsMissing', target: '#partitionWhole', actions: 'reportHealed' },
-                  { target: 'wavering', reenter: true },
+                REACHABILITY_CHANGED: [
+                  { guard: 'allAreReachable', target: '#partitionAllReachable', actions: 'reportHealed' },
+                  { target: 'flapping', reenter: true },
                 ],
               },
             },
@@ -171,43 +175,53 @@ export const partitionMachine = setup({
         deciding: {
           id: 'partitionDeciding',
           description: 'The partition is certain. The strategy decides which side stays active.',
-          entry: 'weigh',
+          entry: 'runStrategy',
           on: {
-            JUDGED: [
-              { guard: 'isExpendable', target: '#partitionDowned', actions: standDown('expendable') },
-              { guard: 'majorityNeedsLease', target: 'asking' },
+            DECIDED: [
+              { guard: 'isExpendable', target: '#partitionDowned', actions: downSelf('expendable') },
+              { guard: 'majorityNeedsLease', target: 'acquiringLease' },
               { guard: 'minorityNeedsLease', target: 'deferring' },
-              { guard: 'isQuorate', target: 'upheld' },
-              { target: '#partitionDowned', actions: standDown('minority') },
+              { guard: 'isQuorate', target: 'surviving' },
+              { target: '#partitionDowned', actions: downSelf('minority') },
             ],
           },
         },
         deferring: {
           description: 'A side without a majority lets the other side ask for the lease first.',
-          after: { minorityDelay: 'asking' },
-          on: { SIDE_CHANGED: { guard: 'nobodyIsMissing', target: 'whole', actions: 'reportHealed' } },
+          after: { minorityDelay: 'acquiringLease' },
+          on: {
+            REACHABILITY_CHANGED: {
+              guard: 'allAreReachable',
+              target: 'allReachable',
+              actions: 'reportHealed',
+            },
+          },
         },
-        asking: {
+        acquiringLease: {
           description:
             'This side asks for the lease without the missing members. It gets the lease when theirs has expired. While this node holds the lease, the timeout restarts when more members are missing than at its start.',
-          entry: 'askLease',
+          entry: 'acquireLease',
           after: {
-            leaseTimeout: { target: '#partitionDowned', actions: standDown('no_lease') },
+            leaseTimeout: { target: '#partitionDowned', actions: downSelf('no_lease') },
           },
           on: {
-            LEASE_WON: 'upheld',
-            LEASE_REQUEST_GREW: { target: 'asking', reenter: true },
-            SIDE_CHANGED: { guard: 'nobodyIsMissing', target: 'whole', actions: 'reportHealed' },
+            LEASE_WON: 'surviving',
+            LEASE_REQUEST_GREW: { target: 'acquiringLease', reenter: true },
+            REACHABILITY_CHANGED: {
+              guard: 'allAreReachable',
+              target: 'allReachable',
+              actions: 'reportHealed',
+            },
           },
         },
-        upheld: {
+        surviving: {
           description:
             'This side stays active. The missing members get no grants, and are taken over once their old grants have expired.',
           entry: 'fenceMissing',
-          after: { shrinkWindow: { target: 'upheld', reenter: true, actions: 'proposeShrink' } },
+          after: { shrinkWindow: { target: 'surviving', reenter: true, actions: 'proposeShrink' } },
           on: {
-            SIDE_CHANGED: [
-              { guard: 'nobodyIsMissing', target: 'whole', actions: 'reportHealed' },
+            REACHABILITY_CHANGED: [
+              { guard: 'allAreReachable', target: 'allReachable', actions: 'reportHealed' },
               { guard: 'moreAreLost', target: 'suspected' },
               // Some members are back, and others are still missing: no reason to decide again.
             ],

@@ -81,7 +81,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
   }
 
   /**
-   * `joining`, `rostered.entering`, `.whole`, `.suspected.settling`, `.suspected.wavering`, `.deciding`, `.deferring`, `.asking`, `.upheld`
+   * `joining`, `rostered.entering`, `.allReachable`, `.suspected.stabilizing`, `.suspected.flapping`, `.deciding`, `.deferring`, `.acquiringLease`, `.surviving`
    * or `downed`.
    */
   get partition(): string {
@@ -243,7 +243,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     const { missing, givenUp } = this.#state;
     const isSuspected = this.#machine.in('rostered.suspected');
     if (!this.#timesEachMember) return isSuspected ? missing : noNames;
-    const isPending = isSuspected || this.#machine.in('rostered.upheld');
+    const isPending = isSuspected || this.#machine.in('rostered.surviving');
     return isPending ? missing.filter((name) => !givenUp.includes(name)) : noNames;
   }
 
@@ -273,7 +273,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
   }
 
   #requestLease(nowMs: number, out: Out): void {
-    const decided = ['rostered.entering', 'rostered.asking', 'rostered.upheld'];
+    const decided = ['rostered.entering', 'rostered.acquiringLease', 'rostered.surviving'];
     const without = decided.some((name) => this.#machine.in(name)) ? this.#state.missing : noNames;
     out.emit({ type: 'takeLease', boot: this.boot, without, askedAtMs: nowMs });
   }
@@ -288,7 +288,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     state.leaseEpoch = Math.max(state.leaseEpoch, answer.epoch);
     if (answer.pending || without.length === 0 || !sameNames(without, state.missing)) return;
     this.#machine.send({ type: 'LEASE_WON' }, nowMs, out);
-    if (this.#machine.in('rostered.upheld')) this.#takeOver(answer.fenced, nowMs, out);
+    if (this.#machine.in('rostered.surviving')) this.#takeOver(answer.fenced, nowMs, out);
   }
 
   #hasEvidence(nowMs: number): boolean {
@@ -317,9 +317,13 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
       const missing = state.missing.length;
       const lost = state.missing.filter((name) => !before.includes(name)).length;
       const returned = before.length + lost - missing;
-      this.#machine.send({ type: 'SIDE_CHANGED', missing, lost, returned }, nowMs, out);
+      this.#machine.send({ type: 'REACHABILITY_CHANGED', missing, lost, returned }, nowMs, out);
       // Only a new maximum counts, so that flapping members cannot postpone the timeout forever.
-      if (missing > state.missingWhenAsked && this.#machine.in('rostered.asking') && this.holdsQuorum(nowMs))
+      if (
+        missing > state.missingWhenAsked &&
+        this.#machine.in('rostered.acquiringLease') &&
+        this.holdsQuorum(nowMs)
+      )
         this.#machine.send({ type: 'LEASE_REQUEST_GREW' }, nowMs, out);
     }
     const holds = this.holdsQuorum(nowMs);
@@ -334,7 +338,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     if (holds && this.#machine.in('rostered.entering') && !state.isExpendable)
       this.#machine.send({ type: 'QUORUM_REGAINED', missing: state.missing.length }, nowMs, out);
     if (this.#timesEachMember) this.#scheduleDecision(hasChanged || isRegained, nowMs, out);
-    if (this.#evidence === 'grants' && this.#machine.in('rostered.upheld')) {
+    if (this.#evidence === 'grants' && this.#machine.in('rostered.surviving')) {
       const { excluding, roster } = state;
       if (!sameNames(excluding, state.taken) && this.#grants.holds(this.#rule, roster, excluding, nowMs))
         this.#takeOver(excluding, nowMs, out);
@@ -359,7 +363,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
   /** Tells the machine when the first timer expires: after each change, and after a decision that has left timers running. */
   #scheduleDecision(hasChanged: boolean, nowMs: number, out: Out): void {
     const timers = this.#state.takeoverTimers;
-    const isNeeded = this.#machine.in('rostered.upheld')
+    const isNeeded = this.#machine.in('rostered.surviving')
       ? timers.length > 0
       : hasChanged && this.#machine.in('rostered.suspected');
     if (isNeeded)
@@ -404,16 +408,16 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
         state.partitionOpen = false;
         state.excluding = state.taken = noNames;
         return;
-      case 'weigh':
+      case 'runStrategy':
         return this.#computeVerdict(nowMs, out);
-      case 'askLease':
+      case 'acquireLease':
         state.missingWhenAsked = state.missing.length;
         return this.#requestLease(nowMs, out);
       case 'fenceMissing':
         return this.#fenceMissing(nowMs, out);
       case 'proposeShrink':
         return this.#proposeShrink(nowMs, out);
-      case 'standDown':
+      case 'downSelf':
         state.excluding = state.taken = noNames;
         return out.emit({ type: 'standDown', reason: action.params.reason });
     }
@@ -424,7 +428,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
     const quorate = this.#hasEvidence(nowMs);
     const needsLease = this.#evidence === 'lease';
     const majority = side.length >= majorityOf(roster.members.length);
-    this.#machine.send({ type: 'JUDGED', expendable, quorate, needsLease, majority }, nowMs, out);
+    this.#machine.send({ type: 'DECIDED', expendable, quorate, needsLease, majority }, nowMs, out);
   }
 
   #fenceMissing(nowMs: number, out: Out): void {

@@ -101,7 +101,7 @@ export class QuorumEngine {
   }
 
   /**
-   * `joining`, `rostered.entering`, `.whole`, `.suspected.settling`, `.suspected.wavering`, `.deciding`, `.deferring`, `.asking`, `.upheld`
+   * `joining`, `rostered.entering`, `.allReachable`, `.suspected.stabilizing`, `.suspected.flapping`, `.deciding`, `.deferring`, `.acquiringLease`, `.surviving`
    * or `downed`.
    */
   get partition(): string {

@@ -17,7 +17,7 @@ import {
   unpackPlain,
 } from '@cluster/core';
 import type { TransactionOutcome, Vote } from '../ports/participant.ts';
-import { transactionMachine } from './transaction.machine.ts';
+import { coordinatorMachine } from './coordinator.machine.ts';
 
 export type TransactionInput =
   | { readonly type: 'BEGIN'; readonly id: string; readonly timeoutMs: number }
@@ -36,11 +36,11 @@ export type TransactionInput =
   /** The outcome in the control store. `unknown`: this node has lost its lease, and cannot find out. */
   | { readonly type: 'DECISION'; readonly id: string; readonly decision: TransactionOutcome | 'unknown' }
   | { readonly type: 'ACKNOWLEDGED'; readonly id: string; readonly participant: string }
-  | { readonly type: 'LIFE_LOST' };
+  | { readonly type: 'LEASE_LOST' };
 
 export type TransactionEffect =
   | {
-      readonly type: 'askForVotes';
+      readonly type: 'sendPrepare';
       readonly id: string;
       readonly participants: readonly string[];
       /** The time left until the transaction's timeout. */
@@ -48,13 +48,13 @@ export type TransactionEffect =
     }
   | { readonly type: 'writeDecision'; readonly id: string; readonly participants: readonly string[] }
   | {
-      readonly type: 'tellParticipants';
+      readonly type: 'notifyParticipants';
       readonly id: string;
       readonly participants: readonly string[];
       readonly outcome: TransactionOutcome;
     }
   | {
-      readonly type: 'tellCaller';
+      readonly type: 'notifyCaller';
       readonly id: string;
       readonly outcome: TransactionOutcome | 'unknown';
       /** Why the transaction was aborted. */
@@ -90,11 +90,11 @@ type Out = Sink<TransactionEffect>;
  */
 const abortNotifyMs = 10_000;
 const deadline = 'deadline/';
-const stepper = new Stepper(transactionMachine);
+const stepper = new Stepper(coordinatorMachine);
 
 export class TransactionCore implements ProtocolCore<TransactionInput, TransactionEffect> {
   #rows = new Map<string, Row>();
-  readonly #states: MachineTable<typeof transactionMachine, TransactionEffect>;
+  readonly #states: MachineTable<typeof coordinatorMachine, TransactionEffect>;
   /** The transaction of the last input. */
   #latest = '';
 
@@ -140,10 +140,10 @@ export class TransactionCore implements ProtocolCore<TransactionInput, Transacti
         this.#states.add(id, nowMs, out);
         return;
       }
-      case 'LIFE_LOST':
+      case 'LEASE_LOST':
         for (const [id, row] of this.#rows) {
           row.reason ||= 'this node lost its right to decide';
-          this.#states.send(id, { type: 'LIFE_LOST' }, nowMs, out);
+          this.#states.send(id, { type: 'LEASE_LOST' }, nowMs, out);
         }
         return;
       case 'TIMER': {
@@ -179,7 +179,7 @@ export class TransactionCore implements ProtocolCore<TransactionInput, Transacti
 
   #handleOne(
     row: Row,
-    input: Exclude<TransactionInput, { type: 'BEGIN' | 'LIFE_LOST' }>,
+    input: Exclude<TransactionInput, { type: 'BEGIN' | 'LEASE_LOST' }>,
     nowMs: number,
     out: Out,
   ): void {
@@ -205,7 +205,7 @@ export class TransactionCore implements ProtocolCore<TransactionInput, Transacti
       case 'DECISION': {
         const { decision } = input;
         if (decision === 'aborted') row.reason ||= 'a participant waited too long and had it aborted';
-        const type = { committed: 'DECIDED', aborted: 'OVERRULED', unknown: 'LIFE_LOST' } as const;
+        const type = { committed: 'DECIDED', aborted: 'OVERRULED', unknown: 'LEASE_LOST' } as const;
         return this.#states.send(id, { type: type[decision] }, nowMs, out);
       }
       case 'ACKNOWLEDGED': {
@@ -223,14 +223,14 @@ export class TransactionCore implements ProtocolCore<TransactionInput, Transacti
     return row.awaited.length === 0;
   }
 
-  #perform(id: string, action: ActionOf<typeof transactionMachine>, nowMs: number, out: Out): void {
+  #perform(id: string, action: ActionOf<typeof coordinatorMachine>, nowMs: number, out: Out): void {
     const row = this.#rows.get(id) as Row;
     const { participants } = row;
     switch (action.type) {
-      case 'askForVotes':
+      case 'sendPrepare':
         row.awaited = [...participants];
         return out.emit({
-          type: 'askForVotes',
+          type: 'sendPrepare',
           id,
           participants: [...participants],
           timeoutMs: Math.max(1, row.dueMs - nowMs),
@@ -238,7 +238,7 @@ export class TransactionCore implements ProtocolCore<TransactionInput, Transacti
       case 'writeDecision':
         assert(row.awaited.length === 0, 'a transaction commits only after every participant has voted yes');
         return out.emit({ type: 'writeDecision', id, participants: [...participants] });
-      case 'tellParticipants': {
+      case 'notifyParticipants': {
         const { outcome } = action.params;
         assert(!row.isCommitted, 'a committed transaction has no second outcome');
         row.awaited = [...participants];
@@ -247,10 +247,10 @@ export class TransactionCore implements ProtocolCore<TransactionInput, Transacti
           out.emit({ type: 'setTimer', timer: deadline + id, delayMs: abortNotifyMs });
         else out.emit({ type: 'cancelTimer', timer: deadline + id });
         if (participants.length === 0) return this.#states.send(id, { type: 'ALL_ACKNOWLEDGED' }, nowMs, out);
-        return out.emit({ type: 'tellParticipants', id, participants: [...participants], outcome });
+        return out.emit({ type: 'notifyParticipants', id, participants: [...participants], outcome });
       }
-      case 'tellCaller':
-        return out.emit({ type: 'tellCaller', id, outcome: action.params.outcome, reason: row.reason });
+      case 'notifyCaller':
+        return out.emit({ type: 'notifyCaller', id, outcome: action.params.outcome, reason: row.reason });
       case 'forget':
         this.#rows.delete(id);
         this.#states.remove(id, out);

@@ -101,9 +101,9 @@ export class TransactionEngine {
       node: options.nodeId,
       name: 'transactions',
       completions: {
-        VOTE: ['askForVotes', 'id'],
+        VOTE: ['sendPrepare', 'id'],
         DECISION: ['writeDecision', 'id'],
-        ACKNOWLEDGED: ['tellParticipants', 'id'],
+        ACKNOWLEDGED: ['notifyParticipants', 'id'],
       },
       core: this.#core,
       clock: options.clock,
@@ -114,7 +114,7 @@ export class TransactionEngine {
       view: (changed) => this.#core.view(changed),
     });
     options.lease.onChange(({ type }) => {
-      if (type === 'ended') this.#driver.dispatch({ type: 'LIFE_LOST' });
+      if (type === 'ended') this.#driver.dispatch({ type: 'LEASE_LOST' });
     });
   }
 
@@ -223,7 +223,7 @@ export class TransactionEngine {
 
   #execute(effect: TransactionEffect): void {
     switch (effect.type) {
-      case 'askForVotes':
+      case 'sendPrepare':
         return this.#requestVotes(effect.id, effect.participants.toSorted(), effect.timeoutMs);
       case 'writeDecision': {
         const { id, participants } = effect;
@@ -232,11 +232,11 @@ export class TransactionEngine {
           this.#driver.dispatch({ type: 'DECISION', id, decision });
         });
       }
-      case 'tellParticipants':
+      case 'notifyParticipants':
         for (const participant of effect.participants)
           this.#sendOutcome(effect.id, participant, effect.outcome, retryMs.first);
         return;
-      case 'tellCaller': {
+      case 'notifyCaller': {
         const { id, outcome, reason } = effect;
         if (outcome === 'committed') return this.#respondSoon(id);
         return this.#respond(id, {

@@ -19,7 +19,7 @@ import {
 } from '@cluster/core';
 import { parseTransactionId } from '../outcome/transaction-id.ts';
 import type { TransactionOutcome } from '../ports/participant.ts';
-import { type ParticipationEvent, participationMachine } from './participation.machine.ts';
+import { type ParticipantEvent, participantMachine } from './participant.machine.ts';
 
 /** One transaction at one participant. */
 export interface PartKey {
@@ -44,10 +44,10 @@ export type ParticipationInput =
   | ({ readonly type: 'GONE' } & PartKey)
   /** The connection to a node was lost. */
   | { readonly type: 'PEER_LOST'; readonly node: string }
-  | { readonly type: 'LIFE_ENDED'; readonly life: string };
+  | { readonly type: 'LEASE_ENDED'; readonly life: string };
 
 export type ParticipationEffect =
-  | ({ readonly type: 'settle' } & PartKey)
+  | ({ readonly type: 'resolveOutcome' } & PartKey)
   | ({ readonly type: 'finish'; readonly outcome: TransactionOutcome } & PartKey)
   | ({ readonly type: 'forget' } & PartKey);
 
@@ -69,14 +69,14 @@ export const defaultCoordinatorLostMs = 500;
 
 const deadline = 'deadline/';
 const lost = 'lost/';
-const stepper = new Stepper(participationMachine);
+const stepper = new Stepper(participantMachine);
 
 /** Names a transaction's branch at one participant: `<transaction>/<participant>`. */
 export const partName = ({ id, participant }: PartKey): string => `${id}/${participant}`;
 
 export class ParticipationCore implements ProtocolCore<ParticipationInput, ParticipationEffect> {
   #rows = new Map<string, Row>();
-  readonly #states: MachineTable<typeof participationMachine, ParticipationEffect>;
+  readonly #states: MachineTable<typeof participantMachine, ParticipationEffect>;
   readonly #coordinatorLostMs: number;
 
   /** @param coordinatorLostMs a coordinator whose connection is lost counts as lost after this time. */
@@ -108,7 +108,7 @@ export class ParticipationCore implements ProtocolCore<ParticipationInput, Parti
   inDoubt(): readonly Row[] {
     return [...this.#rows.values()].filter((row) => {
       const state = this.state(row);
-      return state === 'prepared' || state === 'settling';
+      return state === 'prepared' || state === 'resolving';
     });
   }
 
@@ -136,7 +136,7 @@ export class ParticipationCore implements ProtocolCore<ParticipationInput, Parti
         if (this.#ofNode(input.node).length > 0)
           out.emit({ type: 'setTimer', timer: lost + input.node, delayMs: this.#coordinatorLostMs });
         return;
-      case 'LIFE_ENDED':
+      case 'LEASE_ENDED':
         for (const row of this.#rows.values())
           if (parseTransactionId(row.id)?.lease === input.life)
             this.#send(row, { type: 'COORDINATOR_LOST' }, nowMs, out);
@@ -163,7 +163,7 @@ export class ParticipationCore implements ProtocolCore<ParticipationInput, Parti
         return this.#send(input, { type: 'DONE' }, nowMs, out);
       case 'GONE': {
         const state = this.state(input);
-        if (state === 'prepared' || state === 'settling') return this.#remove(input, out);
+        if (state === 'prepared' || state === 'resolving') return this.#remove(input, out);
         return this.#send(input, { type: 'DONE' }, nowMs, out);
       }
     }
@@ -201,16 +201,16 @@ export class ParticipationCore implements ProtocolCore<ParticipationInput, Parti
       this.#send(row, { type: 'COORDINATOR_LOST' }, nowMs, out);
   }
 
-  #send(key: PartKey, event: ParticipationEvent, nowMs: number, out: Out): void {
+  #send(key: PartKey, event: ParticipantEvent, nowMs: number, out: Out): void {
     const name = partName(key);
     if (this.#rows.has(name)) this.#states.send(name, event, nowMs, out);
   }
 
-  #perform(name: string, action: ActionOf<typeof participationMachine>, out: Out): void {
+  #perform(name: string, action: ActionOf<typeof participantMachine>, out: Out): void {
     const { id, participant } = this.#rows.get(name) as Row;
     switch (action.type) {
-      case 'settle':
-        return out.emit({ type: 'settle', id, participant });
+      case 'resolveOutcome':
+        return out.emit({ type: 'resolveOutcome', id, participant });
       case 'finish':
         return out.emit({ type: 'finish', id, participant, outcome: action.params.outcome });
       case 'forget':

@@ -268,14 +268,14 @@ export class ParticipationEngine {
 
   /** To be called when the control store shows that a lease has ended. It can no longer commit a transaction. */
   leaseEnded(lease: string): void {
-    this.#driver.dispatch({ type: 'LIFE_ENDED', life: lease });
+    this.#driver.dispatch({ type: 'LEASE_ENDED', life: lease });
   }
 
   #execute(effect: ParticipationEffect): void {
     const { id, participant } = effect;
     const key = { id, participant };
     switch (effect.type) {
-      case 'settle':
+      case 'resolveOutcome':
         if (this.#core.row(key)?.isFound === true) return this.#settleFound(key, retryMs.first);
         return this.#settle(key, retryMs.first);
       case 'finish':
@@ -319,7 +319,7 @@ export class ParticipationEngine {
    * removed, and the transaction would look undecided. So the participant is asked first whether the transaction is still prepared.
    */
   #settleFound(key: PartKey, pauseMs: number): void {
-    if (this.#stopped || this.#core.state(key) !== 'settling') return;
+    if (this.#stopped || this.#core.state(key) !== 'resolving') return;
     this.#options.participants.get(key.participant)?.inDoubt((answer) => {
       if (!answer.ok) this.#retryLater(pauseMs, (next) => this.#settleFound(key, next));
       else if (answer.value.includes(key.id)) this.#settle(key, retryMs.first);
@@ -328,12 +328,12 @@ export class ParticipationEngine {
   }
 
   #settle(key: PartKey, pauseMs: number): void {
-    if (this.#stopped || this.#core.state(key) !== 'settling') return;
+    if (this.#stopped || this.#core.state(key) !== 'resolving') return;
     // A `BEGIN IMMEDIATE` lock has nothing to commit.
     if (transactionOfTurn(key.id) !== null)
       return this.#driver.dispatch({ type: 'OUTCOME', ...key, outcome: 'aborted' });
     settleOnce(this.#options.records, key.id, (answer) => {
-      if (this.#stopped || this.#core.state(key) !== 'settling') return;
+      if (this.#stopped || this.#core.state(key) !== 'resolving') return;
       if (answer.ok && answer.value !== null) {
         this.#options.onSettled(key, answer.value);
         return this.#driver.dispatch({ type: 'OUTCOME', ...key, outcome: answer.value });

@@ -157,7 +157,7 @@ export const scenarios: readonly Scenario[] = [
     play(director) {
       let node: string | undefined;
       director.until(
-        () => (node = director.nodeWhere('manager.transaction', 'deciding')) !== undefined,
+        () => (node = director.nodeWhere('transactions.coordinator', 'deciding')) !== undefined,
         20_000,
       );
       if (node === undefined) return false;

@@ -105,7 +105,7 @@ export class BootstrapNode {
       request: (to, request, done) => this.#request(to, request, done),
       store: (state, done) => this.#onDisk(() => (stored.state = state), done),
       replaceLog: (as, term, done) => this.#replaceLog(as === 'alone' ? as : 'waiting', term, done),
-      standAside: () => world.fail('a sole voter is never removed', name),
+      becomeNonMember: () => world.fail('a sole voter is never removed', name),
       onSurveyed: () => stored.log !== null && checker.setFenced(stored.log, this.engine.state === 'fenced'),
       onBug: (error) => world.fail('no core throws', `${name}: ${String(error)}`),
     });

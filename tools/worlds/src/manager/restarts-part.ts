@@ -53,8 +53,8 @@ const times = {
   drainMs: 700,
   reportMs: 300,
   soakMs: 50,
-  patienceMs: 1500,
-  returnMs: 2000,
+  stepTimeoutMs: 1500,
+  rejoinTimeoutMs: 2000,
 };
 /**
  * The share of seeds with rolling restarts, and of the remaining seeds with leaves. Planned stops leave less time for

@@ -101,7 +101,7 @@ const always = [
   'downed.expendable',
   'downed.no_lease',
   'downed.unrostered',
-  'upheld',
+  'surviving',
   'leavesOfPool',
   'crashes',
   'restarts',
@@ -258,7 +258,7 @@ class QuorumRun {
         const engine = this.#engines.get(name);
         // Under keep-majority the roster consists of the known nodes, so every node must know all others again.
         const counted = engine?.roster.members.length === this.#members().length;
-        return engine?.partition === 'rostered.whole' && engine.holdsQuorum && counted;
+        return engine?.partition === 'rostered.allReachable' && engine.holdsQuorum && counted;
       });
     if (yield* until(isWhole, convergeMs)) return;
     const states = [...this.#engines].map(
@@ -366,7 +366,7 @@ class QuorumRun {
     if (type === 'PartitionHealed') counters.add('partitionsHealed');
     if (type === 'QuorumLost') counters.add('quorumLost');
     if (type === 'QuorumRegained') counters.add('quorumRegained');
-    if (partition === 'rostered.upheld') counters.add('upheld');
+    if (partition === 'rostered.surviving') counters.add('surviving');
   }
 
   #pool(ports: NodePorts): MembershipView {

@@ -62,7 +62,7 @@ export const corruptLeaderStays: RepairMutant = {
   name: 'a corrupt leader keeps its leadership',
   rules: {
     ...thesisRules,
-    steppers: { repair: new Stepper(repairMachine.provide({ actions: { inviteSuccessor: assign({}) } })) },
+    steppers: { repair: new Stepper(repairMachine.provide({ actions: { transferLeadership: assign({}) } })) },
   },
 };
 

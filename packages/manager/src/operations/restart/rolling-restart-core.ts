@@ -39,7 +39,7 @@ export class RollingRestartCore implements ProtocolCore<RollingRestartEvent, Rol
   }
 
   get state(): string {
-    return this.#machine.started ? this.#machine.state : 'beginning';
+    return this.#machine.started ? this.#machine.state : 'starting';
   }
 
   handle(input: RollingRestartEvent | TimerInput, nowMs: number, out: Sink<RollingRestartEffect>): void {

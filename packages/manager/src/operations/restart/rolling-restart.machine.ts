@@ -9,7 +9,7 @@ import type { RestartStep } from '../../base/types.ts';
 
 export type RollingRestartEvent =
   /** This caller owns the record, and no node is being restarted. */
-  | { readonly type: 'BEGUN' }
+  | { readonly type: 'STARTED' }
   /** This caller owns the record, and the last caller has already restarted the node in it. */
   | { readonly type: 'RESUMED' }
   /** Nothing forbids the restart of the next node. */
@@ -19,7 +19,7 @@ export type RollingRestartEvent =
   /** The caller's hook has completed. */
   | { readonly type: 'RESTARTED' }
   /** The node has another lease, its replicas are up to date, and it is ready. */
-  | { readonly type: 'RETURNED' }
+  | { readonly type: 'REJOINED' }
   /** The node has been healthy for long enough. `left`: the number of nodes that have yet to be restarted. */
   | { readonly type: 'HEALTHY'; readonly left: number }
   /** A node or the hook has failed, or the caller has aborted the rolling restart. */
@@ -28,9 +28,9 @@ export type RollingRestartEvent =
 export interface RollingRestartInput {
   readonly delayMs: number;
   /** How long a step waits for its obstacles to clear. */
-  readonly patienceMs: number;
+  readonly stepTimeoutMs: number;
   /** How long a node may take to come back. */
-  readonly returnMs: number;
+  readonly rejoinTimeoutMs: number;
 }
 
 /** A restart of all nodes, one after another. */
@@ -49,8 +49,8 @@ export const rollingRestartMachine = setup({
     isLast: ({ event }) => event.type === 'HEALTHY' && event.left === 0,
   },
   delays: {
-    patience: ({ context }) => context.patienceMs,
-    returnTimeout: ({ context }) => context.returnMs,
+    stepTimeout: ({ context }) => context.stepTimeoutMs,
+    rejoinTimeout: ({ context }) => context.rejoinTimeoutMs,
     pause: ({ context }) => context.delayMs,
   },
 }).createMachine({
@@ -61,42 +61,42 @@ export const rollingRestartMachine = setup({
     warns: true,
     on: {
       FAILED: 'a step failed',
-      'after patience': 'an obstacle did not clear in time',
-      'after returnTimeout': 'the node did not return in time',
+      'after stepTimeout': 'an obstacle did not clear in time',
+      'after rejoinTimeout': 'the node did not return in time',
     },
   }),
   context: ({ input }) => input,
-  initial: 'beginning',
+  initial: 'starting',
   on: { FAILED: '.halted' },
   states: {
-    beginning: {
+    starting: {
       description: 'Reading the restart record, and claiming it.',
-      on: { BEGUN: 'preflight', RESUMED: 'returning' },
+      on: { STARTED: 'preflight', RESUMED: 'rejoining' },
     },
     preflight: {
       description: 'Waiting until the cluster is healthy enough to restart the next node.',
       entry: { type: 'enter', params: { step: 'preflight' } },
-      after: { patience: 'halted' },
+      after: { stepTimeout: 'halted' },
       on: { READY: 'draining' },
     },
     draining: {
       description:
         'The node takes no new work, finishes its transactions, and hands over its sessions and leaderships.',
       entry: { type: 'enter', params: { step: 'draining' } },
-      after: { patience: 'halted' },
+      after: { stepTimeout: 'halted' },
       on: { DRAINED: 'restarting' },
     },
     restarting: {
       description: "The cluster is checked once more, and then the caller's hook restarts the node.",
       entry: { type: 'enter', params: { step: 'restarting' } },
-      after: { returnTimeout: 'halted' },
-      on: { RESTARTED: 'returning' },
+      after: { rejoinTimeout: 'halted' },
+      on: { RESTARTED: 'rejoining' },
     },
-    returning: {
+    rejoining: {
       description: 'Waiting until the node has a new lease, its replicas have caught up and it is ready.',
       entry: { type: 'enter', params: { step: 'returning' } },
-      after: { returnTimeout: 'halted' },
-      on: { RETURNED: 'soaking' },
+      after: { rejoinTimeout: 'halted' },
+      on: { REJOINED: 'soaking' },
     },
     soaking: {
       description: 'The node is back, and must stay healthy for the soak time.',

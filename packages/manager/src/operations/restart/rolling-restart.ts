@@ -86,8 +86,8 @@ export interface RollingRestartPlan {
   ) => PromiseLike<void>;
   readonly delayMs: number;
   readonly soakMs: number;
-  readonly patienceMs: number;
-  readonly returnMs: number;
+  readonly stepTimeoutMs: number;
+  readonly rejoinTimeoutMs: number;
   /** Reports older than this do not justify a stop. Default 2000 ms. */
   readonly reportMs?: number;
   readonly onProgress: (progress: RestartProgress) => void;
@@ -161,7 +161,7 @@ export class RollingRestart {
   /** Starts a rolling restart, or resumes the recorded one. Call it once; `done` is called once. */
   begin(done: Done<void>): void {
     this.#done = done;
-    this.#begin(this.#parts.clock.nowMs() + this.#plan.patienceMs);
+    this.#begin(this.#parts.clock.nowMs() + this.#plan.stepTimeoutMs);
   }
 
   /** Stops coordinating the restart, as if this node had crashed. The record stays, so another call can resume. */
@@ -219,7 +219,7 @@ export class RollingRestart {
     const order = held.value.order.toSorted((a, b) => rank(a) - rank(b));
     this.#write(
       (record) => ({ ...record, order, by: id, halted: null }),
-      () => this.#driver.dispatch({ type: wasRestarted && !wasRemoved ? 'RESUMED' : 'BEGUN' }),
+      () => this.#driver.dispatch({ type: wasRestarted && !wasRemoved ? 'RESUMED' : 'STARTED' }),
     );
   }
 
@@ -232,7 +232,7 @@ export class RollingRestart {
     this.#record = { value: record, revision: 0 };
     this.#write(
       () => record,
-      () => this.#driver.dispatch({ type: 'BEGUN' }),
+      () => this.#driver.dispatch({ type: 'STARTED' }),
     );
   }
 
@@ -269,7 +269,7 @@ export class RollingRestart {
   /** Checks the cluster once more and calls the hook in the same tick: a node may have failed while the step was being recorded. */
   #stopWhenSafe(): void {
     const { clock, lease } = this.#parts;
-    const { patienceMs, reportMs = reportMsDefault } = this.#plan;
+    const { stepTimeoutMs, reportMs = reportMsDefault } = this.#plan;
     const askedMs = clock.nowMs();
     this.#askNodes((situation) => {
       if (this.#step !== 'restarting') return;
@@ -284,7 +284,7 @@ export class RollingRestart {
         (lease.isHeld() ? null : "this node's lease has lapsed");
       if (obstacle === null) return this.#callHook(node, revision);
       this.#reason = obstacle;
-      if (clock.nowMs() - this.#enteredMs >= patienceMs) return this.#fail(obstacle);
+      if (clock.nowMs() - this.#enteredMs >= stepTimeoutMs) return this.#fail(obstacle);
       this.#timer = clock.setTimer(Math.max(pollMs, paceMs(situation.reports.size)), () =>
         this.#stopWhenSafe(),
       );
@@ -365,7 +365,7 @@ export class RollingRestart {
     if (obstacle !== null) return;
     if (step === 'preflight') this.#driver.dispatch({ type: 'READY' });
     if (step === 'draining') this.#driver.dispatch({ type: 'DRAINED' });
-    if (step === 'returning') this.#driver.dispatch({ type: 'RETURNED' });
+    if (step === 'returning') this.#driver.dispatch({ type: 'REJOINED' });
   }
 
   /** Continues the preflight with the next node. */
@@ -389,7 +389,7 @@ export class RollingRestart {
    * Watches a node that has come back. A short obstacle is harmless. A lasting one, or another lease, means that the node is not healthy.
    */
   #soak(obstacle: string | null, left: number, lease: string | null): void {
-    const { patienceMs, returnMs, soakMs } = this.#plan;
+    const { stepTimeoutMs, rejoinTimeoutMs, soakMs } = this.#plan;
     const nowMs = this.#parts.clock.nowMs();
     this.#soakedLease ??= lease;
     if (lease !== null && lease !== this.#soakedLease)
@@ -403,8 +403,8 @@ export class RollingRestart {
     this.#healthySinceMs = null;
     this.#unhealthySinceMs ??= nowMs;
     // Readiness that flaps would otherwise restart the soak time forever.
-    const isOverdue = nowMs - this.#enteredMs >= soakMs + Math.max(patienceMs, returnMs);
-    if (isOverdue || nowMs - this.#unhealthySinceMs >= patienceMs)
+    const isOverdue = nowMs - this.#enteredMs >= soakMs + Math.max(stepTimeoutMs, rejoinTimeoutMs);
+    if (isOverdue || nowMs - this.#unhealthySinceMs >= stepTimeoutMs)
       this.#fail(`during the soak time, ${obstacle}`);
   }
 

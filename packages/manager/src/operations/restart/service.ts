@@ -65,7 +65,7 @@ const soakMsDefault = 10_000;
 /** How long an obstacle may delay the restart of a node, and how long a node may take to drain. */
 const stepTimeoutMs = 60_000;
 /** How long a node may take to come back if the caller gives no `timeoutMs`. */
-const returnMsDefault = 600_000;
+const rejoinTimeoutMsDefault = 600_000;
 
 export class RestartService {
   readonly #options: RestartServiceOptions;
@@ -86,8 +86,8 @@ export class RestartService {
         options.restart(node(id), context),
       delayMs,
       soakMs,
-      patienceMs: stepTimeoutMs,
-      returnMs: options.timeoutMs ?? returnMsDefault,
+      stepTimeoutMs,
+      rejoinTimeoutMs: options.timeoutMs ?? rejoinTimeoutMsDefault,
       onProgress: (progress: RestartProgress): void => {
         const halt = (error: unknown): void => restart.abort(`onProgress failed: ${describeError(error)}`);
         try {

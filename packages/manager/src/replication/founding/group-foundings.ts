@@ -1,4 +1,4 @@
-/** Runs `founding.machine.ts` for all Raft groups of a node, and responds to the surveys of other members. */
+/** Runs `group-bootstrap.machine.ts` for all Raft groups of a node, and responds to the surveys of other members. */
 import {
   type Clock,
   describeError,
@@ -20,7 +20,7 @@ import { coalescingMs } from '../coalescing.ts';
 import { raftGroups } from '../durable-state.ts';
 import { type FoundingStep, type GroupSurvey, isAbsent, isSettled, nextStep } from './founding-plan.ts';
 import { decodeFoundings, type Foundings, withFoundings } from './founding-record.ts';
-import { type FoundingEvent, foundingMachine } from './founding.machine.ts';
+import { type GroupBootstrapEvent, groupBootstrapMachine } from './group-bootstrap.machine.ts';
 import { Founders } from './founders.ts';
 import { isPlacedSettled, nextPlacedStep } from './placed-plan.ts';
 import type { MainLogView, FoundedReplica, FoundingHost, FoundingLog, OnDemandGroup } from './ports.ts';
@@ -45,7 +45,7 @@ interface Survey {
   readonly targets: ReadonlyMap<number, readonly string[]>;
 }
 
-type Effect = MachineEffect<typeof foundingMachine>;
+type Effect = MachineEffect<typeof groupBootstrapMachine>;
 
 const timeoutMs = 1000;
 
@@ -65,7 +65,7 @@ const premisesOf = ({
 export class GroupFoundings {
   readonly #options: GroupFoundingsOptions;
   readonly #timers: CancellableClock;
-  readonly #driver: Driver<FoundingEvent, Effect>;
+  readonly #driver: Driver<GroupBootstrapEvent, Effect>;
   readonly #replicas = new Map<number, FoundedReplica>();
   readonly #onDemand = new Map<number, OnDemandGroup>();
   /** By group: when this node may bootstrap a later generation. */
@@ -87,11 +87,11 @@ export class GroupFoundings {
     this.#timers = new CancellableClock(options.clock);
     const { nodeId, clock, messenger, tracer, onBug } = options;
     this.#founders = new Founders(clock, () => this.#host?.members() ?? []);
-    const core = new MachineCore(foundingMachine);
+    const core = new MachineCore(groupBootstrapMachine);
     this.#driver = new Driver({
       node: nodeId,
-      name: 'founding',
-      completions: { SURVEYED: ['askMembers'], CONFIRMED: ['awaitBarrier'] },
+      name: 'groupBootstrap',
+      completions: { SURVEYED: ['pollMembers'], CONFIRMED: ['awaitBarrier'] },
       core,
       clock,
       tracer,
@@ -245,14 +245,14 @@ export class GroupFoundings {
 
   #execute({ type }: Effect): void {
     const survey = this.#survey;
-    if (type === 'askMembers') return void this.#askMembers().catch(this.#options.onBug);
+    if (type === 'pollMembers') return void this.#pollMembers().catch(this.#options.onBug);
     if (survey === null) return;
     if (type === 'awaitBarrier') this.#awaitBarrier(survey);
     else if (type === 'takeSteps') this.#takeSteps(survey);
     else if (type === 'bootstrapAsOlderRelease') this.#bootstrapAsOlderRelease(survey);
   }
 
-  async #askMembers(): Promise<void> {
+  async #pollMembers(): Promise<void> {
     const { messenger, nodeId } = this.#options;
     const round = ++this.#round;
     const delayMs = coalescingMs(this.#replicas.size);

@@ -58,7 +58,7 @@ export const replicaProgressMachine = setup({
     })),
     requestBarrier: effect<{ epoch: string }>(),
     /** `epoch`: the one for which this replica may report a bound; null: none. */
-    vouchFor: effect<{ epoch: string | null }>(),
+    publishBound: effect<{ epoch: string | null }>(),
     queryMembers: effect<{ members: readonly string[] }>(),
     /** `readIndex`: for the reads that began before the poll; null: they need Raft's. */
     endPoll: effect<{ readIndex: number | null }>(),
@@ -85,12 +85,12 @@ export const replicaProgressMachine = setup({
       states: {
         unsynced: {
           description: 'It has just started, or its barrier has failed. It reports no bound.',
-          entry: { type: 'vouchFor', params: { epoch: null } },
+          entry: { type: 'publishBound', params: { epoch: null } },
         },
         syncing: {
           description: 'It waits for a read barrier that began in this epoch. It reports no bound.',
           entry: [
-            { type: 'vouchFor', params: { epoch: null } },
+            { type: 'publishBound', params: { epoch: null } },
             { type: 'requestBarrier', params: ({ context }) => ({ epoch: context.epoch }) },
           ],
           on: {
@@ -100,7 +100,7 @@ export const replicaProgressMachine = setup({
         },
         synced: {
           description: 'It has applied everything that was committed before this epoch, and reports a bound.',
-          entry: { type: 'vouchFor', params: ({ context }) => ({ epoch: context.epoch }) },
+          entry: { type: 'publishBound', params: ({ context }) => ({ epoch: context.epoch }) },
         },
       },
     },

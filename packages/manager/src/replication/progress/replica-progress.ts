@@ -235,7 +235,7 @@ export class ReplicaProgress {
         return;
       case 'requestBarrier':
         return void this.#passBarrier(effect.epoch);
-      case 'vouchFor':
+      case 'publishBound':
         this.#syncedEpoch = effect.epoch;
         return;
       case 'queryMembers':

@@ -8,7 +8,7 @@ export interface QuorumView {
   readonly holdsQuorum: boolean;
   /** A fencing token. Pass it with every action on behalf of the cluster: a node that has seen a higher one refuses. */
   readonly epoch: number;
-  /** `joining`, `rostered.whole`, `rostered.suspected.settling`, `rostered.upheld`, `downed`, … */
+  /** `joining`, `rostered.allReachable`, `rostered.suspected.stabilizing`, `rostered.surviving`, `downed`, … */
   readonly partition: string;
   readonly roster: { readonly epoch: number; readonly members: readonly string[] };
   /** Members of the roster that are not on this node's side. */

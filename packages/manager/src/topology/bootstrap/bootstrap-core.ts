@@ -226,9 +226,9 @@ export class BootstrapCore implements ProtocolCore<BootstrapInput, BootstrapEffe
       case 'setTimer':
       case 'cancelTimer':
       case 'announceStartOver':
-      case 'standAside':
+      case 'becomeNonMember':
         return out.emit(action);
-      case 'askRivals':
+      case 'pollRivals':
         return this.#poll(survey.rivals, out);
       case 'rememberHolders':
         return this.#update(addHolders(stored, votersOf(situation)), out);

@@ -42,7 +42,7 @@ export interface BootstrapPorts extends BootstrapOptions {
   /** Tells the other members to start over too. */
   readonly announceStartOver: () => void;
   /** Stops serving from the local log, until a leader adds this node again. */
-  readonly standAside: () => void;
+  readonly becomeNonMember: () => void;
   /** Whether a call is waiting for the next survey. */
   readonly isAwaited: () => boolean;
   /** Called after every survey. */
@@ -306,8 +306,8 @@ export class BootstrapEngine {
         return ports.replaceLog(effect.as, effect.term, () => this.#dispatch({ type: 'LOG_REPLACED' }));
       case 'announceStartOver':
         return ports.announceStartOver();
-      case 'standAside':
-        return ports.standAside();
+      case 'becomeNonMember':
+        return ports.becomeNonMember();
     }
   }
 

@@ -79,7 +79,7 @@ export const bootstrapMachine = setup({
     isOnlyCluster: surveyed(({ knowsClusters, rivals }) => knowsClusters === true && rivals.length === 0),
     isFenced: surveyed(({ log, isFenced }) => log !== 'none' && isFenced),
     fenceIsLifted: surveyed(({ isFenced }) => !isFenced),
-    noClusterAnswered: surveyed(({ hasAskedSeeds, rivals }) => hasAskedSeeds && rivals.length === 0),
+    noClusterResponded: surveyed(({ hasAskedSeeds, rivals }) => hasAskedSeeds && rivals.length === 0),
     noClusterIsKnown: ({ context }) => context.rivals.length === 0,
     knowsHolder: surveyed(({ holders }) => holders.length > 0),
     knowsNoHolder: surveyed(({ holders }) => holders.length === 0),
@@ -127,7 +127,7 @@ export const bootstrapMachine = setup({
     countParticipants: assign({
       participants: ({ event }) => (event.type === 'SURVEYED' ? (event.participants?.length ?? 0) : 0),
     }),
-    askRivals: effect(),
+    pollRivals: effect(),
     rememberHolders: effect(),
     requestPromises: effect(),
     abandonProposal: effect(),
@@ -136,7 +136,7 @@ export const bootstrapMachine = setup({
     discardLog: effect(),
     announceStartOver: effect(),
     resetLog: effect(),
-    standAside: effect(),
+    becomeNonMember: effect(),
     fence: effect(),
     reviewFence: effect(),
   },
@@ -185,7 +185,7 @@ export const bootstrapMachine = setup({
       initial: 'polling',
       after: { discoveryTimeout: 'member' },
       on: {
-        SURVEYED: [{ guard: 'isOnlyCluster', target: 'member' }, { actions: 'askRivals' }],
+        SURVEYED: [{ guard: 'isOnlyCluster', target: 'member' }, { actions: 'pollRivals' }],
         PEER_REPORTED: [
           { guard: 'isOutrankedAndEmpty', target: 'discarding' },
           { guard: 'isOutranked', target: 'fenced', actions: 'fence' },
@@ -195,7 +195,7 @@ export const bootstrapMachine = setup({
         polling: {
           description:
             'Joins its seeds, and exchanges reports with the voters of a different cluster. It asks again, because those may be electing a leader.',
-          entry: 'askRivals',
+          entry: 'pollRivals',
           after: { pollInterval: { target: 'polling', reenter: true } },
         },
       },
@@ -209,12 +209,12 @@ export const bootstrapMachine = setup({
           { target: 'discovering', reenter: true },
         ],
       },
-      entry: 'askRivals',
+      entry: 'pollRivals',
       on: {
         SURVEYED: [
           { guard: 'hasNoLog', target: 'waiting' },
-          { guard: 'noClusterAnswered', target: 'member' },
-          { actions: ['noteRivals', 'askRivals'] },
+          { guard: 'noClusterResponded', target: 'member' },
+          { actions: ['noteRivals', 'pollRivals'] },
         ],
         PEER_REPORTED: [
           { guard: 'peerListsUs', target: 'member' },
@@ -296,7 +296,7 @@ export const bootstrapMachine = setup({
       states: {
         contested: {
           description: 'A peer has a log too, or may have one. The first write waits.',
-          entry: 'askRivals',
+          entry: 'pollRivals',
           after: { pollInterval: { target: 'contested', reenter: true } },
           on: { SURVEYED: { guard: 'hasNoRivals', target: 'uncontested' } },
         },
@@ -336,7 +336,7 @@ export const bootstrapMachine = setup({
         PEER_REPORTED: [
           { guard: 'isOutrankedAndEmpty', target: 'discarding' },
           { guard: 'isOutranked', target: 'fenced', actions: 'fence' },
-          { guard: 'wasRemoved', target: 'waiting', actions: 'standAside' },
+          { guard: 'wasRemoved', target: 'waiting', actions: 'becomeNonMember' },
         ],
         MEMBERS_POLLED: {
           guard: 'clusterIsLostAndUnused',
@@ -348,7 +348,7 @@ export const bootstrapMachine = setup({
       states: {
         growing: {
           description: 'The first write waits until every Raft group has `voters.expect` voters.',
-          entry: 'askRivals',
+          entry: 'pollRivals',
           after: { pollInterval: { target: 'growing', reenter: true } },
           on: { SURVEYED: { guard: 'hasEnoughVoters', target: 'serving' } },
         },
@@ -370,7 +370,7 @@ export const bootstrapMachine = setup({
         disputing: {
           description:
             'Accepts writes, and exchanges reports with the voters of a different cluster or of a later configuration.',
-          entry: 'askRivals',
+          entry: 'pollRivals',
           after: { pollInterval: { target: 'disputing', reenter: true } },
           on: { SURVEYED: { guard: 'hasNoRivals', target: 'serving' } },
         },
@@ -379,7 +379,7 @@ export const bootstrapMachine = setup({
     fenced: {
       description:
         'Lost a split brain. Keeps its data, but refuses writes and locks and reports no leader, also after a restart, until the other cluster is gone.',
-      entry: 'askRivals',
+      entry: 'pollRivals',
       after: { pollInterval: { target: 'fenced', reenter: true } },
       on: {
         SURVEYED: { guard: 'fenceIsLifted', target: 'opening' },

@@ -53,4 +53,4 @@ export type BootstrapEffect =
   | { readonly type: 'respond'; readonly id: number; readonly response: BootstrapResponse }
   | { readonly type: 'store'; readonly id: number; readonly state: BootstrapState }
   | { readonly type: 'replaceLog'; readonly as: NewLog; readonly term: number }
-  | { readonly type: 'announceStartOver' | 'standAside' };
+  | { readonly type: 'announceStartOver' | 'becomeNonMember' };

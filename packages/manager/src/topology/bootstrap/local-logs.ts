@@ -162,7 +162,7 @@ export class LocalLogs {
     };
   }
 
-  standAside(): void {
+  becomeNonMember(): void {
     const [data] = this.#logs.values();
     const status = data?.status();
     this.#isRemoved = true;

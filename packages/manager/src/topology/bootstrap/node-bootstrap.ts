@@ -288,7 +288,7 @@ export class NodeBootstrap {
       const ours = { ...reportOf({ situation, stored: situation.stored }), hasLeader: false };
       if (!engine.isRunning || theirs === null || !this.#isLearner) return;
       if (!wasRemoved(ours, theirs, storedIdOf(situation.log))) return;
-      this.#options.localLogs.standAside();
+      this.#options.localLogs.becomeNonMember();
       engine.refresh();
     });
   }
@@ -422,7 +422,7 @@ export class NodeBootstrap {
       replaceLog: (as, term, done) =>
         void complete(() => (this.#replacing = this.#replaceLog(as, term)), done),
       announceStartOver: () => this.#census.announce(),
-      standAside: () => localLogs.standAside(),
+      becomeNonMember: () => localLogs.becomeNonMember(),
       isAwaited: () => this.gate.isAwaited,
       onSurveyed: () => this.#surveyed(),
     });

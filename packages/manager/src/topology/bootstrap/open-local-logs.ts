@@ -177,7 +177,7 @@ export async function openLocalLogs(
     inspect: () => local.inspect(),
     store: (state) => (storing = storing.catch(() => undefined).then(() => storeState(disk, state))),
     replace: (as, term) => local.replace(as, term),
-    standAside: () => local.standAside(),
+    becomeNonMember: () => local.becomeNonMember(),
     admit: (admission) => local.admit(admission),
     reconfirm: () => catalogue.reconfirm(),
     onFirstWrite: (refresh) => local.onFirstWrite(refresh),

@@ -20,7 +20,7 @@ export interface LocalLogsComponent {
   /** Deletes the empty logs. */
   replace(as: NewLog, term: number): Promise<void>;
   /** Reports the node as outside the Raft configuration, until it hears from a leader again. */
-  standAside(): void;
+  becomeNonMember(): void;
   admit(admission: Admission): void;
   /** Holds the calls of the shards until the main group has shown that it still works. */
   reconfirm?(): void;

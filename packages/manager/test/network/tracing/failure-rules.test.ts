@@ -12,21 +12,21 @@ const routine: Readonly<Record<string, string>> = {
   failover: 'NONE_ORPHANED, after headStart, ALL_ACKNOWLEDGED, EVEN',
   // LOST: another node took over, as after every leader election.
   office: 'WANTED, CLAIMED, UNWANTED, LEARNED, LOST',
-  claim:
-    'WRITTEN, RELEASED, writing:ENDED, withdrawing:FAILED, withdrawing:ENDED, FIRST, ERA_RAISED, waiting:ENDED, waiting:REMOVED, requeuing:REMOVED, requeuing:ENDED, leaving:REMOVED, leaving:ENDED',
+  'leases.lock':
+    'WRITTEN, RELEASED, writing:LEASE_ENDED, cancelling:FAILED, cancelling:LEASE_ENDED, FIRST_IN_QUEUE, ERA_RAISED, waiting:LEASE_ENDED, waiting:REMOVED, requeuing:REMOVED, requeuing:LEASE_ENDED, releasing:REMOVED, releasing:LEASE_ENDED',
   // CANCELLED: the call is rejected.
-  once: 'WON, REFUSED, CANCELLED, TAKEN, after backoff',
+  'leases.once': 'WON, REFUSED, CANCELLED, WON_BY_OTHER, after backoff',
   // CLAIM_FAILED, LOST: its claim records them.
-  singleton:
+  'leases.singleton':
     'ACQUIRED, CLAIM_FAILED, STOP, RETURNED, LOST, aborting:THREW, after backoff, stopping:THREW, RELEASED',
   suspicion: 'COMMITTED, REFUSED',
-  life: 'NEEDED, TAKEN, RELEASED, BEAT_CONFIRMED, ending:ENDED',
-  'leases.fencingFloor': 'FLOOR_SET, ERA_READ, PEERS_ANSWERED, WRITTEN, after retryPause, after upgradePoll',
-  'manager.transaction':
-    'PREPARE, ABORT, ALL_YES, DECIDED, ALL_ACKNOWLEDGED, committing:LIFE_LOST, aborting:LIFE_LOST, aborting:DEADLINE',
+  'leases.nodeLease': 'NEEDED, ACQUIRED, RELEASED, HEARTBEAT_ACKED, releasing:ENDED',
+  'leases.fencingFloor': 'FLOOR_SET, ERA_READ, PEERS_RESPONDED, WRITTEN, after retryPause, after upgradePoll',
+  'transactions.coordinator':
+    'PREPARE, ABORT, ALL_YES, DECIDED, ALL_ACKNOWLEDGED, committing:LEASE_LOST, aborting:LEASE_LOST, aborting:DEADLINE',
   'transactions.interactive':
     'LOCK_NEEDED, COMMIT, ROLLBACK, LOCK_GRANTED, STATEMENT_FAILED, after catchUpDelay, CONFIRMED, SEALED, APPLIED, committing:REJECTED, committing:ABORT',
-  'manager.participation': 'PREPARED, ABORTED, COMMITTED, DONE',
+  'transactions.participant': 'PREPARED, ABORTED, COMMITTED, DONE',
   // LOCK_FAILED, CONFLICT: the transaction that fails records it.
   'transactions.writeQueue':
     'REQUESTED, LOCK_ACQUIRED, LOCK_FAILED, CONTENDED, after keepTime, DRAINED, after lockTimeout, CONFLICT, after timeSlice, COMMIT_DELAYED, GROUP_COMPLETE, after commitDelay',
@@ -49,7 +49,7 @@ const routine: Readonly<Record<string, string>> = {
   'manager.discovery':
     'STARTED, CLOSING, MEMBERS_CHECKED, SEEDS_RESPONDED, SEEDS_FAILED, JOIN_REJECTED, after seedBackoff, VOTERS_OBSERVED, CONTACT_ENDED, after voterBackoff',
   'manager.divergence': 'MISMATCH, comparing:CHECKSUM_REPORTED, after poll',
-  'manager.founding': 'SETTLED, UNSETTLED, SURVEYED, CONFIRMED, after retry',
+  'manager.groupBootstrap': 'SETTLED, UNSETTLED, SURVEYED, CONFIRMED, after retry',
   // LOCK_FAILED, UNCONFIRMED: the attempt is repeated. FENCE_CHECKED: the coordinator records a refusal.
   'manager.generation':
     'SUSPECTED, after backoff, LOCKED, LOCK_FAILED, UNCONFIRMED, COMPARED, FENCE_CHECKED, DISCARDED, CLOSED, STOP_REQUESTED, RESUME_REQUESTED, after pauseTimeout, SET_ASIDE, DELETED, INSTALLED, OPENED, UNLOCKED',
@@ -71,10 +71,10 @@ const routine: Readonly<Record<string, string>> = {
   'manager.tombstones': 'OUTDATED, ACKNOWLEDGED, after backoff',
   'manager.autopilot': 'OBSERVED, CHANGE_COMMITTED, after backoff',
   'manager.lifecycle': 'START, JOIN, LEAVE, STOP, OPENED, MEMBER_SEEN, JOINED, LEFT, DRAINED, CLOSED',
-  'manager.rollingRestart': 'BEGUN, RESUMED, READY, DRAINED, RESTARTED, RETURNED, HEALTHY, after pause',
+  'manager.rollingRestart': 'STARTED, RESUMED, READY, DRAINED, RESTARTED, REJOINED, HEALTHY, after pause',
   'manager.shardRecovery':
     'CONFIRMED, PLANNED, HELD, REVOKED, FENCED, STAGED, PAUSED, STOPPED, CANCELLED, RECORDED, INSTALLED',
-  'manager.slot': 'OWNED, MOVED, WANTED, COPIED, UNWANTED, QUIET',
+  'sessions.slot': 'OWNED, MOVED, MIGRATION_REQUESTED, CAUGHT_UP, MIGRATION_CANCELLED, DRAINED',
 };
 
 interface Transition {

@@ -37,7 +37,7 @@ test('each lock that is lost with the quorum is recorded with its node and reaso
     expect(cluster.failures).toContainEqual({
       type: 'FAILURE',
       what: 'lock lost',
-      machine: 'claim',
+      machine: 'leases.lock',
       code: 'MANAGER_LEASE_LOST',
       nodeId: 'a',
       subject,

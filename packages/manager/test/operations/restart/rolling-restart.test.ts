@@ -170,8 +170,8 @@ class Fleet {
       restart: (name, context) => this.restart(name, context),
       delayMs: 0,
       soakMs: 1000,
-      patienceMs: 5000,
-      returnMs: 20_000,
+      stepTimeoutMs: 5000,
+      rejoinTimeoutMs: 20_000,
       onProgress: (progress) => this.progress.push(progress),
       ...plan,
     });
@@ -261,7 +261,7 @@ describe('a rolling restart', () => {
     fleet.unready.add('c');
     fleet.begin('c');
     await fleet.clock.advance(20_000);
-    const { message } = fleet.begin('c', { returnMs: 40_000 });
+    const { message } = fleet.begin('c', { rejoinTimeoutMs: 40_000 });
     await fleet.clock.advance(45_000);
     expect(message()).toBe('c: c is not ready (warming up).');
   });
@@ -504,7 +504,7 @@ describe('a rolling restart', () => {
   test('halts when a node does not come back, or comes back and goes down again', async () => {
     const never = fleet.begin('c', {
       restart: async (name) => fleet.kill(name),
-      returnMs: 3000,
+      rejoinTimeoutMs: 3000,
     });
     await fleet.clock.advance(5000);
     expect(never.message()).toContain('a has not come back');

@@ -51,7 +51,7 @@ async function start(nodeId: string, seed: Node | undefined, options: CreateOpti
 }
 
 const isWhole = ({ manager }: Node): boolean =>
-  manager.quorum?.partition === 'rostered.whole' && manager.quorum.holdsQuorum;
+  manager.quorum?.partition === 'rostered.allReachable' && manager.quorum.holdsQuorum;
 
 describe('quorum under lease-majority, over the coordinator’s log', () => {
   it('is held by all nodes, survives the loss of a member, shrinks by it, and follows additions and removals', async () => {

@@ -63,7 +63,7 @@ function askedForPromise() {
     request: ignore,
     replaceLog: ignore,
     announceStartOver: ignore,
-    standAside: ignore,
+    becomeNonMember: ignore,
     onSurveyed: ignore,
     onBug: (error) => expect.unreachable(String(error)),
   });
@@ -139,7 +139,7 @@ async function aboutToPropose() {
     request: (_to, { participants }) => void (world.asked += Number(participants !== undefined)),
     replaceLog: ignore,
     announceStartOver: ignore,
-    standAside: ignore,
+    becomeNonMember: ignore,
     onSurveyed: ignore,
     onBug: (error) => expect.unreachable(String(error)),
   });

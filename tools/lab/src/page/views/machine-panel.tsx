@@ -32,8 +32,8 @@ import { Statechart } from './statechart.tsx';
 const first = [
   'raft.role',
   'swim.agent',
-  'manager.transaction',
-  'manager.participation',
+  'transactions.coordinator',
+  'transactions.participant',
   'transport.connection',
 ];
 const rankOf = (machine: string): number => (first.indexOf(machine) + first.length + 1) % (first.length + 1);

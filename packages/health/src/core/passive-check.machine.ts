@@ -5,8 +5,8 @@
 import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
-export interface WorkEvent {
-  readonly type: 'WORK_JUDGED';
+export interface PassiveCheckEvent {
+  readonly type: 'ERROR_RATES_EVALUATED';
   /** Nodes that see it fail now, this one included. */
   readonly observers: number;
   /** How many nodes must see it fail. */
@@ -16,35 +16,35 @@ export interface WorkEvent {
 }
 
 /** Gray failure detection: whether a peer that passes probes also serves calls. */
-export const workMachine = setup({
-  types: { events: {} as WorkEvent },
+export const passiveCheckMachine = setup({
+  types: { events: {} as PassiveCheckEvent },
   guards: {
-    enoughSeeItFail: ({ event: { observers, needed } }) => observers >= needed,
-    somebodySeesItFail: ({ event }) => event.observers > 0,
-    nobodySeesItFail: ({ event }) => event.observers === 0,
+    failureIsConfirmed: ({ event: { observers, needed } }) => observers >= needed,
+    failureIsObserved: ({ event }) => event.observers > 0,
+    noFailureIsObserved: ({ event }) => event.observers === 0,
   },
-  actions: { reportFailing: effect(), reportWorking: effect() },
+  actions: { reportFailing: effect(), reportHealthy: effect() },
   delays: { retry: ({ event }) => event.retryMs },
 }).createMachine({
-  id: 'health.work',
-  initial: 'working',
+  id: 'health.passiveCheck',
+  initial: 'healthy',
   states: {
-    working: {
+    healthy: {
       description: 'No node observes an elevated error rate for this peer.',
       on: {
-        WORK_JUDGED: [
-          { guard: 'enoughSeeItFail', target: 'failing' },
-          { guard: 'somebodySeesItFail', target: 'doubted' },
+        ERROR_RATES_EVALUATED: [
+          { guard: 'failureIsConfirmed', target: 'failing' },
+          { guard: 'failureIsObserved', target: 'suspect' },
         ],
       },
     },
-    doubted: {
+    suspect: {
       description:
         'Too few nodes observe failures to confirm them: the observer or its path may be at fault.',
       on: {
-        WORK_JUDGED: [
-          { guard: 'enoughSeeItFail', target: 'failing' },
-          { guard: 'nobodySeesItFail', target: 'working' },
+        ERROR_RATES_EVALUATED: [
+          { guard: 'failureIsConfirmed', target: 'failing' },
+          { guard: 'noFailureIsObserved', target: 'healthy' },
         ],
       },
     },
@@ -52,8 +52,8 @@ export const workMachine = setup({
       description:
         'A gray failure, confirmed by enough observers. The peer is retried after `workRetryMs`, because only calls can show recovery.',
       entry: 'reportFailing',
-      after: { retry: { target: 'working', actions: 'reportWorking' } },
-      // WORK_JUDGED: ignored until the retry time has passed.
+      after: { retry: { target: 'healthy', actions: 'reportHealthy' } },
+      // ERROR_RATES_EVALUATED: ignored until the retry time has passed.
     },
   },
 });

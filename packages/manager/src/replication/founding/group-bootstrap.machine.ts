@@ -16,7 +16,7 @@
 import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';
 
-export type FoundingEvent =
+export type GroupBootstrapEvent =
   /** The main log or a local replica has changed, and a group is not settled. */
   | { readonly type: 'UNSETTLED' }
   | { readonly type: 'SETTLED' }
@@ -28,8 +28,8 @@ export type FoundingEvent =
 const retryMs = { first: 10, last: 2000 };
 
 /** Founds or adopts each Raft group through the main log. */
-export const foundingMachine = setup({
-  types: { context: {} as { readonly attempts: number }, events: {} as FoundingEvent },
+export const groupBootstrapMachine = setup({
+  types: { context: {} as { readonly attempts: number }, events: {} as GroupBootstrapEvent },
   guards: {
     hasOlderMember: ({ event }) => event.type === 'SURVEYED' && event.hasOlderMember,
     hasSteps: ({ event }) => event.type === 'SURVEYED' && event.hasSteps,
@@ -39,13 +39,13 @@ export const foundingMachine = setup({
   actions: {
     resetBackoff: assign({ attempts: 0 }),
     backOff: assign({ attempts: ({ context }) => Math.min(context.attempts + 1, 10) }),
-    askMembers: effect(),
+    pollMembers: effect(),
     awaitBarrier: effect(),
     takeSteps: effect(),
     bootstrapAsOlderRelease: effect(),
   },
 }).createMachine({
-  id: 'manager.founding',
+  id: 'manager.groupBootstrap',
   context: { attempts: 0 },
   initial: 'settled',
   on: { SETTLED: '.settled', UNSETTLED: { actions: 'resetBackoff' } },
@@ -58,7 +58,7 @@ export const foundingMachine = setup({
     surveying: {
       description:
         'Asking every member for its replicas. An older release knows no foundings, so beside one nothing is recorded.',
-      entry: 'askMembers',
+      entry: 'pollMembers',
       on: {
         SURVEYED: [
           { guard: 'hasOlderMember', target: 'waiting', actions: 'bootstrapAsOlderRelease' },

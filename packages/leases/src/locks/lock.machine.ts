@@ -6,37 +6,37 @@ import { effect } from '@cluster/core';
 import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
-export type ClaimEvent =
+export type LockEvent =
   /** The claim is in the control store. */
   | { readonly type: 'WRITTEN' }
   /** The control store rejected the claim, or the outcome is unknown. */
   | { readonly type: 'FAILED' }
   /** No earlier claim counts any more, and the lease of this node is valid. */
-  | { readonly type: 'FIRST' }
+  | { readonly type: 'FIRST_IN_QUEUE' }
   /** The claim is first, but the era of the fencing tokens was raised after it was written. */
   | { readonly type: 'ERA_RAISED' }
   /** The caller released the lock or cancelled the wait. */
   | { readonly type: 'RELEASED' }
   /** This node's lease may have expired, so another caller may already hold the lock. */
-  | { readonly type: 'LAPSED' }
+  | { readonly type: 'LEASE_LAPSED' }
   /** The lease of this node has ended, and the claim with it. */
-  | { readonly type: 'ENDED' }
+  | { readonly type: 'LEASE_ENDED' }
   /** The claim is no longer in the control store. */
   | { readonly type: 'REMOVED' };
 
 /** A caller's position in the wait queue of a distributed lock. */
-export const claimMachine = setup({
-  types: { events: {} as ClaimEvent },
+export const lockMachine = setup({
+  types: { events: {} as LockEvent },
   actions: {
     write: effect(),
-    look: effect(),
+    checkQueue: effect(),
     remove: effect(),
-    tellHeld: effect(),
-    tellLost: effect(),
+    notifyAcquired: effect(),
+    notifyLost: effect(),
     forget: effect(),
   },
 }).createMachine({
-  id: 'claim',
+  id: 'leases.lock',
   meta: failures(
     {
       what: 'lock lost',
@@ -44,8 +44,8 @@ export const claimMachine = setup({
       from: ['held'],
       warns: true,
       on: {
-        LAPSED: 'the node lease lapsed',
-        ENDED: 'the node lease ended',
+        LEASE_LAPSED: 'the node lease lapsed',
+        LEASE_ENDED: 'the node lease ended',
         REMOVED: 'its record was removed from the control store',
       },
     },
@@ -65,48 +65,48 @@ export const claimMachine = setup({
       entry: 'write',
       on: {
         WRITTEN: 'waiting',
-        FAILED: 'leaving',
-        RELEASED: 'withdrawing',
-        ENDED: { target: 'writing', reenter: true },
+        FAILED: 'releasing',
+        RELEASED: 'cancelling',
+        LEASE_ENDED: { target: 'writing', reenter: true },
       },
     },
-    withdrawing: {
+    cancelling: {
       description: 'The caller cancelled. The claim is removed once the write in flight completes.',
-      on: { WRITTEN: 'leaving', FAILED: 'leaving', ENDED: 'gone' },
+      on: { WRITTEN: 'releasing', FAILED: 'releasing', LEASE_ENDED: 'released' },
     },
     waiting: {
       description: 'Queued. Checks for earlier claims now and after each change.',
-      entry: 'look',
+      entry: 'checkQueue',
       // A claim that ended with its node's lease has lost its position in the queue.
       on: {
-        FIRST: 'held',
+        FIRST_IN_QUEUE: 'held',
         ERA_RAISED: 'requeuing',
-        RELEASED: 'leaving',
-        ENDED: 'writing',
+        RELEASED: 'releasing',
+        LEASE_ENDED: 'writing',
         REMOVED: 'writing',
       },
     },
     requeuing: {
       description: 'Its fencing token would be too low. Removing the claim, to write a new one.',
       entry: 'remove',
-      on: { REMOVED: 'writing', ENDED: 'writing', RELEASED: 'leaving' },
+      on: { REMOVED: 'writing', LEASE_ENDED: 'writing', RELEASED: 'releasing' },
     },
     held: {
       description: 'This caller holds the lock exclusively.',
-      entry: 'tellHeld',
+      entry: 'notifyAcquired',
       on: {
-        RELEASED: 'leaving',
-        LAPSED: { target: 'leaving', actions: 'tellLost' },
-        ENDED: { target: 'gone', actions: 'tellLost' },
-        REMOVED: { target: 'gone', actions: 'tellLost' },
+        RELEASED: 'releasing',
+        LEASE_LAPSED: { target: 'releasing', actions: 'notifyLost' },
+        LEASE_ENDED: { target: 'released', actions: 'notifyLost' },
+        REMOVED: { target: 'released', actions: 'notifyLost' },
       },
     },
-    leaving: {
+    releasing: {
       description:
         'The caller no longer uses the lock. Removing the claim, so that the next waiter acquires it.',
       entry: 'remove',
-      on: { REMOVED: 'gone', ENDED: 'gone' },
+      on: { REMOVED: 'released', LEASE_ENDED: 'released' },
     },
-    gone: { description: 'The claim no longer exists.', entry: 'forget', type: 'final' },
+    released: { description: 'The claim no longer exists.', entry: 'forget', type: 'final' },
   },
 });

@@ -8,7 +8,7 @@ import { effect } from '@cluster/core';
 import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
-export type TransactionEvent =
+export type CoordinatorEvent =
   /** The caller wants to commit. */
   | { readonly type: 'PREPARE' }
   /** The caller aborts. */
@@ -23,21 +23,21 @@ export type TransactionEvent =
   /** The control store has an abort that another node has written. */
   | { readonly type: 'OVERRULED' }
   /** This node has lost its lease, and may decide nothing any more. */
-  | { readonly type: 'LIFE_LOST' }
+  | { readonly type: 'LEASE_LOST' }
   | { readonly type: 'ALL_ACKNOWLEDGED' };
 
 /** One transaction at its coordinator. */
-export const transactionMachine = setup({
-  types: { events: {} as TransactionEvent },
+export const coordinatorMachine = setup({
+  types: { events: {} as CoordinatorEvent },
   actions: {
-    askForVotes: effect(),
+    sendPrepare: effect(),
     writeDecision: effect(),
-    tellParticipants: effect<{ outcome: 'committed' | 'aborted' }>(),
-    tellCaller: effect<{ outcome: 'committed' | 'aborted' | 'unknown' }>(),
+    notifyParticipants: effect<{ outcome: 'committed' | 'aborted' }>(),
+    notifyCaller: effect<{ outcome: 'committed' | 'aborted' | 'unknown' }>(),
     forget: effect(),
   },
 }).createMachine({
-  id: 'manager.transaction',
+  id: 'transactions.coordinator',
   meta: failures(
     {
       what: 'transaction aborted',
@@ -46,7 +46,7 @@ export const transactionMachine = setup({
       on: {
         REFUSED: 'a participant voted no',
         DEADLINE: 'it timed out',
-        LIFE_LOST: 'the coordinator lost its node lease',
+        LEASE_LOST: 'the coordinator lost its node lease',
         OVERRULED: 'a participant timed out waiting for the decision',
       },
     },
@@ -55,7 +55,7 @@ export const transactionMachine = setup({
       code: 'MANAGER_TRANSACTION_UNKNOWN',
       to: 'unknown',
       on: {
-        LIFE_LOST: 'the coordinator lost its node lease while the decision was in flight',
+        LEASE_LOST: 'the coordinator lost its node lease while the decision was in flight',
       },
     },
   ),
@@ -64,50 +64,50 @@ export const transactionMachine = setup({
     working: {
       description:
         'Statements run at the participants. Their effects are neither durable nor visible to other transactions.',
-      on: { PREPARE: 'preparing', ABORT: 'aborting', DEADLINE: 'aborting', LIFE_LOST: 'aborting' },
+      on: { PREPARE: 'preparing', ABORT: 'aborting', DEADLINE: 'aborting', LEASE_LOST: 'aborting' },
     },
     preparing: {
       description:
         'Phase one: each participant is asked for its vote. If this node crashes now, the transaction aborts.',
-      entry: 'askForVotes',
+      entry: 'sendPrepare',
       on: {
         ALL_YES: 'deciding',
         REFUSED: 'aborting',
         ABORT: 'aborting',
         DEADLINE: 'aborting',
-        LIFE_LOST: 'aborting',
+        LEASE_LOST: 'aborting',
       },
     },
     deciding: {
       description:
         'The commit decision is being written to the control store. It may already be durable, so neither a timeout nor the caller can abort.',
       entry: 'writeDecision',
-      on: { DECIDED: 'committing', OVERRULED: 'aborting', LIFE_LOST: 'unknown' },
+      on: { DECIDED: 'committing', OVERRULED: 'aborting', LEASE_LOST: 'unknown' },
     },
     committing: {
       description:
         'Phase two: the transaction is committed. The outcome is resent until every participant acknowledges it.',
       entry: [
-        { type: 'tellCaller', params: { outcome: 'committed' } },
-        { type: 'tellParticipants', params: { outcome: 'committed' } },
+        { type: 'notifyCaller', params: { outcome: 'committed' } },
+        { type: 'notifyParticipants', params: { outcome: 'committed' } },
       ],
       // Without its lease this node cannot remove the record; the lease controller resends the commit and does that.
-      on: { ALL_ACKNOWLEDGED: 'ended', LIFE_LOST: 'ended' },
+      on: { ALL_ACKNOWLEDGED: 'ended', LEASE_LOST: 'ended' },
     },
     aborting: {
       description:
         'The transaction is aborted. No record is written (presumed abort). Notifying the participants releases their locks sooner.',
       entry: [
-        { type: 'tellCaller', params: { outcome: 'aborted' } },
-        { type: 'tellParticipants', params: { outcome: 'aborted' } },
+        { type: 'notifyCaller', params: { outcome: 'aborted' } },
+        { type: 'notifyParticipants', params: { outcome: 'aborted' } },
       ],
       // A participant that cannot be reached finds out the outcome by itself.
-      on: { ALL_ACKNOWLEDGED: 'ended', LIFE_LOST: 'ended', DEADLINE: 'ended' },
+      on: { ALL_ACKNOWLEDGED: 'ended', LEASE_LOST: 'ended', DEADLINE: 'ended' },
     },
     unknown: {
       description:
         'The node lease expired while the commit decision was in flight. The participants read the outcome from the control store.',
-      entry: [{ type: 'tellCaller', params: { outcome: 'unknown' } }, 'forget'],
+      entry: [{ type: 'notifyCaller', params: { outcome: 'unknown' } }, 'forget'],
     },
     ended: {
       description: 'The coordinator has finished with the transaction.',

@@ -8,7 +8,7 @@ import { effect } from '@cluster/core';
 import { failures } from '@cluster/core/support';
 import { setup } from 'xstate';
 
-export type ParticipationEvent =
+export type ParticipantEvent =
   /** The participant is being asked for its vote, or the transaction was found prepared. */
   | { readonly type: 'PREPARED' }
   /** The connection to the coordinator was lost some time ago, or the coordinator's lease has ended. */
@@ -21,15 +21,15 @@ export type ParticipationEvent =
   | { readonly type: 'DONE' };
 
 /** One transaction at a database: from its first statement to its outcome. */
-export const participationMachine = setup({
-  types: { events: {} as ParticipationEvent },
+export const participantMachine = setup({
+  types: { events: {} as ParticipantEvent },
   actions: {
-    settle: effect(),
+    resolveOutcome: effect(),
     finish: effect<{ outcome: 'committed' | 'aborted' }>(),
     forget: effect(),
   },
 }).createMachine({
-  id: 'manager.participation',
+  id: 'transactions.participant',
   meta: failures(
     {
       what: 'transaction abandoned',
@@ -69,14 +69,14 @@ export const participationMachine = setup({
       on: {
         COMMITTED: 'committing',
         ABORTED: 'aborting',
-        COORDINATOR_LOST: 'settling',
-        DEADLINE: 'settling',
+        COORDINATOR_LOST: 'resolving',
+        DEADLINE: 'resolving',
       },
     },
-    settling: {
+    resolving: {
       description:
         'The coordinator is unresponsive. The node reads the outcome from the control store, and retries until that is reachable.',
-      entry: 'settle',
+      entry: 'resolveOutcome',
       on: { COMMITTED: 'committing', ABORTED: 'aborting' },
     },
     committing: {
