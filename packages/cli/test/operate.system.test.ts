@@ -171,7 +171,7 @@ it('`remove --revoke` bans a node permanently, and `revoke` a client', async () 
   });
   expect(a.revoked()).toEqual(['client/web', 'node/b']);
   await a.readmit('node/b');
-  expect(await cluster('remove', 'b', '--bar', '--data', dataOf('a'))).toMatchObject({ code: 0, err: '' });
+  expect(await cluster('remove', 'b', '--revoke', '--data', dataOf('a'))).toMatchObject({ code: 0, err: '' });
   expect(a.revoked()).toEqual(['client/web', 'node/b']);
   expect(await cluster('revoke', 'web', '--data', dataOf('a'))).toMatchObject({ code: 2 });
 });

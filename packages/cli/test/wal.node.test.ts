@@ -45,7 +45,7 @@ async function wal(...args: string[]): Promise<{ code: number; said: string; rep
 
 it('reports an intact log as intact, and truncates nothing', async () => {
   await fill();
-  for (const args of [[], ['--cut']]) {
+  for (const args of [[], ['--truncate']]) {
     const { code, said, report } = await wal(...args);
     expect(said).toContain('The WAL is intact.');
     expect([code, report]).toMatchObject([0, { ok: true, cut: false, segments: [{ frames: 5 }] }]);
@@ -62,20 +62,17 @@ it('points to the WAL of the shards', async () => {
   expect((await wal()).said).toContain(`Run: cluster wal ${join(dataDir, 'shards')}`);
 });
 
-it.each(['--truncate', '--cut'])(
-  'reports where a log is corrupt, exits with 1, changes nothing, and with %s makes it open again',
-  async (flag) => {
-    await fill();
-    damage();
-    await expect(open()).rejects.toMatchObject({ code: 'RAFT_LOG_DAMAGED' });
-    const found = await wal();
-    expect(found.said).toMatch(/1 valid frames? in .*CORRUPT: .*0000000000000001\.wal at offset \d+/);
-    expect([found.code, found.report]).toMatchObject([1, { ok: false, cut: false }]);
-    await expect(open()).rejects.toMatchObject({ code: 'RAFT_LOG_DAMAGED' });
-    const cut = await wal(flag);
-    expect([cut.code, cut.report]).toMatchObject([0, { ok: true, cut: true }]);
-    const { log, recovered } = await open();
-    expect(recovered.entries).toHaveLength(1);
-    await toPromise<void>((done) => log.close(done));
-  },
-);
+it('reports where a log is corrupt, exits with 1, changes nothing, and with --truncate makes it open again', async () => {
+  await fill();
+  damage();
+  await expect(open()).rejects.toMatchObject({ code: 'RAFT_LOG_DAMAGED' });
+  const found = await wal();
+  expect(found.said).toMatch(/1 valid frames? in .*CORRUPT: .*0000000000000001\.wal at offset \d+/);
+  expect([found.code, found.report]).toMatchObject([1, { ok: false, cut: false }]);
+  await expect(open()).rejects.toMatchObject({ code: 'RAFT_LOG_DAMAGED' });
+  const cut = await wal('--truncate');
+  expect([cut.code, cut.report]).toMatchObject([0, { ok: true, cut: true }]);
+  const { log, recovered } = await open();
+  expect(recovered.entries).toHaveLength(1);
+  await toPromise<void>((done) => log.close(done));
+});

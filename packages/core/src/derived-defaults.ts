@@ -21,7 +21,8 @@ export function refuseSetting(
 type Path = readonly string[];
 type Settings = Readonly<Record<string, unknown>> | undefined;
 
-const valueAt = (settings: unknown, path: Path): unknown =>
+/** The value at a path of keys, if there is one. */
+export const valueAt = (settings: unknown, path: Path): unknown =>
   path.reduce((section, name) => (section as Settings)?.[name], settings);
 
 const withValue = (settings: unknown, [name, ...rest]: Path, value: number): unknown =>

@@ -1,5 +1,6 @@
 /** Describes why an input is invalid: which part, what it must be, and what it was. */
 import type * as z from 'zod';
+import { describeRemovedKey } from './removed-names.ts';
 import { closestName } from './suggestion.ts';
 
 const shownCharactersMax = 60;
@@ -52,7 +53,7 @@ function explain(issue: z.core.$ZodRawIssue): string | undefined {
   switch (issue.code) {
     case 'unrecognized_keys': {
       const known = keysOf(issue.inst);
-      return issue.keys.map((key) => unknownName(key, known)).join('; ');
+      return issue.keys.map((key) => describeRemovedKey(key, known) ?? unknownName(key, known)).join('; ');
     }
     case 'invalid_value': {
       const values = issue.values.map((value) => showValue(value));

@@ -5,6 +5,7 @@ export { CachedResults } from './cached-results.ts';
 export { addCallerFrames, toCallPromise, withCallerFrames } from './caller-frames.ts';
 export { CancellableClock } from './cancellable-clock.ts';
 export { wakingClock } from './deadline.ts';
+export { valueAt } from './derived-defaults.ts';
 export { diskSpaceOf, type FileSystemStats } from './disk-space.ts';
 export { formatDuration } from './duration.ts';
 export {
@@ -14,6 +15,13 @@ export {
   type EngineState,
 } from './engine-contents.ts';
 export { LazySignal } from './lazy-signal.ts';
+export {
+  describeRemoval,
+  refuseRemoved,
+  removedFrom,
+  type RemovedName,
+  removedNames,
+} from './removed-names.ts';
 export { signalFor } from './signal-for.ts';
 export { type StateMachineOverrides, wrapStateMachine } from './wrap-state-machine.ts';
 export { TimerLag } from './timer-lag.ts';

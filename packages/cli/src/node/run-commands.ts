@@ -1,6 +1,7 @@
 /** Runs one of several commands: its output is made safe for a terminal, and each failure is one line. */
 import { existsSync, readFileSync } from 'node:fs';
-import { Command } from 'commander';
+import { describeRemoval, removedFrom } from '@cluster/core/support';
+import { Command, Option } from 'commander';
 import { type Context, type MakeCommand, processContext } from './context.ts';
 import { safeContext } from './safe-output.ts';
 import { failureOf, usageError } from './usage.ts';
@@ -33,7 +34,7 @@ export async function runCommands(
     .option('--no-color', 'disable colours, like the NO_COLOR environment variable')
     .option('-V, --version', 'print the version')
     .showSuggestionAfterError(true);
-  for (const make of commands) program.addCommand(make(context, done));
+  for (const make of commands) program.addCommand(refusingRemovedFlags(make(context, done)));
   for (const command of [program, ...program.commands]) {
     command.exitOverride().configureOutput({ writeOut: context.out, writeErr: () => undefined });
   }
@@ -51,6 +52,16 @@ export async function runCommands(
     if (failure.line !== '') context.err(`${failure.line}\n`);
     return failure.exitCode;
   }
+}
+
+function refusingRemovedFlags(command: Command): Command {
+  for (const removed of removedFrom(`cluster ${command.name()}`)) {
+    const option = new Option(`${removed.name} [value]`).hideHelp();
+    command.addOption(option).on(`option:${option.name()}`, () => {
+      throw usageError(describeRemoval(removed), command.name());
+    });
+  }
+  return command;
 }
 
 /** From the nearest manifest, because the depth of this file differs between the single and the all-in-one package. */

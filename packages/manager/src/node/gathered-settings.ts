@@ -5,7 +5,7 @@
 import { balancerConfigSchema } from '@cluster/balancer';
 import { type ConfigEntry, describeConfig, type Logger } from '@cluster/core';
 import { jsonLogger, lineLogger, readJsonFile, readTextFile } from '@cluster/core/node';
-import { closestName } from '@cluster/core/support';
+import { closestName, describeRemoval, removedFrom, valueAt } from '@cluster/core/support';
 import { healthConfigSchema } from '@cluster/health';
 import { coordinationConfigSchema } from '@cluster/leases';
 import { raftConfigSchema, walConfigSchema } from '@cluster/raft';
@@ -62,7 +62,8 @@ export const variableOf = (key: string): string =>
 
 /**
  * Gathers a node's settings for `create()`.
- * @throws ClusterError `MANAGER_CONFIG_INVALID` for an environment variable that is misspelt, given twice or cannot be read.
+ * @throws ClusterError `MANAGER_CONFIG_INVALID` for an environment variable that is misspelt, given twice or cannot be read, and for a
+ * setting that was removed.
  */
 export async function settings(sources: SettingsSources = {}): Promise<CreateOptions> {
   const gathered: Record<string, unknown> = {};
@@ -81,7 +82,17 @@ export async function givenSettings({
   const own = [...settingEntries(), ...Object.entries(extra).map(([key, type]) => ({ key, type }))];
   const entries = new Map(own.map((entry) => [entry.key, entry]));
   const given = new Map<string, GivenSetting>();
+  const removed = removedFrom('create()').filter(({ name }) => !entries.has(name));
+  const rejectRemoved = (key: string, value: unknown, from: string): void => {
+    const found = removed.find(
+      ({ name }) =>
+        `${name}.`.startsWith(`${key}.`) &&
+        valueAt(value, name.split('.').slice(key.split('.').length)) !== undefined,
+    );
+    if (found !== undefined) throw invalid(`In ${from}: ${describeRemoval(found)}.`);
+  };
   const add = (key: string, value: unknown, from: string): void => {
+    rejectRemoved(key, value, from);
     // `voters` and `voters.expect` exclude each other. The source with the higher precedence wins.
     for (const other of given.values()) {
       if (!key.startsWith(`${other.key}.`) && !other.key.startsWith(`${key}.`)) continue;
@@ -118,6 +129,8 @@ export async function givenSettings({
     const plain = plainName(name);
     const entry = variables.get(plain);
     if (entry === undefined) {
+      const former = removed.find((one) => variableOf(one.name) === plain);
+      if (former !== undefined) throw invalid(`${describeRemoval(former, variableOf)}.`);
       rejectNearMiss(name, variables);
       ignored.push(name);
       continue;
@@ -136,6 +149,7 @@ export async function givenSettings({
   // These are merged into their section, wherever the rest of it comes from.
   for (const setting of inSections) given.set(setting.key, setting);
   for (const [key, text] of Object.entries(options)) {
+    rejectRemoved(key, text, 'options');
     const entry = entries.get(key);
     if (entry !== undefined && text !== undefined) add(key, parse(text, entry, key), 'options');
   }

@@ -1,6 +1,5 @@
 /** The released names that differ from the standard terms. */
-import { settingAliases } from '@cluster/core/support';
-import { code, type Page, tableOf } from './page.ts';
+import { type Page, tableOf } from './page.ts';
 
 /** A word in codes, events, metrics and types; an example; and its standard term. */
 const words = [
@@ -43,32 +42,11 @@ const words = [
   ['world', '`pnpm sim <world>`', 'simulation scenario'],
 ] as const;
 
-const renamed = [
-  ...Object.entries(settingAliases).map(([former, name]) => [name, former, 'a [setting](settings.md)']),
-  ['snapshots', 'images', 'a member of a [state machine](../guides/custom-database.md)'],
-  ['manager.locks', 'manager.leases', '[distributed locks](../guides/leases.md)'],
-  ['fencingToken', 'fence', 'a member of a lock, its holder and a singleton run'],
-  ['--revoke', '--bar', 'a flag of [`cluster remove`](commands.md#cluster-remove)'],
-  ['--truncate', '--cut', 'a flag of [`cluster wal`](commands.md#cluster-wal)'],
-] as const;
-
 export const glossaryPage: Page = {
   file: 'glossary.md',
   title: 'Glossary',
-  about: 'former names, and the standard terms for the words in codes, events and metrics',
+  about: 'the standard terms for the words in codes, events and metrics',
   text: `[Concepts](../guides/concepts.md) explains the terms of this manual. This page translates the names that predate those terms.
-
-## Former names
-
-Each former name keeps working, without a warning. If you give a setting under both names, the two values must be equal.
-
-${tableOf(
-  ['name', 'former name', 'what it is'],
-  renamed.map(([name = '', former = '', kind = '']) => [code(name), code(former), kind]),
-)}
-
-## Words in codes, events and metrics
-
 Programs and dashboards depend on these values, so they stay as they are.
 
 ${tableOf(['word', 'example', 'standard term'], words)}`,

@@ -16,6 +16,7 @@ import { limitsPage } from './limits-page.ts';
 import { metricsPage } from './metrics-page.ts';
 import { packagePages } from './package-page.ts';
 import { byName, contentOf, type IndexEntry, type Page } from './page.ts';
+import { removedNamesPage } from './removed-names-page.ts';
 import { retentionPage } from './retention-page.ts';
 import { settingsPage } from './settings-page.ts';
 import { sqliteCompatibilityPage } from './sqlite-compatibility-page.ts';
@@ -46,6 +47,7 @@ export const reference: GeneratedFolder = {
       labControlsPage,
       conformanceRulesPage,
       glossaryPage,
+      removedNamesPage,
     ];
     const shown = new Map(
       main.flatMap((page) =>

@@ -222,12 +222,10 @@ const nodeChange =
     return name === 'remove'
       ? command
           .option('--revoke', 'also revoke its certificates, for example because the machine is compromised')
-          .addOption(new Option('--bar', 'the former name of --revoke').implies({ revoke: true }))
           .addOption(
-            new Option('--cancel', 'cancel its drain instead, so that it stays a host of shards').conflicts([
+            new Option('--cancel', 'cancel its drain instead, so that it stays a host of shards').conflicts(
               'revoke',
-              'bar',
-            ]),
+            ),
           )
       : command;
   };

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { WalReport } from '@cluster/raft/node';
-import { Command, Option } from 'commander';
+import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { line } from '../safe-output.ts';
 import { withElapsedTime } from '../transfer.ts';
@@ -21,7 +21,6 @@ export const walCommand: MakeCommand = ({ out, err }, done) =>
       '--truncate',
       'truncate the WAL at the first corrupt frame, and save the rest in separate files. This can lose acknowledged writes: first read "Truncate a corrupt log" in docs/guides/disk-faults.md',
     )
-    .addOption(new Option('--cut', 'the former name of --truncate').implies({ truncate: true }))
     .option('--directory <name>', 'subdirectory of the WAL', 'wal')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
     .action(async (dataDir: string, { truncate = false, directory, json }: Options) => {

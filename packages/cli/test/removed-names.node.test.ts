@@ -1,0 +1,97 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { silentLogger } from '@cluster/core';
+import { type RemovedName, removedFrom, removedNames } from '@cluster/core/support';
+import { ClusterNetworkManager, settings } from '@cluster/manager/node';
+import { afterAll, describe, expect, it } from 'vitest';
+import { runCli } from '../src/node/program.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'cluster-removed-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+const lastPart = (key: string): string => key.split('.').at(-1) as string;
+const variableOf = (key: string): string =>
+  `CLUSTER_${key.replaceAll(/(?<=[a-z])(?=[A-Z])|\./g, '_').toUpperCase()}`;
+const nested = (key: string): Record<string, unknown> =>
+  key.split('.').reduceRight<unknown>((value, name) => ({ [name]: value }), 1) as Record<string, unknown>;
+
+/** What the error must say. */
+const refusal = (removed: RemovedName, spell = (key: string): string => key): string =>
+  'use' in removed
+    ? `${spell(removed.name)} was renamed to ${spell(removed.name.replace(/[^.]+$/, removed.use))}`
+    : `${spell(removed.name)} was removed: ${removed.step}`;
+
+function fileWith(content: unknown): string {
+  const path = join(directory, 'config.json');
+  writeFileSync(path, JSON.stringify(content));
+  return path;
+}
+
+async function cluster(...args: readonly string[]): Promise<{ code: number; said: string }> {
+  let said = '';
+  const say = (text: string): void => void (said += text);
+  return { code: await runCli(args, { out: say, err: say, terminal: null, colour: false }), said };
+}
+
+const create = (options: object): Promise<unknown> =>
+  ClusterNetworkManager.create({ logger: silentLogger, ...options });
+
+describe.each(removedFrom('create()'))('the setting $name', (removed) => {
+  const { name } = removed;
+
+  it('is refused by create()', async () => {
+    await expect(create(nested(name))).rejects.toThrow(refusal(removed, lastPart));
+  });
+
+  it('is refused in a config file', async () => {
+    expect(await cluster('config', '--config', fileWith(nested(name)))).toEqual({
+      code: 2,
+      said: expect.stringContaining(refusal(removed)),
+    });
+  });
+
+  it.each(['', '_FILE'])('is refused as an environment variable%s', async (suffix) => {
+    const env = { [variableOf(name) + suffix]: '1' };
+    await expect(settings({ env })).rejects.toThrow(refusal(removed, variableOf));
+  });
+
+  it('is refused in the options of settings()', async () => {
+    await expect(settings({ env: {}, options: { [name]: '1' } })).rejects.toThrow(refusal(removed));
+  });
+
+  if ('use' in removed)
+    it('has a new name that is a setting', async () => {
+      const variable = variableOf(name.replace(/[^.]+$/, removed.use));
+      expect(await settings({ env: { [variable]: '1' } })).not.toEqual({});
+    });
+});
+
+const isFlag = ({ of }: RemovedName): boolean => of.startsWith('cluster ');
+
+it.each(removedNames.filter(isFlag))('$of refuses the flag $name', async (removed) => {
+  const command = removed.of.slice('cluster '.length);
+  for (const args of [
+    [removed.name, 'x'],
+    ['x', removed.name],
+  ])
+    expect(await cluster(command, ...args)).toEqual({
+      code: 2,
+      said: expect.stringContaining(refusal(removed)),
+    });
+  const { said: help } = await cluster(command, '--help');
+  expect(help).not.toContain(removed.name);
+  if ('use' in removed) expect(help).toContain(removed.use);
+});
+
+/** For each other owner in the table, the ways in which a program passes it these members. */
+const calls: Readonly<Record<string, readonly ((members: object) => unknown)[]>> = {};
+
+it.each(removedNames.filter((one) => one.of !== 'create()' && !isFlag(one)))(
+  '$of refuses $name',
+  async (removed) => {
+    expect(calls).toHaveProperty([removed.of]);
+    for (const call of calls[removed.of] ?? [])
+      await expect(Promise.try(call, nested(removed.name))).rejects.toThrow(refusal(removed, lastPart));
+  },
+);
