@@ -9,4 +9,3 @@ export type { Distribution } from './core/rolling-histogram.ts';
 export type { Score, ScoreComponents } from './core/score.ts';
 export { HealthMonitor, type PathHealth } from './health-monitor.ts';
 export type { HealthPorts, HealthReport, ProbeAnswer, Prober } from './ports.ts';
-export * from './deprecated.ts';

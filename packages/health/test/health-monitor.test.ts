@@ -1,7 +1,8 @@
 import { type Done, ListRecorder, plainEqual, replay, Tracer, unpackPlain } from '@cluster/core';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { HealthCore, HealthMonitor, parseHealthConfig, type Prober } from '../src/index.ts';
+import { HealthMonitor, parseHealthConfig, type Prober } from '../src/index.ts';
+import { HealthCore } from '../src/internal.ts';
 import { unreachable, workbench } from './support/bench.ts';
 import { VirtualClock } from '@cluster/sim';
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { SampleWindow, scoreOf } from '../src/index.ts';
+import { SampleWindow, scoreOf } from '../src/internal.ts';
 
 const outcome = fc.option(
   fc.oneof(fc.integer({ min: 0, max: 20 }), fc.double({ min: 0, max: 1e6, noNaN: true })),

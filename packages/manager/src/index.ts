@@ -16,4 +16,3 @@ export {
   messageSchemas,
 } from './network/messaging/messages.ts';
 export type * from './wiring/public-types.ts';
-export * from './legacy/deprecated.ts';

@@ -86,4 +86,3 @@ export {
 export type { Strategy } from './quorum/strategy.ts';
 export { parseAddress } from './wire/addresses.ts';
 export type { Tags } from './wire/meta.ts';
-export * from './deprecated.ts';

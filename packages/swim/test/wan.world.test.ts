@@ -1,5 +1,6 @@
 /** One pool over several datacenters. */
-import { encodeTags, type SwimConfigInput } from '@cluster/swim';
+import { type SwimConfigInput } from '@cluster/swim';
+import { encodeTags } from '@cluster/swim/internal';
 import { expect, test } from 'vitest';
 import { alive, CoreRig, dead, suspect } from './core-rig.ts';
 import { Pool } from './pool.ts';

@@ -39,4 +39,3 @@ export type {
   TransportPorts,
 } from './ports.ts';
 export { type MessageHandler, Transport } from './transport.ts';
-export * from './deprecated.ts';
