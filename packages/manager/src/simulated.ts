@@ -63,7 +63,7 @@ export interface SimulatedOptions<
   readonly config?: ManagerConfigInput;
   /** Instead of a database. */
   readonly stateMachine?: StateMachine;
-  /** Simulates a node without `dataDir`, which loses everything in a restart. Default: false. */
+  /** As for `create()`: the node has no data directory, and loses everything in a restart. Default: false. */
   readonly inMemory?: boolean;
   /** Maps keys to replicas. */
   readonly replicas?: ReplicaMap;
@@ -94,7 +94,7 @@ export function simulatedManager(
   const {
     config: input = {},
     database,
-    inMemory = false,
+    inMemory = input.inMemory ?? false,
     participants,
     replicas,
     stateMachine,
@@ -108,6 +108,7 @@ export function simulatedManager(
     transport: { bind: { host, port: transportPort } },
     // What it stores outlasts the process, too.
     dataDir: inMemory ? undefined : 'disk',
+    inMemory,
     trace: { steps: 0 },
   });
   const config = checkSections(given, logger);

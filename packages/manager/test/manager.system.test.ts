@@ -49,6 +49,7 @@ async function makeNode(id: string, options: CreateOptions = {}): Promise<Node> 
     tls,
     gossipKeys,
     database,
+    inMemory: options.dataDir === undefined,
     logger: silentLogger,
     swim: { probePeriodMs: 200, pingTimeoutMs: 100, suspectTimeoutMs: 1000, gossipPeriodMs: 50 },
     messaging: { drainTimeoutMs: 100 },

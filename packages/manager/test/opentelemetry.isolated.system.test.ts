@@ -25,6 +25,7 @@ beforeAll(async () => {
       nodeId,
       voters: ['a', 'b'],
       database: new KvDatabase(),
+      inMemory: true,
       tracing: openTelemetry(),
       logger: silentLogger,
     });

@@ -186,7 +186,14 @@ export class TestCluster {
     };
     for (const one of [this.#options, ...own])
       Object.assign(options, typeof one === 'function' ? one(this.path(nodeId), nodeId) : one);
-    return ClusterNetworkManager.create(options);
+    const { dataDir, database, shards, stateMachine } = options;
+    const parts = [
+      database,
+      stateMachine,
+      ...(Array.isArray(shards) ? shards : []).map((one) => one.database),
+    ];
+    const isOnDisk = dataDir !== undefined || parts.some((part) => Object(part).logDir !== undefined);
+    return ClusterNetworkManager.create({ inMemory: !isOnDisk, ...options });
   }
 
   #ca(): Promise<CertificateAndKey> {

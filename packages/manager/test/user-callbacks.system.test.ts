@@ -11,7 +11,7 @@ const fail = (): never => {
 async function start(options: CreateOptions = {}) {
   const lines: string[] = [];
   const logger = { log: (_level: string, message: string) => void lines.push(message) };
-  const manager = await ClusterNetworkManager.create({ logger, ...options });
+  const manager = await ClusterNetworkManager.create({ logger, inMemory: true, ...options });
   onTestFinished(() => manager.stop());
   await manager.start();
   return { manager, lines };

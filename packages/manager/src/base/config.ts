@@ -178,9 +178,18 @@ export const managerConfigSchema = z
             'Data directory for all durable state of the node. A node that restarts with an empty one receives a snapshot from the leader.',
             {
               advice:
-                'Default: `log` in the directory of `sqlite()`. Without either, state is kept in memory only.',
+                'Default: `log` in the directory of `sqlite()` or of a storage engine. Any other database or state machine needs it, or `inMemory`.',
             },
           ),
+        ),
+      inMemory: z
+        .boolean()
+        .optional()
+        .meta(
+          meta('Runs a state machine or a database without a data directory. Default: false.', {
+            advice:
+              'For tests and caches: the data is lost when a majority of the voters stop at the same time.',
+          }),
         ),
       voters: z
         .union([

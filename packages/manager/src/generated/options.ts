@@ -53,8 +53,10 @@ export type ManagerConfigInput = {
   } | undefined;
   /** Keys of 16, 24 or 32 bytes, base64; the first encrypts, all decrypt. The same on every node. Default: gossip is not encrypted. */
   gossipKeys?: ManagerConfigInputValues['gossipKeys'];
-  /** Data directory for all durable state of the node. A node that restarts with an empty one receives a snapshot from the leader. Default: `log` in the directory of `sqlite()`. Without either, state is kept in memory only. */
+  /** Data directory for all durable state of the node. A node that restarts with an empty one receives a snapshot from the leader. Default: `log` in the directory of `sqlite()` or of a storage engine. Any other database or state machine needs it, or `inMemory`. */
   dataDir?: ManagerConfigInputValues['dataDir'];
+  /** Runs a state machine or a database without a data directory. Default: false. For tests and caches: the data is lost when a majority of the voters stop at the same time. */
+  inMemory?: ManagerConfigInputValues['inMemory'];
   /** The Raft voters: `{ expect: 3 }` bootstraps once three nodes have met and then keeps three voters; a list names the initial voters. The same on every node. Three voters tolerate one failure, five tolerate two. `{ expect, replaceAfterMs }` replaces a voter that has been down for that long (default 60000). An empty list: a replica that waits for addNode(). Default: this node alone, until it joins a cluster. The stored Raft configuration takes precedence over a list. */
   voters?: Exclude<ManagerConfigInputValues['voters'], Exclude<ManagerConfigInputValues['voters'], readonly unknown[] | undefined>> | {
     /** Number of voters to bootstrap with and to keep. 1 to 31. */

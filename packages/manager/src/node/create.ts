@@ -48,7 +48,7 @@ import type { Tracing } from '../network/tracing/tracing.ts';
 import type { ReplicaMap } from '../base/types.ts';
 import { AdminServer } from './admin.ts';
 import { writeBackupFile } from './backup-file.ts';
-import { folderBesideDatabases } from './data-folder.ts';
+import { checkDurability, folderBesideDatabases } from './data-folder.ts';
 import { seedsOf } from './seeds.ts';
 import { checkParts } from './given-parts.ts';
 import { parseGivenSettings } from './given-settings.ts';
@@ -131,7 +131,7 @@ export class ClusterNetworkManager extends PortableManager {
     address: string,
     options?: Omit<CreateOptions<ShardsSetting>, 'bind'>,
   ): Promise<ClusterNetworkManager>;
-  /** A node whose state machine is `{ apply, snapshot, restore }`. It is rebuilt from the Raft log at every start. */
+  /** A node whose state machine is `{ apply, snapshot, restore }`. It is rebuilt from the Raft log in `dataDir` at every start. */
   static create(
     options: Omit<SimpleCreateOptions, 'shards'> & Pick<CreateOptions<ShardsSetting>, 'shards'>,
     ports?: CreatePorts,
@@ -214,6 +214,12 @@ export class ClusterNetworkManager extends PortableManager {
         ),
       );
     const { config, identity } = await withIdentity(checked, input, problems);
+    const replicated = givenMachine ? 'stateMachine' : database ? 'database' : shards[0] && 'shards';
+    // Another problem may be the reason why the node has no directory or no ID.
+    if (problems.count === 0)
+      problems.check(() =>
+        checkDurability({ ...config, nodeId: identity?.nodeId ?? config.nodeId }, replicated),
+      );
     problems.throwIfAny();
     const { nodeId, tls, gossipKeys, load } = identity ?? (await developmentIdentityOf(config));
     if (counted && places)

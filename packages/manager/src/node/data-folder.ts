@@ -7,6 +7,7 @@ import { ClusterError } from '@cluster/core';
 import { fileDisk, type FolderLock, lockFolder, makeFolder, renameDurably } from '@cluster/core/node';
 import * as z from 'zod';
 import { holdsLog as holdsLogOn } from '../topology/bootstrap/data-directory.ts';
+import type { ManagerConfig } from '../base/config.ts';
 import { managerError } from '../base/errors.ts';
 
 /** The owner of a data directory, recorded at the first start. */
@@ -127,6 +128,31 @@ export async function folderBesideDatabases(
   throw managerError('MANAGER_DATA_UNREADABLE', `Found several Raft logs, in ${used.join(' and in ')}.`, {
     advice: 'Set `dataDir` to the one that this node has used last.',
   });
+}
+
+/**
+ * @param replicated the option that has given the node data to replicate, if any.
+ * @throws ClusterError `MANAGER_CONFIG_INVALID` unless that data is either on disk, or in memory on purpose.
+ */
+export function checkDurability(
+  { dataDir, inMemory = false, nodeId, voters = [] }: ManagerConfig,
+  replicated: 'stateMachine' | 'database' | 'shards' | undefined,
+): void {
+  if (inMemory && dataDir !== undefined)
+    throw managerError('MANAGER_CONFIG_INVALID', `inMemory conflicts with the data directory ${dataDir}.`, {
+      advice: 'Remove `inMemory`. A database on disk always keeps the Raft log on disk too.',
+    });
+  const isGateway = voters.length > 0 && !voters.includes(nodeId ?? '');
+  if (replicated === undefined || dataDir !== undefined || inMemory || isGateway) return;
+  throw managerError(
+    'MANAGER_CONFIG_INVALID',
+    `\`${replicated}\` needs a data directory: without one, restarting all nodes loses the data.`,
+    {
+      advice:
+        'Set `dataDir`, or `inMemory: true` if the data may be lost. In a running cluster, add `dataDir` to one node at a time, ' +
+        'and wait until it is ready. If it has fewer than three voters, take a backup before you stop one: see the changelog of 0.11.',
+    },
+  );
 }
 
 export async function lockDataDirectory(path: string, nodeId: string): Promise<FolderLock> {

@@ -236,8 +236,8 @@ export class Logs {
   async openMain(stateMachine: StateMachine): Promise<CompleteLog | null> {
     const { config, logger } = this.#options;
     if (this.#voters === null) return null;
-    if (config.dataDir === undefined)
-      // A single node has this by default, for development. In a cluster it is a risk: a restarted voter has forgotten its votes.
+    if (config.dataDir === undefined && config.inMemory !== true)
+      // A node without a state machine has this by default. In a cluster it is a risk: a restarted voter has forgotten its votes.
       logger.log(
         this.#voters.length > 1 ? 'warn' : 'info',
         'the Raft log is in memory only and is lost on restart: set dataDir to make it durable',

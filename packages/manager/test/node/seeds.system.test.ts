@@ -87,11 +87,13 @@ zone:
       nodeId: 'a',
       voters: ['a'],
       database: new KvDatabase(),
+      inMemory: true,
       logger,
     });
     const second = await ClusterNetworkManager.create({
       nodeId: 'b',
       database: new KvDatabase(),
+      inMemory: true,
       join: [service],
       joinTimeoutMs: 500,
       logger,

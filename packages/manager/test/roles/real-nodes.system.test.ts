@@ -24,6 +24,7 @@ async function start(nodeId: string, options: Pick<CreateOptions, 'voters'>): Pr
     tls: await certify(nodeId),
     gossipKeys: [Buffer.alloc(32, 7).toString('base64')],
     database: new KvDatabase(),
+    inMemory: true,
     logger: silentLogger,
     admin: { bind: '127.0.0.1:0' },
     stallToleranceMs: 2000,

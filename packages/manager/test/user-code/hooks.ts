@@ -22,6 +22,7 @@ function listenerRow(
     const listener = (): unknown => (calls++, misbehave());
     const node = await ClusterNetworkManager.create({
       logger: silentLogger,
+      inMemory: true,
       ...withDatabase(),
       ...(await optionsOf(listener)),
     });

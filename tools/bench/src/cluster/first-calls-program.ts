@@ -24,6 +24,7 @@ async function firstCalls(orders: readonly FirstCallsOrder[]): Promise<readonly 
         // Twenty managers share an event loop, which stalls for seconds while they start.
         stallToleranceMs: 5000,
         join: [...seeds],
+        inMemory: true,
         database: countersDatabase(),
         shards: [{ group: 3, name: 'stock', database: countersDatabase() }],
       });

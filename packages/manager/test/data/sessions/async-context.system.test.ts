@@ -35,6 +35,7 @@ it("never shows a state machine or an event listener a caller's context", { time
   const seen = { apply: new Set<unknown>(), listener: new Set<unknown>() };
   await using manager = await ClusterNetworkManager.create({
     logger: silentLogger,
+    inMemory: true,
     stateMachine: {
       restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
       apply: ({ entries }, done) => {

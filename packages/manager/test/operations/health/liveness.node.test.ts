@@ -33,6 +33,6 @@ it.each([
 
 it('start() names what a state machine lacks', async () => {
   const stateMachine = { apply: (command: unknown) => command, restore: (bytes: unknown) => bytes };
-  const node = await ClusterNetworkManager.create({ logger: silentLogger, stateMachine });
+  const node = await ClusterNetworkManager.create({ logger: silentLogger, stateMachine, inMemory: true });
   await expect(node.start()).rejects.toThrow('snapshot() is missing');
 });

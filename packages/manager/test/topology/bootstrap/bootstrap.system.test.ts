@@ -152,6 +152,7 @@ it('nodes that are created by address grow to three voters, and survive the loss
   for (let i = 0; i < 3; i++) {
     const node = await ClusterNetworkManager.create('127.0.0.1:0', {
       database: new KvDatabase(),
+      inMemory: true,
       logger: silentLogger,
     });
     cluster.defer(() => node.stop());
