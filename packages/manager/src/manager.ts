@@ -16,14 +16,7 @@ import {
   type SqlValue,
   Transactions,
 } from '@cluster/transactions';
-import {
-  hasShardKey,
-  shardOptionChecks,
-  shardOptionIn,
-  withCapturedParams,
-  withNumbers,
-  withRowsAs,
-} from '@cluster/transactions/database';
+import { hasShardKey, withCapturedParams, withNumbers, withRowsAs } from '@cluster/transactions/database';
 import { calls, certificateName } from './network/arguments.ts';
 import type { AllMetrics } from './base/metrics.ts';
 import type { ChangeOptions } from './data/changes/change-feed.ts';
@@ -57,7 +50,7 @@ import type {
   RouteOptions,
 } from './data/queries/options.ts';
 import type { Route } from './data/queries/ports.ts';
-import { notForBroadcast, SiblingOptions } from './base/sibling-options.ts';
+import { SiblingOptions } from './base/sibling-options.ts';
 import type { SqlStreams } from './data/transactions/sql-streams.ts';
 import { endingPromptly } from './data/queries/reads/row-iterator.ts';
 import { capturedQuery } from './data/queries/sent-queries.ts';
@@ -135,14 +128,12 @@ export class PortableManager implements AsyncDisposable {
     this.#siblingOptions = new SiblingOptions(environment.logger);
     this.#shards = new ShardResolver({
       clock: environment.clock,
-      logger: environment.logger,
       queryTimeoutMs: environment.config.queryTimeoutMs,
       catalogue: (call) => this.#readable(call).components.catalogue,
       configured: environment.shards ?? [],
       whyUnfounded: (group) => runtime.node?.components.catalogue.whyUnfounded(group),
       lossOf: (database) => (runtime.lifecycle.isOpen ? runtime.node?.groupHealth.lossOf(database) : null),
     });
-    shardOptionChecks.set(this, this.#shards.ignoresShardOption);
     this.#spans = environment.tracing && new CallSpans(environment.tracing);
     this.#lifecycle = runtime.lifecycle;
     this.database = environment.database;
@@ -151,7 +142,6 @@ export class PortableManager implements AsyncDisposable {
       (call) => ({
         ...(runtime.running(call).transactions ?? controlStoreMissing(call)).parts,
         shardOf: (selector, options) => this.#shards.resolve(call, selector, options),
-        ignoresShardOption: this.#shards.ignoresShardOption,
         explain: (error, databases) => this.#shards.explain(error, databases),
       }),
       () => runtime.own.transactionEnded(),
@@ -455,10 +445,7 @@ export class PortableManager implements AsyncDisposable {
           if (message.kind !== 'Query')
             return dispatcher.send(nodeId, message, options, true, this.#sendRejected);
           // A shard key may have to wait for the catalogue.
-          const sent = openEnvelope(
-            shardOptionIn(options) === null ? message : capturedQuery(message),
-            options,
-          );
+          const sent = openEnvelope('shardKey' in options ? capturedQuery(message) : message, options);
           return inFlight
             .during(() =>
               this.#shards.inGroup('sendMessage', sent.options, (call) =>
@@ -488,9 +475,6 @@ export class PortableManager implements AsyncDisposable {
     if (message.kind === 'Query') this.#siblingOptions.check('broadcastMessage', options);
     const { membership, messenger } = this.#runtime.running('broadcastMessage').components;
     throwIfAborted(options.signal);
-    const option = message.kind === 'Query' ? shardOptionIn(options) : null;
-    if (option !== null && !(await this.#shards.ignoresShardOption(option, options)))
-      throw notForBroadcast(option);
     const others = membership.members().filter(({ id, state }) => id !== this.nodeId && state !== 'Left');
     const [reachable, dead]: [string[], string[]] = [[], []];
     // A connected node is alive, whatever gossip says.
@@ -637,7 +621,7 @@ export class PortableManager implements AsyncDisposable {
       calls.check('rows', { sql: text }, options);
       this.#siblingOptions.check('rows', options);
       const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
-      const call = shardOptionIn(options) === null ? options : await this.#shards.withGroup('rows', options);
+      const call = 'shardKey' in options ? await this.#shards.withGroup('rows', options) : options;
       group = call.group ?? mainGroup;
       const rows = this.#runtime.running('rows').queries.reads.rows(sql, params, call);
       const { tracing } = this.#environment;
@@ -950,7 +934,7 @@ export class PortableManager implements AsyncDisposable {
 
   /** Whether a call is untraced and for the main database. It then skips `inGroup`, which adds a promise to explain an error. */
   #isPlain(options: { readonly group?: number | undefined }): boolean {
-    return this.#environment.tracing === undefined && shardOptionIn(options) === null && !options.group;
+    return this.#environment.tracing === undefined && !('shardKey' in options) && !options.group;
   }
 
   /** For calls that need only local state. Unlike the others, they work until `leave()` has finished. */

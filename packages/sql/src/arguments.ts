@@ -1,6 +1,6 @@
 /** The arguments of the public calls, checked before anything happens. */
 import { CallChecks, rules } from '@cluster/core/support';
-import { ownShardOptionRule } from '@cluster/transactions/database';
+import { shardKeyRule } from '@cluster/transactions/database';
 
 const hasDirectory = (value: unknown): boolean =>
   rules.name.accepts((value as { readonly dir?: unknown } | null | undefined)?.dir);
@@ -39,8 +39,8 @@ const delimiter = {
   expected: 'one character',
 };
 
-const shard = { group: rules.whole(0), shardKey: ownShardOptionRule };
-export const inPath = 'omitted: a client selects a shard with the path /shards/<name>/';
+const shard = { group: rules.whole(0), shardKey: shardKeyRule };
+const inPath = 'omitted: a client selects a shard with the path /shards/<name>/';
 
 const importOptions = {
   ...shard,
@@ -103,7 +103,7 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
     serveSql: {
       group: { accepts: (value) => value === 0, expected: inPath },
       participant: { accepts: (value) => value === 'main', expected: inPath },
-      shardKey: ownShardOptionRule,
+      shardKey: { accepts: () => false, expected: inPath },
       transactionMaxMs: rules.whole(1),
       consistency,
       bind: rules.name,

@@ -435,25 +435,26 @@ it('libsqlClient() honours inherited options', async () => {
   expect(await write({ shard: 'eu' })).toEqual(['SQL_ARGUMENT_INVALID']);
 });
 
-it('a cluster without shards ignores the shard options of a program, and the WebSocket path of a proxy', async () => {
+it('a cluster without shards refuses shard options and shard paths', async () => {
   const own = await startCluster(['a'], (dir) => ({ database: sqlite({ dir }), queryTimeoutMs: 60_000 }));
   const node = own.node('a');
   await node.query('CREATE TABLE t (k)');
   const sql = 'INSERT INTO t VALUES (1)';
   const server = await serveSql(node, { bind: '127.0.0.1:0' });
   own.defer(() => server.close());
-  // The first of these waits for the catalogue.
-  for (const path of ['/shard-1', '/shards/eu']) {
-    const client = createClient({ url: server.url.replace('http', 'ws') + path });
-    await client.execute(sql);
-    client.close();
-  }
+  for (const url of [server.url, server.url.replace('http', 'ws')])
+    for (const path of ['/shard-1/', '/shards/eu/']) {
+      const client = createClient({ url: url + path });
+      await expect(client.execute(sql)).rejects.toThrow(/404|NOT_FOUND|MANAGER_SHARD_UNKNOWN/);
+      client.close();
+    }
+  const refused = { code: expect.stringMatching(/^(MANAGER|SQL)_ARGUMENT_INVALID$/) };
   for (const context of [{ shard: 'eu' }, { shardKey }] as object[]) {
-    await libsqlClient(node, context).execute(sql);
-    await migrate(node, [sql], context);
-    await (await serveSql(node, { bind: '127.0.0.1:0', ...context })).close();
+    await expect(Promise.try(() => libsqlClient(node, context).execute(sql))).rejects.toMatchObject(refused);
+    await expect(migrate(node, [sql], context)).rejects.toMatchObject(refused);
+    await expect(serveSql(node, { bind: '127.0.0.1:0', ...context })).rejects.toMatchObject(refused);
   }
-  expect((await node.query('SELECT count(*) FROM t')).rows).toEqual([[5]]);
+  expect((await node.query('SELECT count(*) FROM t')).rows).toEqual([[0]]);
 });
 
 describe('a request target in absolute form', () => {

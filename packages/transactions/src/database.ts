@@ -35,13 +35,6 @@ export type {
 export type { DatabaseChannel, DatabaseHost, DatabaseManager, DatabaseSpans } from './ports/database-host.ts';
 export { type DatabaseTransactions, type LockOutcome, lockOutcomeOf } from './ports/held-data.ts';
 export { mainParticipant } from './ports/participant.ts';
-export {
-  type IgnoresShardOption,
-  misspelledShardKey,
-  ownShardOptionRule,
-  shardOptionChecks,
-  shardOptionIn,
-} from './ports/own-shard-option.ts';
 export { hasShardKey, shardKeyRule } from './ports/shard-selector.ts';
 export { copyOptions } from './sql/call-options.ts';
 export { givenName, withCapturedParams, withNumbers } from './sql/sql-text.ts';

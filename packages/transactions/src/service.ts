@@ -19,7 +19,6 @@ import { transactionsError, type TransactionsErrorCode } from './errors.ts';
 import { settleOnce } from './outcome/settle.ts';
 import { parseTransactionId } from './outcome/transaction-id.ts';
 import { transactionRecord } from './outcome/transaction-record.ts';
-import { type IgnoresShardOption, shardOptionIn } from './ports/own-shard-option.ts';
 import { mainParticipant, type TransactionOutcome } from './ports/participant.ts';
 import type { ShardKey, ShardSelector } from './ports/shard-selector.ts';
 import { RetryLock } from './retry-lock.ts';
@@ -29,7 +28,7 @@ import { hashOf } from './sql/digest.ts';
 import { hasParameter, withNumbers } from './sql/sql-text.ts';
 import { isSqlValue } from './sql/sql-values.ts';
 import type { QueryResult, SqlParams, StatementResult } from './sql/sql.ts';
-import { defaultTargetOf, statementTargetOf, type Target, withoutShardKey } from './statement-target.ts';
+import { defaultTargetOf, statementTargetOf, type Target } from './statement-target.ts';
 
 /** Options of a statement in a transaction. */
 export interface StatementOptions {
@@ -107,8 +106,6 @@ export interface TransactionParts {
   readonly isListed?: (participant: string) => boolean;
   /** Resolves a shard key. Without it, keys are rejected. */
   readonly shardOf?: (selector: ShardSelector, options: CallOptions) => Promise<{ readonly name: string }>;
-  /** Default: no option is ignored. */
-  readonly ignoresShardOption?: IgnoresShardOption;
   /** Names the cause in an error if one of these databases is unavailable. It returns an error of its own unchanged. */
   readonly explain?: (error: ClusterError, databases: Iterable<string>) => ClusterError;
   readonly nodeId: string;
@@ -136,20 +133,6 @@ const reasonSchema = z.looseObject({ reason: z.string().min(1) });
 
 const deadlineOf = (parts: TransactionParts, options: CallOptions): Deadline<TransactionsErrorCode> =>
   new Deadline(transactionsError, parts.clock, options.timeoutMs ?? parts.timeoutMs, options.signal);
-
-/** The target of these options. It is a promise only while the catalogue is unknown. */
-function targetIn<T>(
-  { ignoresShardOption }: TransactionParts,
-  { leftMs: timeoutMs, signal }: Deadline<TransactionsErrorCode>,
-  options: object,
-  targetOf: (options: object) => T,
-): T | Promise<T> {
-  const option = shardOptionIn(options);
-  const isIgnored = option !== null && (ignoresShardOption?.(option, { timeoutMs, signal }) ?? false);
-  if (typeof isIgnored === 'boolean') return targetOf(isIgnored ? withoutShardKey(options) : options);
-  const given = copyOptions(options);
-  return isIgnored.then((ignores) => targetOf(ignores ? withoutShardKey(given) : given));
-}
 
 /** Runs the whole of a transaction, with its retries, or one of its statements. */
 type Around = <T>(work: () => Promise<T>, sql?: string) => Promise<T>;
@@ -180,11 +163,7 @@ export class Transactions implements TransactionManager {
   async begin(options: TransactionOptions = {}): Promise<Transaction> {
     check(callSchema, options, 'transactions.begin(options)');
     const parts = this.#parts('transactions.begin');
-    const deadline = deadlineOf(parts, options);
-    const target = targetIn(parts, deadline, options, (given) =>
-      defaultTargetOf('transactions.begin', given),
-    );
-    return this.#begin(parts, deadline, target instanceof Promise ? await target : target);
+    return this.#begin(parts, deadlineOf(parts, options), defaultTargetOf('transactions.begin', options));
   }
 
   async run<T>(body: (transaction: Transaction) => Promise<T>, options: TransactionOptions = {}): Promise<T> {
@@ -197,8 +176,7 @@ export class Transactions implements TransactionManager {
     check(callSchema, options, 'transactions.run(options)');
     const parts = this.#parts('transactions.run');
     const deadline = deadlineOf(parts, options);
-    const pending = targetIn(parts, deadline, options, (given) => defaultTargetOf('transactions.run', given));
-    const target = pending instanceof Promise ? await pending : pending;
+    const target = defaultTargetOf('transactions.run', options);
     let place: ReturnType<RetryQueues['enter']> | null = null;
     const lock = new RetryLock(parts, deadline);
     try {
@@ -350,15 +328,9 @@ class OpenTransaction implements Transaction {
     };
     check(statementSchema, options, 'query(options)');
     const { sql, params } = withNumbers(text, options.params, 'query(params)');
-    const pending = targetIn(this.#parts, this.#deadline, options, (own) => {
-      const target = statementTargetOf(own) ?? this.#target;
-      if (target instanceof Error) throw target;
-      return target;
-    });
-    // The statement reports the error in its turn.
-    if (pending instanceof Promise) pending.catch(() => undefined);
+    const target = statementTargetOf(options) ?? this.#target;
+    if (target instanceof Error) throw target;
     const work = async (): Promise<StatementResult> => {
-      const target = pending instanceof Promise ? await pending : pending;
       const participant =
         target.shardKey === undefined ? (target.name ?? mainParticipant) : await this.#shardOf(target);
       this.databases.add(participant);

@@ -44,9 +44,3 @@ export function defaultTargetOf(call: string, options: Options): Target {
   if (Number(group) > 0) return unsupported(call, 'group');
   return participant === mainParticipant || group === 0 ? {} : (misspelledKey(call, options) ?? {});
 }
-
-/** Only the options that select a database in a cluster without shards. */
-export const withoutShardKey = ({ group, participant }: Options): Options => ({
-  ...(group !== undefined && { group }),
-  ...(participant !== undefined && { participant }),
-});

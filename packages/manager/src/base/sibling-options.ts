@@ -30,7 +30,7 @@ interface Given {
 const unsupported = (call: Call, option: string, advice: string): Error =>
   managerError('MANAGER_ARGUMENT_INVALID', `${call}() does not support the option ${option}.`, { advice });
 
-export const notForBroadcast = (option: string): Error =>
+const notForBroadcast = (option: string): Error =>
   unsupported('broadcastMessage', option, 'Send a shard query with query() or sendMessage().');
 
 export class SiblingOptions {
@@ -57,6 +57,7 @@ export class SiblingOptions {
         'Pass it to query(), or number your commands with `session`.',
       );
     if (call === 'broadcastMessage' && (group ?? 0) !== 0) throw notForBroadcast('group');
+    if (call === 'broadcastMessage' && 'shardKey' in options) throw notForBroadcast('shardKey');
     if (rows === 'objects' && (call === 'read' || call === 'rows')) this.#warn(call, 'rows');
     if (local === true && (call === 'query' || call === 'rows')) this.#warn(call, 'local');
   }

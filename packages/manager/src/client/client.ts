@@ -16,7 +16,6 @@ import type {
 } from '@cluster/transactions';
 import {
   hasShardKey,
-  shardOptionChecks,
   mainParticipant,
   withCapturedParams,
   withNumbers,
@@ -128,7 +127,6 @@ export class PortableClient implements AsyncDisposable {
     const catalogue = new ClientCatalogue({ messenger, attemptTimeoutMs, nodes });
     this.#shards = new ShardResolver({
       clock,
-      logger: routing.logger,
       queryTimeoutMs: timeoutMs,
       catalogue: () => {
         this.assertOpen();
@@ -136,7 +134,6 @@ export class PortableClient implements AsyncDisposable {
       },
       configured: [],
     });
-    shardOptionChecks.set(this, this.#shards.ignoresShardOption);
     const sender = new ClientSender({ clock, messenger, attemptTimeoutMs, targets: () => parts.nodes });
     const shared = { clock, caller: randomCaller(), send: sender.send };
     const requests = new SessionCalls({ ...shared, timeoutMs, idleMs: sessionIdleMs });
@@ -463,7 +460,6 @@ export class PortableClient implements AsyncDisposable {
   /** Loads the topology from the first node that has responded. @param options those of `connect()`. @internal */
   protected async connected(nodeId: string, options: object = {}): Promise<void> {
     await this.#reads.view.connected(nodeId);
-    await this.#checkShardKey(options);
     const { group, participant: name }: { readonly group?: number; readonly participant?: string } = options;
     const isDefault = (shard: { readonly group: number }): Promise<boolean> =>
       this.#database(shard.group).isDefault(nodeId);
@@ -472,20 +468,6 @@ export class PortableClient implements AsyncDisposable {
     } else if (typeof name === 'string' && name !== mainParticipant) {
       const shard = this.#shards.resolve('connect', { name }, { timeoutMs: this.#parts.attemptTimeoutMs });
       if (!(await shard.then(isDefault).catch(() => false))) this.#straySelector = 'participant';
-    }
-  }
-
-  /** Stops the client if it fails. */
-  async #checkShardKey({ shardKey }: { readonly shardKey?: unknown }): Promise<void> {
-    try {
-      if (shardKey === undefined || (await this.#shards.ignoresShardOption('shardKey'))) return;
-      throw managerError(
-        'MANAGER_ARGUMENT_INVALID',
-        'connect(options.shardKey) must be omitted: pass it to each call.',
-      );
-    } catch (error) {
-      await this.stop();
-      throw error;
     }
   }
 

@@ -1,6 +1,6 @@
 /** Validates the arguments of manager and client calls before they have any effect. */
 import { CallChecks, rules, type ValueRule, waitRules } from '@cluster/core/support';
-import { ownShardOptionRule, shardKeyRule } from '@cluster/transactions/database';
+import { shardKeyRule } from '@cluster/transactions/database';
 import { routingStrategies, splitAddress } from '../base/config.ts';
 import { messageKinds } from './messaging/messages.ts';
 
@@ -42,7 +42,7 @@ const shortText: ValueRule = {
   expected: 'a string of 1 to 256 characters',
 };
 const group = rules.whole(0);
-const shard = { group, shardKey: ownShardOptionRule };
+const shard = { group, shardKey: shardKeyRule };
 const sending = {
   ...waitRules,
   ...shard,
@@ -152,7 +152,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     openSession: { ...waitRules, ...shard },
     barrier: { ...waitRules, ...shard },
     shards: waitRules,
-    shardOf: { ...waitRules, group, shardKey: shardKeyRule, name: rules.name },
+    shardOf: { ...waitRules, ...shard, name: rules.name },
     paths: waitRules,
     status: waitRules,
     backup: {
@@ -197,7 +197,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
       queryTimeoutMs: rules.timeoutMs,
       attemptTimeoutMs: rules.timeoutMs,
       logger: rules.any,
-      shardKey: ownShardOptionRule,
+      shardKey: { accepts: () => false, expected: 'omitted: pass it to each call' },
     },
     'client.query': { ...querying, local: rules.flag },
     'client.rows': streaming,

@@ -1,18 +1,15 @@
 /**
  * Decides which database a call uses, for every entry point of a node or a client.
  *
- * A shard key becomes a Raft group in the calling process, and no message carries it. So a node of an older release cannot ignore it.
+ * A shard key becomes a Raft group in the calling process, and no message carries it.
  */
-import { type CallOptions, type Clock, ClusterError, type Logger } from '@cluster/core';
+import { type CallOptions, type Clock, ClusterError } from '@cluster/core';
 import { throwIfAborted } from '@cluster/core/support';
 import type { SessionMark, ShardKey, ShardOptions, ShardSelector, SqlParams } from '@cluster/transactions';
 import {
   copyOptions,
   hasShardKey,
-  type IgnoresShardOption,
   mainParticipant,
-  misspelledShardKey,
-  shardOptionIn,
   withCapturedParams,
 } from '@cluster/transactions/database';
 import { Deadline } from '../base/deadline.ts';
@@ -38,14 +35,16 @@ type Options = CallOptions &
 const main: ShardInfo = { group: mainGroup, name: mainParticipant };
 
 /** Stored data depends on this mapping, so it never changes. */
-function groupOfKey(key: ShardKey, count: number | null): number {
+function groupOfKey(key: ShardKey, { count, shards }: Catalogue): number {
   if (count !== null) return firstShardGroup + (keyHash(key) % count);
   throw managerError(
     'MANAGER_ARGUMENT_INVALID',
     'The option shardKey needs a cluster with `shards: { count, open }`.',
     {
       advice:
-        'A list of shards can grow, which would move keys. Select a listed shard with `group`, or in a transaction with `participant`.',
+        shards.length === 0
+          ? 'This cluster has no shards. Remove the option to use the main database, or give the cluster a shard count and move the rows.'
+          : 'A list of shards can grow, which would move keys. Select a listed shard with `group`, or in a transaction with `participant`.',
     },
   );
 }
@@ -73,11 +72,12 @@ const find = (shards: readonly ShardInfo[], wanted: number | string): ShardInfo 
     : shards.find(({ group, name }) => group === wanted || name === wanted);
 
 /** @throws ClusterError `MANAGER_SHARD_UNKNOWN`, `MANAGER_ARGUMENT_INVALID` */
-function resolveShard({ group, name, shardKey }: Selector, { count, shards }: Catalogue): ShardInfo {
+function resolveShard({ group, name, shardKey }: Selector, catalogue: Catalogue): ShardInfo {
+  const { count, shards } = catalogue;
   const named = group ?? name;
   // With a list of shards, a program maps its keys itself, and may pass the key along with the result.
-  const isByKey = shardKey !== undefined && (count !== null || named === undefined);
-  const wanted = isByKey ? groupOfKey(shardKey, count) : (named ?? mainGroup);
+  const isByKey = shardKey !== undefined && (count !== null || shards.length === 0 || named === undefined);
+  const wanted = isByKey ? groupOfKey(shardKey, catalogue) : (named ?? mainGroup);
   const shard = find(shards, wanted);
   if (shard === undefined) throw unknownShard(wanted);
   const isSameGroup = (group ?? shard.group) === shard.group;
@@ -91,7 +91,6 @@ function resolveShard({ group, name, shardKey }: Selector, { count, shards }: Ca
 
 export interface ShardResolverOptions {
   readonly clock: Clock;
-  readonly logger?: Logger | undefined;
   readonly queryTimeoutMs: number;
   /** @throws ClusterError while the node or client accepts no calls. */
   readonly catalogue: (call: string) => CatalogueSource;
@@ -104,32 +103,10 @@ export interface ShardResolverOptions {
 
 export class ShardResolver {
   readonly #options: ShardResolverOptions;
-  readonly #hasOwnShards: boolean;
-  #hasWarned = false;
 
   constructor(options: ShardResolverOptions) {
     this.#options = options;
-    this.#hasOwnShards = options.configured.some(({ group }) => group !== mainGroup);
   }
-
-  /** Only a member follows the catalogue. A gateway or a client asks for each call, because the cluster may have got a count. */
-  readonly ignoresShardOption: IgnoresShardOption = (option, call = {}) => {
-    if (this.#hasOwnShards) return false;
-    const source = this.#options.catalogue(`a call with the option ${option}`);
-    if ((source.known?.shards.length ?? 0) > 0) return false;
-    const decide = ({ shards }: Catalogue): boolean => {
-      if (shards.length > 0) return false;
-      if (!this.#hasWarned)
-        this.#options.logger?.log(
-          'warn',
-          'ignoring a shard option, because the cluster has no shards: with a shard count, such calls go to a shard or fail',
-          { option },
-        );
-      return (this.#hasWarned = true);
-    };
-    const { current } = source;
-    return current ? decide(current) : source.get(this.#deadline(call)).then(decide);
-  };
 
   async list(options: CallOptions): Promise<readonly ShardInfo[]> {
     const { shards } = await this.#options.catalogue('shards').get(this.#deadline(options));
@@ -149,27 +126,6 @@ export class ShardResolver {
 
   /** Runs a call with the `group` of its shard key, if it has one. It does so synchronously, unless the catalogue is not known yet. */
   inGroup<Given extends Options, T>(
-    call: string,
-    options: Given,
-    run: (options: Given) => Promise<T>,
-  ): Promise<T> {
-    const option = shardOptionIn(options);
-    if (option === null) return this.#inSelected(call, options, run);
-    const proceed = (isIgnored: boolean, given: Given): Promise<T> => {
-      if (!isIgnored && option !== 'shardKey')
-        throw misspelledShardKey(call, option, 'MANAGER_ARGUMENT_INVALID');
-      // Only the main database exists, so a call that names another one still fails.
-      const isMain =
-        (given.group ?? mainGroup) === mainGroup && (given.participant ?? main.name) === main.name;
-      return isIgnored && isMain ? this.#inMain(given, run) : this.#inSelected(call, given, run);
-    };
-    const isIgnored = this.ignoresShardOption(option, options);
-    if (typeof isIgnored === 'boolean') return proceed(isIgnored, options);
-    const later = this.#deferred(options);
-    return isIgnored.then((ignores) => proceed(ignores, later()));
-  }
-
-  #inSelected<Given extends Options, T>(
     call: string,
     options: Given,
     run: (options: Given) => Promise<T>,

@@ -5,12 +5,10 @@ import { type AddressInfo, BlockList, isIPv6, type Socket } from 'node:net';
 import { formatAddress } from '@cluster/core';
 import { listenOptions } from '@cluster/core/node';
 import { argumentError } from '@cluster/core/support';
-import { shardOptionIn } from '@cluster/transactions/database';
-import { calls, inPath } from '../arguments.ts';
+import { calls } from '../arguments.ts';
 import { drainDefaults, serverDefaults } from '../defaults.ts';
 import { hostOf, type SqlCluster } from './clients/cluster.ts';
 import type { ConnectionOptions } from './clients/connection.ts';
-import { ignoresShardOption } from './clients/selected-database.ts';
 import { HttpRequests } from './server/http-requests.ts';
 import { Routes } from './server/http-routes.ts';
 import { type KeyPair, ServerCertificate } from './server/certificate.ts';
@@ -115,7 +113,6 @@ export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {
   const { bind = serverDefaults.bind, tls } = options;
   const tokens = new Tokens(options);
   const { host, port } = checkedAddress(bind, tokens.areRequired && tls !== undefined);
-  await checkShardOption(manager, options);
   const certificate = tls && (await ServerCertificate.load(tls));
   const server =
     certificate === undefined
@@ -163,14 +160,6 @@ export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {
     },
     close,
   };
-}
-
-/** @throws ClusterError `SQL_ARGUMENT_INVALID` in a cluster with shards. */
-async function checkShardOption(manager: SqlCluster, options: object): Promise<void> {
-  const option = shardOptionIn(options);
-  if (option === null || Reflect.get(options, option) === undefined) return;
-  if (!(await ignoresShardOption(manager, option)))
-    throw argumentError('SQL_ARGUMENT_INVALID', `serveSql(options.${option}) must be ${inPath}`);
 }
 
 /**

@@ -34,8 +34,6 @@ export interface CatalogueRecord extends Catalogue {
 export interface CatalogueSource {
   /** The last one that the cluster has confirmed. Unless it has a count, it may be outdated. */
   readonly known: Catalogue | null;
-  /** `known`, if `get` would return it without waiting. */
-  readonly current?: Catalogue | null;
   /** @throws ClusterError `MANAGER_NO_LEADER` at the deadline, `MANAGER_SHARDS_MISMATCH`, `MANAGER_ABORTED`, `MANAGER_STOPPED` */
   get(deadline: Deadline): Promise<Catalogue>;
 }

@@ -4,7 +4,6 @@
  */
 import { addCallerFrames } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
-import { copyOptions, shardOptionIn } from '@cluster/transactions/database';
 import { calls } from '../../arguments.ts';
 import type { SqlSuccess } from '../../results.ts';
 import { initialCounters } from '../../script.ts';
@@ -98,21 +97,14 @@ class InProcessClient implements LibsqlClient {
   readonly protocol = 'file';
   closed = false;
   readonly #cluster: SqlCluster;
-  /** Evaluated for each call, because a cluster without shards may get some. */
-  readonly #selector: () => ShardOptions | null | Promise<ShardOptions | null>;
+  readonly #selector: ShardOptions | null;
   readonly #options: LibsqlClientOptions;
   /** Each call has a connection of its own, but `last_insert_rowid()` and `changes()` carry over, as with a `file:` URL. */
   #counters = initialCounters;
 
   constructor(cluster: SqlCluster, options: LibsqlClientOptions) {
     this.#cluster = cluster;
-    const given = copyOptions(options);
-    // A misspelled `shardKey` may be inherited too.
-    const option = shardOptionIn(options);
-    if (option !== null) Reflect.set(given, option, Reflect.get(options, option));
-    this.#selector = () => selectorIn('libsqlClient', cluster, given);
-    // What cannot be refused yet fails each call.
-    Promise.resolve(this.#selector()).catch(() => undefined);
+    this.#selector = selectorIn('libsqlClient', options);
     this.#options = options;
   }
 
@@ -190,9 +182,7 @@ class InProcessClient implements LibsqlClient {
     if (this.closed) throw new SqliteError('CLIENT_CLOSED', 'the client is closed');
     let cluster = this.#cluster;
     try {
-      const pending = this.#selector();
-      const selector = pending instanceof Promise ? await pending : pending;
-      if (selector !== null) cluster = await selectedManager(cluster, selector);
+      if (this.#selector !== null) cluster = await selectedManager(cluster, this.#selector);
     } catch (error) {
       throw SqliteError.from(error);
     }

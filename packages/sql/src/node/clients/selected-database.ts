@@ -1,14 +1,7 @@
 /** Applies the options `group` and `shardKey` of this package's calls. The manager or client resolves them. */
 import { argumentError } from '@cluster/core/support';
 import type { ShardKey } from '@cluster/transactions';
-import {
-  type DatabaseManager,
-  hasShardKey,
-  mainParticipant,
-  misspelledShardKey,
-  shardOptionChecks,
-  shardOptionIn,
-} from '@cluster/transactions/database';
+import { type DatabaseManager, hasShardKey, mainParticipant } from '@cluster/transactions/database';
 
 /** Selects the database of a call. */
 export interface ShardOptions {
@@ -23,34 +16,10 @@ type Selector = ShardOptions & { readonly participant?: string };
 /** The name of a manager's database, as in permissions. */
 export const databaseNameOf = (cluster: DatabaseManager): string => cluster.shard?.name ?? mainParticipant;
 
-/** Whether a manager or client ignores this option, because its cluster has no shards. A promise: it cannot tell yet. Never throws. */
-export function ignoresShardOption(cluster: object, option: string): boolean | Promise<boolean> {
-  try {
-    return shardOptionChecks.get(cluster)?.(option) ?? false;
-  } catch (error) {
-    return Promise.reject(error);
-  }
-}
-
-/** Null: the call selects no database. A promise while the catalogue is unknown. @throws ClusterError `SQL_ARGUMENT_INVALID` */
-export function selectorIn(
-  call: string,
-  cluster: object,
-  options: Selector,
-): Selector | null | Promise<Selector | null> {
-  const option = shardOptionIn(options);
-  const select = (isIgnored: boolean): Selector | null => {
-    if (!isIgnored && option !== null && option !== 'shardKey')
-      throw misspelledShardKey(call, option, 'SQL_ARGUMENT_INVALID');
-    return selectorOf(call, options, isIgnored);
-  };
-  const isIgnored = option !== null && ignoresShardOption(cluster, option);
-  return typeof isIgnored === 'boolean' ? select(isIgnored) : isIgnored.then(select);
-}
-
-function selectorOf(call: string, options: Selector, ignoresKey: boolean): Selector | null {
+/** Null: the call selects no database. @throws ClusterError `SQL_ARGUMENT_INVALID` */
+export function selectorIn(call: string, options: Selector): Selector | null {
   const { group, participant, shardKey } = options;
-  if (!ignoresKey && hasShardKey(call, options, 'SQL_ARGUMENT_INVALID') && shardKey !== undefined)
+  if (hasShardKey(call, options, 'SQL_ARGUMENT_INVALID') && shardKey !== undefined)
     return {
       shardKey,
       ...(group !== undefined && { group }),

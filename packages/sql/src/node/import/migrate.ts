@@ -35,7 +35,7 @@ export async function selectedDatabase(
   cluster: Querying,
   options: ShardOptions,
 ): Promise<Querying> {
-  const selector = await selectorIn(call, cluster, options);
+  const selector = selectorIn(call, options);
   if (selector === null) return cluster;
   if ('forShard' in cluster) return selectedManager(cluster as DatabaseManager, selector);
   return { query: (sql, given) => cluster.query(sql, { ...given, ...selector }) };

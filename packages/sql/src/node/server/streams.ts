@@ -28,7 +28,6 @@ import { HttpError } from './http-error.ts';
 import type { Flag } from '../clients/pragmas.ts';
 import type { SharedPragma } from '../clients/rebuilds/pragma-records.ts';
 import { type OnRejected, rejectionRecorder } from './rejections.ts';
-import { ignoresShardOption } from '../clients/selected-database.ts';
 import { type Caller, callerOf, managerOf } from './shard-paths.ts';
 import { StoredSql } from './stored-sql.ts';
 
@@ -134,11 +133,6 @@ export class Streams {
   /** @param shard the one in the path of the request. @throws HttpError */
   callerOf(client: string | null, shard: string | null): Caller {
     return callerOf(this.#cluster, client, shard);
-  }
-
-  /** Whether a WebSocket path that seems to name a shard is a proxy's own, because the cluster has no shards. */
-  ignoresSocketPath(): boolean | Promise<boolean> {
-    return ignoresShardOption(this.#cluster, 'WebSocket path');
   }
 
   /** Runs work that counts against the client's fair share. */

@@ -122,9 +122,6 @@ class Session {
   readonly #open = new Map<number, OpenStream>();
   readonly #cursors = new Map<number, Cursor>();
   #login: Login | null = null;
-  /** While `hello` waits for the shard catalogue. Clients send their requests without waiting for its response. */
-  #pendingHello: Promise<void> | null = null;
-  #ignoresPath = false;
   #isClosed = false;
   #executing = 0;
   readonly #waiting = new Fifo<() => void>();
@@ -153,11 +150,6 @@ class Session {
 
   #receive(data: Buffer, isBinary: boolean): void {
     const channel = this.#channel;
-    if (this.#pendingHello !== null) {
-      const release = channel.hold(data.length);
-      void this.#pendingHello.then(() => this.#isClosed || this.#receive(data, isBinary)).then(release);
-      return;
-    }
     if (isBinary) return channel.close(closeCodes.unsupportedData, 'JSON must be sent in text frames');
     try {
       const given = message.parse(parseJson(data));
@@ -181,38 +173,14 @@ class Session {
       const client = tokens.clientOf(this.#request, `Bearer ${token}`);
       if (this.#login !== null && this.#login.client !== client)
         throw new HttpError(401, 'TOKEN_WRONG', 'The token belongs to another client.');
-      const caller = this.#callerOf(client, token);
-      if (caller === null) return;
+      const caller = streams.callerOf(client, shardOfSocket(this.#request.url));
       this.#channel.authenticate(client, caller.database);
       this.#login ??= { ...caller, store: streams.newStore(client) };
       void this.#channel.send({ type: 'hello_ok' }).then(this.#channel.hold(0));
     } catch (error) {
-      this.#refuseHello(error);
+      void this.#channel.send({ type: 'hello_error', error: streams.rejection(error) });
+      this.#channel.close();
     }
-  }
-
-  /** Null: `hello` is repeated or refused once the catalogue is known. @throws HttpError */
-  #callerOf(client: string | null, token: string): Caller | null {
-    const { streams } = this.#options;
-    try {
-      return streams.callerOf(client, this.#ignoresPath ? null : shardOfSocket(this.#request.url));
-    } catch (error) {
-      if (this.#ignoresPath || !(error instanceof HttpError)) throw error;
-      this.#pendingHello = Promise.resolve(streams.ignoresSocketPath())
-        .then((isIgnored) => {
-          if (!isIgnored) throw error;
-          this.#ignoresPath = true;
-          return this.#isClosed ? undefined : this.#hello(token);
-        })
-        .catch((cause: unknown) => this.#refuseHello(cause))
-        .finally(() => (this.#pendingHello = null));
-      return null;
-    }
-  }
-
-  #refuseHello(error: unknown): void {
-    void this.#channel.send({ type: 'hello_error', error: this.#options.streams.rejection(error) });
-    this.#channel.close();
     this.#isClosed = true;
   }
 

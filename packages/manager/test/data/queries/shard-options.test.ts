@@ -1,7 +1,6 @@
-// A program from before 0.8 may pass `shard` or `shardKey` of its own as options.
+// A call never reaches the main database with an option that seems to select a shard.
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, test } from 'vitest';
-import { controlMessages } from '../../../src/network/messaging/control-messages.ts';
 import { simulatedClient } from '../../simulated-client.ts';
 import { SimulatedCluster } from '../../simulated-cluster.ts';
 
@@ -16,64 +15,61 @@ async function unsharded(): Promise<SimulatedCluster> {
   return cluster;
 }
 
-test('a cluster without shards ignores them with one warning, until it gets a count', async () => {
+test.each<object>([
+  { shardKey: 'eu' },
+  { shardKey: 'eu', group: 0 },
+  { shardKey: undefined },
+  { shard: 'eu' },
+])('a cluster without shards refuses %o in every call', async (options) => {
+  const cluster = await unsharded();
+  const client = await simulatedClient(cluster, 'web', ['n1']);
+  const query = { kind: 'Query', sql: 'ADD a 1' } as const;
+  const calls = [cluster.at('n1'), cluster.at('gateway'), client].flatMap<() => Promise<unknown>>(
+    (caller) => [
+      () => caller.query('ADD a 1', options),
+      () => caller.rows('GET a', options).next(),
+      () => caller.openSession(options),
+      () => caller.explainRoute('GET a', options),
+      () => caller.changes(options).next(),
+    ],
+  );
+  for (const node of [cluster.at('n1'), cluster.at('gateway')])
+    calls.push(
+      () => node.read('GET a', options),
+      () => node.barrier(options),
+      () => node.propose(Uint8Array.of(1), options),
+      () => node.routeQuery('GET a', options),
+      () => node.sendMessage('n1', query, options),
+      () => node.broadcastMessage(query, options),
+      () => node.transactions.run((one) => one.query('ADD a 1', [], options)),
+      () => node.transactions.run((one) => one.query('ADD a 1'), options),
+    );
+  for (const call of calls)
+    expect((await cluster.outcome(Promise.try(call))).code, String(call)).toBe(invalid);
+  expect(await cluster.query('n1', 'GET a')).toBeNull();
+});
+
+test('a refused shardKey works once the cluster has a shard count', async () => {
   const cluster = await unsharded();
   const { world } = cluster;
-  const client = await simulatedClient(cluster, 'web', ['n1'], undefined, { shardKey: 'eu' });
-  const node = cluster.at('n1');
-  const contexts: readonly object[] = [
-    { shard: 'eu' },
-    { shardKey: 'eu' },
-    { shardKey: undefined },
-    { shardKey: {} },
-  ];
-  for (const context of contexts) {
-    for (const caller of [node, cluster.at('gateway'), client])
-      await world.settle(caller.query('ADD a 1', context));
-    await world.settle(node.transactions.run((one) => one.query('ADD a 1', [], context), context));
-    await world.settle(node.barrier(context));
-    await world.settle(node.broadcastMessage({ kind: 'Query', sql: 'GET a' }, context));
-  }
-  expect((await world.settle(node.read('GET a', { shardKey: 'us' }))).rows).toEqual([[16]]);
-  expect(cluster.warnings.filter((line) => line.startsWith('n1: ignoring a shard option'))).toHaveLength(1);
-  expect((await cluster.outcome(node.shardOf({ shardKey: 'eu' }))).code).toBe(invalid);
-  const named = { shardKey: 'eu', participant: 'eu' };
-  expect((await cluster.outcome(node.query('ADD a 1', named))).code).toBe('MANAGER_SHARD_UNKNOWN');
+  const client = await simulatedClient(cluster, 'web', ['n1']);
+  const write = () => world.settle(client.query('ADD a 1', { shardKey: 'eu' }));
+  await expect(write()).rejects.toMatchObject({
+    advice: expect.stringContaining('give the cluster a shard count'),
+  });
 
   cluster.createOptions = () => ({ shards: { count: 1, open: () => new KvDatabase() } });
   await cluster.start('n1');
   await world.pass(10_000);
-  await world.settle(client.query('ADD a 1', { shardKey: 'eu' }));
+  await write();
   expect((await world.settle(cluster.at('n1').read('GET a', { group: 3 }))).rows).toEqual([[1]]);
-  // The settings of the gateway still have no shards.
-  for (const caller of [cluster.at('n1'), cluster.at('gateway'), client])
-    expect((await cluster.outcome(caller.query('ADD a 1', { shard: 'eu' } as object))).code).toBe(invalid);
-  expect(await cluster.query('n1', 'GET a')).toBe(16);
 });
 
 test('an unknown catalogue does not mean that there are no shards', async () => {
   const cluster = await unsharded();
   cluster.world.crash('n1');
-  const route = cluster.at('gateway').routeQuery('GET a', { shard: 'eu' } as object);
+  const route = cluster.at('gateway').routeQuery('GET a', { shardKey: 'eu' });
   expect((await cluster.outcome(route)).code).toBe('MANAGER_NO_LEADER');
-  expect(cluster.warnings.join()).not.toContain('ignoring a shard option');
-});
-
-test('a client whose nodes all predate 0.8 refuses them, and says what to do', async () => {
-  const cluster = await unsharded();
-  const client = await simulatedClient(cluster, 'web', ['gateway'], (messenger) => ({
-    ...messenger,
-    request: (to, type, ...rest) =>
-      type === controlMessages.catalogue.id
-        ? Promise.reject(Object.assign(new Error('unknown type'), { code: 'TRANSPORT_UNKNOWN_TYPE' }))
-        : messenger.request(to, type, ...rest),
-  }));
-  await expect(
-    cluster.world.settle(client.query('ADD a 1', { shard: 'eu' } as object)),
-  ).rejects.toMatchObject({
-    code: 'MANAGER_GROUP_UNAVAILABLE',
-    advice: expect.stringContaining('remove it from the call'),
-  });
 });
 
 class Context {
