@@ -288,9 +288,8 @@ export class PortableManager implements AsyncDisposable {
 
   /**
    * Executes one statement. A write goes through Raft and is applied exactly once. A read runs on any replica, and is
-   * retried on another one after a failure. By default a read sees this manager's own writes, but may miss recent writes
-   * of others; `consistency: 'linearizable'` sees all acknowledged writes, and `'stale'` is the fastest. Default
-   * timeout: `queryTimeoutMs`.
+   * retried on another one after a failure. A read is linearizable, unless `consistency` or `minIndex` selects a weaker
+   * level. Default timeout: `queryTimeoutMs`.
    * @throws ClusterError `MANAGER_DATABASE_REQUIRED`, `MANAGER_QUERY_TIMEOUT`, `MANAGER_NO_ENDPOINT`,
    * `MANAGER_OVERLOADED`, `MANAGER_SESSION_EXPIRED`, `MANAGER_GROUP_UNAVAILABLE`, `MANAGER_NOT_VOTER` for a group that is
    * not in `shards`, or the database's own.

@@ -32,9 +32,10 @@ import { controlMessages } from '../network/messaging/control-messages.ts';
 import { messageTypeIds } from '../network/messaging/messages.ts';
 import { joinIdempotencyKey } from '../data/queries/statement.ts';
 import { OwnWritesByGroup } from '../data/queries/own-writes.ts';
-import type { QueryOptions } from '../data/queries/options.ts';
+import { consistencyOf, type QueryOptions } from '../data/queries/options.ts';
 import { endingPromptly } from '../data/queries/reads/row-iterator.ts';
 import { type RowsOptions, rowsOfNodes } from '../data/queries/reads/row-streams.ts';
+import { withWeakerLevels } from '../replication/quorum-loss.ts';
 import { ShardResolver } from '../replication/shard-resolver.ts';
 import type { ShardInfo } from '../replication/catalogue/catalogue.ts';
 import { SiblingOptions } from '../base/sibling-options.ts';
@@ -158,8 +159,8 @@ export class PortableClient implements AsyncDisposable {
   }
 
   /**
-   * Executes one statement: a write exactly once, a read on any replica. By default a read sees this client's own
-   * writes; `consistency` selects a stronger or weaker level.
+   * Executes one statement: a write exactly once, a read on any replica. A read is linearizable, unless
+   * `consistency` or `minIndex` selects a weaker level.
    * @param options the default timeout is `queryTimeoutMs` of `connect` (10 s).
    * @throws ClusterError `MANAGER_ARGUMENT_INVALID`, `MANAGER_QUERY_TIMEOUT` (a write may have been applied),
    * `MANAGER_SESSION_EXPIRED`, `MANAGER_GROUP_UNAVAILABLE`, or the database's.
@@ -200,7 +201,8 @@ export class PortableClient implements AsyncDisposable {
     ticket: Ticket,
   ): Promise<unknown> {
     const { sql, params } = withNumbers(text, options.params, 'query(options.params)');
-    const { consistency: level = 'read-your-writes', key, minIndex: required = 0, local = false } = options;
+    const { key, minIndex: required = 0, local = false } = options;
+    const level = consistencyOf(options);
     const { idempotencyKey, sessionId, priority } = options;
     // A retry must not see the caller's next sequence number.
     const session = options.session && {
@@ -214,12 +216,13 @@ export class PortableClient implements AsyncDisposable {
     if (session === undefined && idempotencyKey === undefined && this.#reads.mayBeRead(sql, params)) {
       const own = required === 0 ? database.own : undefined;
       const read = { sql, params, key, consistency, minIndex, priority, sessionId, own };
-      const result = await this.#reads.read(database.readPath, read, local, deadline);
-      if (result !== null)
-        return withRowsAs(
-          options,
-          level === 'read-your-writes' && required === 0 ? { ...result, index: null } : result,
-        );
+      try {
+        const result = await this.#reads.read(database.readPath, read, local, deadline);
+        const hidesIndex = level === 'read-your-writes' && required === 0;
+        if (result !== null) return withRowsAs(options, hidesIndex ? { ...result, index: null } : result);
+      } catch (error) {
+        throw level === 'linearizable' ? withWeakerLevels(error) : error;
+      }
     }
     const write = {
       sql: joinIdempotencyKey(sql, idempotencyKey),

@@ -6,6 +6,7 @@ import { setTimeout } from 'node:timers/promises';
 import { type CallOptions, ClusterError, describeError } from '@cluster/core';
 import { failureSchema, formatDuration } from '@cluster/core/support';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
+import type { QueryOptions } from '../data/queries/options.ts';
 import { managerError } from '../base/errors.ts';
 import type { ClusterStatus } from '../operations/health/cluster-status.ts';
 import type { RestartProgress } from '../base/types.ts';
@@ -136,16 +137,19 @@ export async function queryRunning(
   sql: string,
   {
     params = [],
+    consistency,
     group,
     timeoutMs,
-  }: CallOptions & { readonly params?: readonly SqlValue[]; readonly group?: number } = {},
+  }: Pick<QueryOptions, 'consistency' | 'group' | 'signal' | 'timeoutMs'> & {
+    readonly params?: readonly SqlValue[];
+  } = {},
 ): Promise<
   Pick<QueryResult, 'columns' | 'rows' | 'rowsAffected'> & Partial<Pick<QueryResult, 'lastInsertRowid'>>
 > {
   const answer = await askRunning(
     dataDir,
     '/sql',
-    { sql, params: params.map(valueToJson), group, timeoutMs },
+    { sql, params: params.map(valueToJson), consistency, group, timeoutMs },
     timeoutMs === undefined ? {} : { timeoutMs: timeoutMs + responseMs },
   );
   const { lastInsertRowid, ...result } = JSON.parse(answer) as {

@@ -42,7 +42,13 @@ const bodies = {
   node: z.strictObject({ id: z.string().min(1).max(128), timeoutMs }),
   remove: z.strictObject({ id: z.string().min(1).max(128), bar: z.boolean().optional(), timeoutMs }),
   certificate: z.strictObject({ id: z.string(), timeoutMs }),
-  sql: z.strictObject({ sql: z.string(), params: params.default([]), group, timeoutMs }),
+  sql: z.strictObject({
+    sql: z.string(),
+    params: params.default([]),
+    consistency: z.enum(['linearizable', 'read-your-writes', 'stale']).optional(),
+    group,
+    timeoutMs,
+  }),
   shard: z.strictObject({ group, name: z.string().optional(), shardKey: z.string().optional() }),
   connection: z.strictObject({ request: z.base64(), shard: z.string().optional() }),
   recover: z.strictObject({

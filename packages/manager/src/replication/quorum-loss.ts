@@ -1,4 +1,4 @@
-/** The error of a call to a database without a quorum. Only its text changes: programs depend on the code, `retry` and `stateChanged`. */
+/** The errors of a call to a database without a quorum. Only their text changes: programs depend on the code, `retry` and `stateChanged`. */
 import { ClusterError } from '@cluster/core';
 import { codeOf } from '../base/errors.ts';
 
@@ -12,6 +12,9 @@ export interface QuorumLoss {
 
 const consequences =
   /^(?:RAFT_(?:TIMEOUT|NO_LEADER)|TRANSPORT_(?:TIMEOUT|CONNECT_FAILED|CONNECTION_LOST|MAYBE_DELIVERED|PEER_(?:SILENT|UNKNOWN|UNREACHABLE))|MANAGER_(?:QUERY_TIMEOUT|NO_LEADER|NO_ENDPOINT|REPLICA_BEHIND|PEER_LOST|LIFE_LOST|RECORDS_UNAVAILABLE|TRANSACTION_(?:REFUSED|UNKNOWN)))$/;
+
+const weakerLevels =
+  " A linearizable read waits for a quorum and for earlier writes. If older data will do, query with the consistency 'read-your-writes' or 'stale', which a replica serves without a quorum for `maxStalenessMs`.";
 
 const explained = new WeakSet<ClusterError>();
 
@@ -29,18 +32,31 @@ function outcomeOf({ code, message }: ClusterError): string {
 
 /** Programs read `cause` too, so the original error becomes the cause only if it has none. */
 export function withQuorumLoss(error: ClusterError, { cause, name }: QuorumLoss): ClusterError {
-  const { code, fault, retry, stateChanged } = error;
-  const inDoubt = retry === 'unsafe' || stateChanged;
-  const result = new ClusterError({
-    code,
-    fault,
-    retry,
-    stateChanged,
+  const inDoubt = error.retry === 'unsafe' || error.stateChanged;
+  const forRead = error.advice.endsWith(weakerLevels) ? weakerLevels : '';
+  const result = reworded(error, {
     cause: error.cause ?? error,
     message: `${outcomeOf(error)} ${name.replace(/^the /, 'The ')} has no quorum: ${cause}.`,
-    advice: `${inDoubt ? error.advice : 'The call changed nothing.'} Restart or reconnect the missing nodes: \`cluster status\` shows how to recover if they are lost.`,
+    advice: `${inDoubt ? error.advice : 'The call changed nothing.'} Restart or reconnect the missing nodes: \`cluster status\` shows how to recover if they are lost.${forRead}`,
   });
   explained.add(result);
+  return result;
+}
+
+/** The error of a linearizable read. If a weaker level might have been served, its advice says so. */
+export function withWeakerLevels(error: unknown): unknown {
+  if (!ClusterError.is(error) || error.advice.endsWith(weakerLevels)) return error;
+  const hasWaited = error.code === 'MANAGER_DATA_HELD' || mayBeQuorumLoss(error);
+  const { advice, cause, message } = error;
+  return hasWaited ? reworded(error, { advice: advice + weakerLevels, cause, message }) : error;
+}
+
+function reworded(
+  error: ClusterError,
+  text: Pick<ClusterError, 'advice' | 'cause' | 'message'>,
+): ClusterError {
+  const { code, fault, retry, stateChanged } = error;
+  const result = new ClusterError({ code, fault, retry, stateChanged, ...text });
   // The error of a remote handler keeps its class and its `remoteCode`.
   Object.setPrototypeOf(result, Object.getPrototypeOf(error) as object);
   const others = Object.entries(error).filter(([key]) => !Object.hasOwn(result, key));

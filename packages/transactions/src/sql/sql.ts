@@ -23,7 +23,7 @@ export interface StatementResult extends QueryRows {
 export interface QueryResult extends StatementResult {
   /** The node that executed the read, or that proposed the write. */
   readonly nodeId: string;
-  /** Log index of the write, or the index applied when a linearizable read was served; null for a stale read. */
+  /** Log index of the write, or the index applied when a linearizable read was served; null for a weaker read without `minIndex`. */
   readonly index: number | null;
 }
 

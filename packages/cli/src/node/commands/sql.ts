@@ -1,5 +1,5 @@
 import { ClusterError } from '@cluster/core';
-import type { ClusterClient } from '@cluster/manager/node';
+import type { ClusterClient, Consistency } from '@cluster/manager/node';
 import type { Querying, ShellCluster, ShellResult } from '@cluster/sql';
 import { Command, Option } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
@@ -16,6 +16,7 @@ export interface ClusterOptions extends Partial<RemoteOptions> {
   readonly nodes?: readonly string[];
   readonly shard?: ShardFlag;
   readonly timeout?: number;
+  readonly consistency?: Consistency;
   readonly json?: boolean;
 }
 
@@ -53,6 +54,13 @@ export const sqlCommand: MakeCommand = (context, done) =>
       'run SQL on the local node, or remotely with --nodes; without a statement, start a shell, or run the script on standard input',
     )
     .argument('[statement]', 'SQL, e.g. "SELECT * FROM notes"')
+    .addOption(
+      new Option('--consistency <level>', 'consistency level of reads (default: linearizable)').choices([
+        'linearizable',
+        'read-your-writes',
+        'stale',
+      ]),
+    )
     .addOption(new Option('--csv', 'print rows as CSV').conflicts('json'))
     .option(
       '--escape-formulas',
@@ -116,13 +124,13 @@ function unlessPipeClosed(error: unknown): void {
 
 /** Runs the work with a way to query the cluster. */
 export async function withCluster<T>(
-  { data, nodes, cluster, ca, cert, key, shard, timeout }: ClusterOptions,
+  { data, nodes, cluster, ca, cert, key, shard, timeout, consistency }: ClusterOptions,
   work: (cluster: Querying & ShellCluster) => Promise<T>,
 ): Promise<T> {
   const limit = timeout === undefined ? {} : { timeoutMs: 1000 * timeout };
   if (nodes === undefined && cluster !== undefined && isConnectionFile(cluster)) {
     await using client = await connectByFile(cluster);
-    return await work(await throughClient(client, shard, limit));
+    return await work(await throughClient(client, shard, limit, consistency));
   }
   if (nodes === undefined) {
     const { askRunning, queryRunning } = await import('@cluster/manager/node');
@@ -131,8 +139,13 @@ export async function withCluster<T>(
     const patience = timeout === undefined ? {} : { timeoutMs: 1000 * timeout + responseMs };
     const target = shard && (await shardOfRunning(data, shard, patience.timeoutMs ?? responseMs));
     return work({
-      query: (sql: string, { params = [] }: QueryCall = {}) =>
-        queryRunning(data, sql, { params, ...(target && { group: target.group }), ...limit }),
+      query: (sql: string, { params = [], consistency: level = consistency }: LevelledCall = {}) =>
+        queryRunning(data, sql, {
+          params,
+          ...(level && { consistency: level }),
+          ...(target && { group: target.group }),
+          ...limit,
+        }),
       connection: async (bytes) => {
         const body = { request: Buffer.from(bytes).toString('base64'), shard: target?.name };
         const text = await askRunning(data, '/connection', body, patience);
@@ -147,15 +160,17 @@ export async function withCluster<T>(
   if (ca === undefined || cert === undefined || key === undefined)
     throw usageError('--nodes requires --ca, --cert and --key', 'sql');
   await using client = await connect(nodes, { cluster: cluster ?? 'cluster', ca, cert, key });
-  return await work(await throughClient(client, shard, limit));
+  return await work(await throughClient(client, shard, limit, consistency));
 }
 
 type QueryCall = NonNullable<Parameters<Querying['query']>[1]>;
+type LevelledCall = Pick<QueryCall, 'params'> & Pick<ClusterOptions, 'consistency'>;
 
 async function throughClient(
   client: ClusterClient,
   shard: ShardFlag | undefined,
   limit: { readonly timeoutMs?: number },
+  consistency: Consistency = 'linearizable',
 ): Promise<Querying & ShellCluster> {
   const target = shard && { group: (await client.shardOf({ ...shard, ...limit })).group };
   let nodeId: string | null = null;
@@ -164,7 +179,7 @@ async function throughClient(
     // The client does not know what the connection has written.
     query: (sql: string, options?: QueryCall) =>
       client.query(sql, {
-        ...(hasUsedConnection && { consistency: 'linearizable' }),
+        consistency: hasUsedConnection && consistency !== 'stale' ? 'linearizable' : consistency,
         ...options,
         ...target,
         ...limit,

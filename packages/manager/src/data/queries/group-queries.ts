@@ -8,8 +8,9 @@ import { withNumbers } from '@cluster/transactions/database';
 import { Deadline, renewableDeadline } from '../../base/deadline.ts';
 import type { Priority } from '../../base/types.ts';
 import { identityOf } from '../../network/messaging/writer-wire.ts';
+import { withWeakerLevels } from '../../replication/quorum-loss.ts';
 import { requireDatabase } from './database-error.ts';
-import type { QueryOptions } from './options.ts';
+import { consistencyOf, type QueryOptions } from './options.ts';
 import type { OwnWrites, ReadNeeds } from './own-writes.ts';
 import { PendingQueries, type PendingQuery } from './pending-queries.ts';
 import type { Route } from './ports.ts';
@@ -47,7 +48,7 @@ interface Origin extends Pick<RouteRequest, 'ownerId'> {
   readonly isRouted?: boolean | undefined;
   /** That of the query which the application's handler is serving. */
   readonly priority?: Priority | undefined;
-  /** The writes of the caller, which a read sees by default; absent: the caller checks that itself. */
+  /** The writes of the caller, which a read-your-writes read sees; absent: the caller checks that itself. */
   readonly own?: OwnWrites;
 }
 
@@ -191,7 +192,7 @@ export class GroupQueries {
       return result;
     } catch (error) {
       metrics.add('queries_failed');
-      throw error;
+      throw statement.readOnly && consistencyOf(options) === 'linearizable' ? withWeakerLevels(error) : error;
     }
   }
 
@@ -239,7 +240,8 @@ export class GroupQueries {
     queryDeadline: Deadline,
   ): Promise<QueryResult> {
     const { sql, params } = statement;
-    const { consistency: level = 'read-your-writes', key, sessionId } = options;
+    const { key, sessionId } = options;
+    const level = consistencyOf(options);
     const required = options.minIndex ?? 0;
     const { actor: caller = this.#self, ownerId } = origin;
     if (this.#mayReadNow(options, origin)) {
@@ -270,14 +272,12 @@ export class GroupQueries {
   }
 
   /** Whether this replica could serve a short read immediately, which is cheaper than routing it. */
-  #mayReadNow(
-    { consistency, key, minIndex = 0, sessionId }: Options,
-    { ownerId = null, own }: Origin,
-  ): boolean {
+  #mayReadNow(options: Options, { ownerId = null, own }: Origin): boolean {
+    const { key, minIndex = 0, sessionId } = options;
     const { balancer, database } = this.options;
     const isFree = key === undefined && sessionId === undefined && ownerId === null;
     if (database?.readNow === undefined || !isFree || !seekQuickest.has(balancer.strategy)) return false;
-    const isOfOwn = consistency === undefined || consistency === 'read-your-writes';
+    const isOfOwn = consistencyOf(options) === 'read-your-writes';
     const needs = (isOfOwn ? own?.needs(minIndex) : undefined) ?? { consistency: 'stale', minIndex };
     // After a transaction, `own` has to learn the index from a routed read.
     return (

@@ -4,7 +4,16 @@ import type { SessionMark, SqlParams, ShardKey } from '@cluster/transactions';
 import type { Priority } from '../../base/types.ts';
 
 /** The consistency level of a read; see {@link QueryOptions.consistency}. */
-export type Consistency = 'read-your-writes' | 'linearizable' | 'stale';
+export type Consistency = 'linearizable' | 'read-your-writes' | 'stale';
+
+/** The level of a read. It is linearizable unless the caller names a weaker level, or the write that it has to see. */
+export const consistencyOf = ({
+  consistency,
+  minIndex = 0,
+}: {
+  readonly consistency?: Consistency | undefined;
+  readonly minIndex?: number | undefined;
+}): Consistency => consistency ?? (minIndex > 0 ? 'read-your-writes' : 'linearizable');
 
 /** Options of a query. */
 export interface QueryOptions extends CallOptions {
@@ -20,15 +29,19 @@ export interface QueryOptions extends CallOptions {
   /**
    * The consistency level of a read:
    *
-   * - `read-your-writes` (default): it sees every write that this manager or client has completed, on any replica. It may miss the writes
-   *   of others from the last `maxStalenessMs`.
-   * - `linearizable`: it sees every acknowledged write. It gets a read index from the leader, and waits until the replica has applied it.
+   * - `linearizable` (default): it sees every acknowledged write. It needs a quorum: its replica gets a read index from the leader, and
+   *   waits until it has applied that.
+   * - `read-your-writes`: it sees every write that this manager or client has completed, on any replica. It may miss the writes of others
+   *   from the last `maxStalenessMs`.
    * - `stale`: the current state of any replica, at most `maxStalenessMs` old.
    *
    * A write is always linearizable.
    */
   readonly consistency?: Consistency;
-  /** The read waits until its replica has applied this log index. Pass the `index` of another process's write to read that write. */
+  /**
+   * The read waits until its replica has applied this log index. Pass the `index` of another process's write to read that write. Without
+   * `consistency`, an index above 0 selects `read-your-writes`.
+   */
   readonly minIndex?: number;
   /** The client session and sequence number that make a retried write idempotent. Default: the manager's own session. */
   readonly session?: SessionMark;

@@ -31,6 +31,7 @@ import {
 } from '../../network/messaging/session-owner.ts';
 import { identityOf } from '../../network/messaging/writer-wire.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
+import { withWeakerLevels } from '../../replication/quorum-loss.ts';
 import type { Replica } from '../../replication/replica.ts';
 import { serveReleases } from '../../replication/proposals/result-release.ts';
 import { rejectionIndex } from '../../replication/proposals/write-outcome.ts';
@@ -67,6 +68,8 @@ interface Forwarding {
 }
 
 const released: Forwarding = { client: null, isShortened: false };
+
+const rejectLinearizable = (error: unknown): Promise<never> => Promise.reject(withWeakerLevels(error));
 
 /** Runs a query in its group. A failed statement is an ordinary response. */
 export async function serveQuery(
@@ -143,7 +146,8 @@ function execute(
   if (!statement.readOnly) return queries.write(statement, { session }, writing, 'routed', deadline);
   const barrierMs = queries.options.attemptTimeoutMs;
   const read = { sql: statement.sql, params, consistency, minIndex, key, caller: actor, barrierMs };
-  return queries.local.read(read, deadline.ofRead());
+  const result = queries.local.read(read, deadline.ofRead());
+  return consistency === 'stale' ? result : result.catch(rejectLinearizable);
 }
 
 export class QueryServer {

@@ -17,7 +17,7 @@ import { isWrite } from './statement.ts';
 type QueryMessage = Extract<ClusterMessageInput, { kind: 'Query' }>;
 
 export interface SentQueriesOptions {
-  /** The writes of this node, which a read sees unless it names its own requirements. */
+  /** The writes of this node, which a read-your-writes read sees. */
   readonly own: OwnWrites;
   readonly database: Database | null;
   readonly send: (
@@ -66,10 +66,10 @@ export class SentQueries {
       const answer = await send(to, { ...query, ...more }, options);
       return { answer, index: answer?.kind === 'QueryResult' ? answer.index : null };
     };
-    if (database === null || !isWrite(database, message.sql, message.params ?? [])) {
-      const hasNoRequirements = message.consistency === undefined && message.minIndex === undefined;
-      return (await (hasNoRequirements ? own.read(0, ask) : ask({}))).answer;
-    }
+    const needsOwnWrites = query.consistency === 'read-your-writes';
+    if (database === null || !isWrite(database, message.sql, message.params ?? []))
+      return (await (needsOwnWrites ? own.read(query.minIndex ?? 0, ask) : ask({}))).answer;
+    if (needsOwnWrites) query.consistency = 'linearizable';
     if (message.session)
       return (await this.#windows.run(message.session, deadline, () => own.write(() => ask({})))).answer;
     const written = await own.write(() =>

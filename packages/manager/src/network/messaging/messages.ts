@@ -41,8 +41,8 @@ export const querySchema = z.strictObject({
   kind: z.literal('Query'),
   sql: statement,
   params: parameters.default([]),
-  /** How fresh a read must be; a write is always linearizable. */
-  consistency: consistencySchema.default('stale'),
+  /** How fresh a read must be; a write is always linearizable. A sender that gives only `minIndex` gets `stale`. */
+  consistency: consistencySchema.default('linearizable'),
   /** The log index that a stale read needs: it waits until the replica has applied that. 0 = no wait. */
   minIndex: index.default(0),
   /** Exactly-once mark of a write. */
@@ -148,6 +148,10 @@ export interface QueryEnvelope {
   readonly priority?: Priority | undefined;
 }
 
+/** A `Query` to send. `sendMessage` turns `read-your-writes` into a level of the wire format. */
+type QueryInput = Omit<z.input<typeof querySchema>, 'consistency'> &
+  QueryEnvelope & { consistency?: z.input<typeof consistencySchema> | 'read-your-writes' | undefined };
+
 type With<Message, Kind, Fields> = Message extends { readonly kind: Kind } ? Message & Fields : Message;
 
 /** A received message: validated, with all defaults applied. */
@@ -157,7 +161,9 @@ export type ClusterMessage = With<
   Pick<QueryEnvelope, 'id'>
 >;
 /** A message to send. Fields with a default are optional. */
-export type ClusterMessageInput = With<z.input<typeof clusterMessageSchema>, 'Query', QueryEnvelope>;
+export type ClusterMessageInput =
+  | Exclude<z.input<typeof clusterMessageSchema>, { kind: 'Query' }>
+  | QueryInput;
 /** The name of a kind of message. */
 export type MessageKind = ClusterMessage['kind'];
 /** A received message of one kind. */

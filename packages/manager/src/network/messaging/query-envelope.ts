@@ -23,8 +23,9 @@ export function openEnvelope<
   Options extends Pick<QueryEnvelope, 'priority'>,
 >(message: Message, options: Options): OpenedEnvelope<Message, Options> {
   if (message.kind !== 'Query') return { message, options, correlate: (response) => response };
-  const { id, priority, ...query } = message;
+  const { id, priority, ...query }: ClusterMessageInput & { kind: 'Query' } = message;
   if (id !== undefined || priority !== undefined) check(envelopeSchema, { id, priority }, 'Query');
+  if ((query.minIndex ?? 0) > 0) query.consistency ??= 'stale';
   return {
     message: query as unknown as Message,
     options:

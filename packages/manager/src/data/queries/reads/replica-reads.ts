@@ -16,6 +16,7 @@ import type { MessengerComponent } from '../../../network/messaging/ports.ts';
 import { needsWideCodec, type RowsRequest, wideCodec } from '../../../network/messaging/query-wire.ts';
 import { Silence } from '../../../network/messaging/silence.ts';
 import { mainGroup } from '../../../replication/durable-state.ts';
+import { withWeakerLevels } from '../../../replication/quorum-loss.ts';
 import { isInterruption, type Replica } from '../../../replication/replica.ts';
 import type { Replicas } from '../../../replication/replicas.ts';
 import { databaseError, requireDatabase, rowsToSend } from '../database-error.ts';
@@ -59,12 +60,15 @@ export class ReplicaReads {
       handleControl(messenger, message, ({ group, consistency, payload }, { priority, signal }) =>
         settled(context.nodeId, async () => {
           const { sql, params, timeoutMs } = codec.decode('Query', payload);
-          const found = await this.#asQuery({ priority, signal, timeoutMs }, async (deadline) => {
-            const replica = replicas.requireServing(group);
-            const confirmed = consistency === 'stale' ? undefined : replica.confirmedSoon(deadline);
-            if (confirmed !== undefined) await confirmed;
-            return this.#readHere(replica, { sql, params, consistency }, deadline);
-          }).catch((error: unknown) => Promise.reject(databaseError(error)));
+          const found = await this.#asQuery(
+            { consistency, priority, signal, timeoutMs },
+            async (deadline) => {
+              const replica = replicas.requireServing(group);
+              const confirmed = consistency === 'stale' ? undefined : replica.confirmedSoon(deadline);
+              if (confirmed !== undefined) await confirmed;
+              return this.#readHere(replica, { sql, params, consistency }, deadline);
+            },
+          ).catch((error: unknown) => Promise.reject(databaseError(error)));
           const result = { nodeId: context.nodeId, columns: [...found.columns], rows: rowsToSend(found) };
           return this.#codec.encode({ kind: 'QueryResult', ...result });
         }),
@@ -77,13 +81,15 @@ export class ReplicaReads {
 
   /** Runs a read with a ticket. */
   async #asQuery(
-    { priority, signal, timeoutMs }: Pick<RowsOptions, 'priority' | 'signal' | 'timeoutMs'>,
+    { consistency, priority, signal, timeoutMs }: Pick<ReadOptions, 'consistency'> & RowsOptions,
     read: (deadline: Deadline) => Promise<QueryRows>,
   ): Promise<QueryRows> {
     const { context, metrics } = this.#options;
     const ticket = new Ticket(context.clock, priority, signal);
     try {
       return await read(queryDeadline(context, { signal: ticket, timeoutMs }).ofRead());
+    } catch (error) {
+      throw consistency === 'stale' ? error : withWeakerLevels(error);
     } finally {
       metrics.queryEnded(ticket);
     }
