@@ -69,6 +69,13 @@ const shape = z.strictObject({
     .max(8)
     .default([])
     .describe('Keys of 16, 24 or 32 bytes in base64. The first encrypts, all decrypt. Empty: no encryption.'),
+  gossipPlaintext: z
+    .enum(['refuse', 'accept', 'send'])
+    .default('refuse')
+    .describe(
+      'What a member with `gossipKeys` does with unencrypted gossip: `refuse` it, `accept` it, or accept and `send` it.',
+    )
+    .meta({ advice: 'A running pool adopts a key in three rolling restarts: `send`, `accept`, `refuse`.' }),
   compression: z
     .boolean()
     .default(true)

@@ -56,7 +56,7 @@ import type { QueryRequest } from './serf/messages.ts';
 import type { Coordinate } from './serf/vivaldi.ts';
 import { isOurs } from './wire/former-version.ts';
 import type { Tags } from './wire/meta.ts';
-import { envelopeBytes } from './wire/packet.ts';
+import { envelopeBytes, outgoingCipher } from './wire/packet.ts';
 import { encodeStreamUser } from './wire/stream.ts';
 
 /** A member as a callback API, with its core, sockets and files. */
@@ -104,7 +104,7 @@ export class SwimEngine {
     this.#missedListeners = new Listeners(this.#logger);
     this.#elsewhereListeners = new Listeners(this.#logger);
     this.#admissionFilter = new AdmissionFilter(config, ports.admission);
-    this.keys = new GossipKeys(config.gossipKeys, ports.cipher?.keys, ports.keys);
+    this.keys = new GossipKeys(config.gossipKeys, ports.cipher?.keys, ports.keys, config.gossipPlaintext);
     const context: EngineContext = {
       config,
       ports,
@@ -141,7 +141,7 @@ export class SwimEngine {
       hasSerf,
       bytesOf: (message) => this.#packets.bytesOf(message),
       envelopeBytes: envelopeBytes(wire),
-      checksums: !ports.cipher,
+      checksums: !outgoingCipher(wire),
     });
     this.#driver = new Driver({
       node: config.name,

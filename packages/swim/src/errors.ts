@@ -34,7 +34,8 @@ export function joinFailed(failures: readonly SeedFailure[]): ClusterError {
       code: 'SWIM_KEY_MISMATCH',
       fault: 'caller',
       message: `Failed to join any seed: ${list}.`,
-      advice: 'The gossip key is probably wrong: set the same gossipKeys on every node, or on none.',
+      advice:
+        'The gossip key is probably wrong: set the same gossipKeys on every node. To add a key to a running pool that has none, begin with gossipPlaintext: "send".',
     });
   }
   if (codes.has(seedFailureCode.labelMismatch)) {

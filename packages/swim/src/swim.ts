@@ -19,7 +19,7 @@ import { SwimEngine } from './engine.ts';
 import type { KeyChange } from './engine/gossip-keys.ts';
 import type { PingTrain } from './engine/path-pings.ts';
 import type { Query, QueryAnswer } from './engine/serf-layer.ts';
-import { aborted, hasLeft, notRunning, throwIfAborted } from './errors.ts';
+import { aborted, hasLeft, keyRefused, notRunning, throwIfAborted } from './errors.ts';
 import { joinWithRetry } from './join-retry.ts';
 import { Metadata } from './metadata.ts';
 import { coalescing, type Member, type MembershipEvent } from './member.ts';
@@ -426,6 +426,8 @@ export class Swim {
     calls.check('changePoolKey', { change, key }, options);
     const { signal } = options;
     throwIfAborted(signal);
+    const { poolRefusal } = this.#engine.keys;
+    if (poolRefusal !== null) throw keyRefused(poolRefusal);
     await this.changeKey(change, key);
     const own = this.self.name;
     const responded = new Set([own]);

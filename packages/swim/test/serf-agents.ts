@@ -2,7 +2,7 @@
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { createServer } from 'node:net';
 import { until } from '@cluster/sim/testing';
-import type { Swim } from '@cluster/swim';
+import type { Swim, SwimConfigInput } from '@cluster/swim';
 import { startSwim } from '@cluster/swim/node';
 
 const hasSerf = spawnSync('serf', ['version']).status === 0;
@@ -64,7 +64,12 @@ export async function startAgent(name: string, host: string, keys: readonly stri
   return agent;
 }
 
-export async function startOurs(name: string, host: string, keys: readonly string[]): Promise<Swim> {
+export async function startOurs(
+  name: string,
+  host: string,
+  keys: readonly string[],
+  more: Partial<SwimConfigInput> = {},
+): Promise<Swim> {
   const swim = await startSwim({
     name,
     preset: 'lan',
@@ -72,6 +77,7 @@ export async function startOurs(name: string, host: string, keys: readonly strin
     tags: { role: 'ours' },
     gossipKeys: [...keys],
     keyring: { acceptRemote: true },
+    ...more,
   });
   ours.push(swim);
   return swim;

@@ -143,6 +143,39 @@ describe.skipIf(skipsSerf).concurrent('a pool with Serf', () => {
     60_000,
   );
 
+  // Serf's agent cannot turn memberlist's verification off, so it stands for the members before and after the two stages.
+  it.each([
+    ['send', 24, []],
+    ['accept', 25, [keyA]],
+  ] as const)(
+    'a member at the stage %s gossips with Serf and with the other stage',
+    async (stage, net, keys) => {
+      const agent = await startAgent('s', `127.0.${net}.1`, keys);
+      const ours = await startOurs('o', `127.0.${net}.2`, [keyA], { gossipPlaintext: stage });
+      expect(await ours.join([agent.address])).toBe(1);
+      expect(await serf(agent, 'join', formatAddress(ours.self.address))).toMatch(/Successfully joined/);
+      // Queries, their responses and coordinates travel only in datagrams.
+      ours.onQuery('stage', () => stage);
+      await until(
+        async () =>
+          (await serf(agent, 'query', '-timeout=1s', 'stage')).includes(`Response from 'o': ${stage}`),
+        'ours has responded',
+      );
+      await until(() => ours.coordinate('s') !== undefined, 'Serf has acknowledged a probe');
+      expect(agent.log.join('')).not.toMatch(/\[(WARN|ERR)\].*(crypt|checksum)/i);
+
+      expect(await serf(agent, 'keys', '-list')).toContain(`gossipPlaintext is "${stage}"`);
+      await serf(agent, 'keys', `-install=${keyB}`);
+      await expect(ours.changePoolKey('install', keyB)).rejects.toMatchObject({ code: 'SWIM_KEY_REFUSED' });
+      expect(ours.gossipKeys()).toEqual([keyA]);
+
+      const gossipPlaintext = stage === 'send' ? 'accept' : 'send';
+      const other = await startOurs('other', `127.0.${net}.3`, [keyA], { gossipPlaintext });
+      await expect(other.join([agent.address])).rejects.toMatchObject({ code: 'SWIM_KEY_MISMATCH' });
+      expect(await other.join([ours.self.address])).toBe(1);
+    },
+  );
+
   it('its key rotation reaches our members', async () => {
     const net = 23;
     const { s1, o1, o2 } = await pool(net, [keyA]);

@@ -1,6 +1,7 @@
 /** The gossip keys of a running member. The application or the pool can change them, and changes survive a restart. */
 import type { Done } from '@cluster/core';
 import { fromBase64, toBase64 } from '@cluster/core/support';
+import type { SwimConfig } from '../config.ts';
 import { keyRefused, keysNotStored } from '../errors.ts';
 import type { Keys, KeyStore, SavedKeys } from '../ports.ts';
 import { crc32 } from '../wire/crc32.ts';
@@ -10,15 +11,24 @@ import { LatestWriter } from './latest-writer.ts';
 export type KeyChange = 'install' | 'use' | 'remove';
 
 export class GossipKeys {
+  /** Why keys must not be listed or changed over gossip, where others could read or forge them; null if they may. */
+  readonly poolRefusal: string | null;
   readonly #keys: Keys | undefined;
   readonly #writer: LatestWriter<SavedKeys> | null;
   /** A checksum of the configured keys. It shows whether they were changed between two starts, without storing them again. */
   readonly #configured: number;
 
-  constructor(configured: readonly string[], keys: Keys | undefined, store: KeyStore | undefined) {
+  constructor(
+    configured: readonly string[],
+    keys: Keys | undefined,
+    store: KeyStore | undefined,
+    plaintext: SwimConfig['gossipPlaintext'] = 'refuse',
+  ) {
     this.#keys = keys;
     this.#writer = store ? new LatestWriter((saved, done) => store.store(saved, done)) : null;
     this.#configured = crc32(new TextEncoder().encode(configured.join()));
+    this.poolRefusal =
+      plaintext === 'refuse' ? null : `gossip cannot carry keys while gossipPlaintext is "${plaintext}"`;
   }
 
   /** The current keys in base64; the first one encrypts. Undefined without encryption. */

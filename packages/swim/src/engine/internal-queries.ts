@@ -41,6 +41,8 @@ export class InternalQueries {
   }
 
   #list(): KeyAnswer {
+    const { poolRefusal } = this.#options.keys;
+    if (poolRefusal !== null) return refusal(poolRefusal);
     const keys = this.#options.keys.list();
     if (keys === undefined) return refusal('encryption is not enabled');
     return { ok: true, message: '', keys, primary: keys[0] ?? '' };
@@ -49,6 +51,7 @@ export class InternalQueries {
   #change(change: KeyChange, payload: Uint8Array, respond: (answer: KeyAnswer) => void): void {
     const { keys, acceptRemoteKeys, onKeysChanged } = this.#options;
     if (!acceptRemoteKeys) return respond(refusal('remote key changes are disabled (keyring.acceptRemote)'));
+    if (keys.poolRefusal !== null) return respond(refusal(keys.poolRefusal));
     const key = decodeKeyRequest(payload);
     if (key === null) return respond(refusal('the request is malformed'));
     keys.change(change, key, (outcome) => {

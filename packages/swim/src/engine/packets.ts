@@ -20,6 +20,7 @@ export function wireOptions(config: SwimConfig, cipher: PacketCipher | undefined
   return {
     label: new TextEncoder().encode(config.label),
     cipher,
+    plaintext: config.gossipPlaintext,
     inflateBytesMax: config.inflateBytesMax,
     compress: config.compression,
     streamBytesMax: config.pushPullBytesMax,

@@ -69,6 +69,8 @@ export type SwimConfigInput = {
   allowedNetworks?: SwimConfigInputValues['allowedNetworks'];
   /** Keys of 16, 24 or 32 bytes in base64. The first encrypts, all decrypt. Empty: no encryption. Default `[]`. */
   gossipKeys?: SwimConfigInputValues['gossipKeys'];
+  /** What a member with `gossipKeys` does with unencrypted gossip: `refuse` it, `accept` it, or accept and `send` it. A running pool adopts a key in three rolling restarts: `send`, `accept`, `refuse`. Default `"refuse"`. */
+  gossipPlaintext?: SwimConfigInputValues['gossipPlaintext'];
   /** Compresses each push/pull that this member sends, where that makes it smaller. It reads compressed data in any case. A push/pull shrinks to about a third. Disabling it saves little CPU time. Default `true`. */
   compression?: SwimConfigInputValues['compression'];
   /** Whether others may change the gossip keys of this member. */

@@ -18,6 +18,11 @@ export interface WireOptions {
   /** The label of the pool, encoded; empty for none. */
   readonly label: Uint8Array;
   readonly cipher: PacketCipher | undefined;
+  /**
+   * What to do with plaintext if there is a cipher. Default: `refuse`. `accept` is memberlist with `GossipVerifyIncoming` off, and
+   * `send` also has `GossipVerifyOutgoing` off.
+   */
+  readonly plaintext?: 'refuse' | 'accept' | 'send' | undefined;
   /** Largest size of decompressed content. */
   readonly inflateBytesMax: number;
   /** Compress what we send over a stream, where that makes it smaller. */
@@ -29,9 +34,17 @@ export interface DecodedPacket {
   readonly rejected: readonly RejectReason[];
 }
 
+/** The cipher for what this member sends; undefined if it sends plaintext. */
+export const outgoingCipher = ({ cipher, plaintext }: WireOptions): PacketCipher | undefined =>
+  plaintext === 'send' ? undefined : cipher;
+
+export const acceptsPlaintext = ({ cipher, plaintext = 'refuse' }: WireOptions): boolean =>
+  !cipher || plaintext !== 'refuse';
+
 /** Bytes that label, encryption and checksum add to any packet. */
-export const envelopeBytes = ({ label, cipher }: WireOptions): number =>
-  (label.length > 0 ? 2 + label.length : 0) + (cipher ? cipher.overheadBytes : checksumBytes);
+export const envelopeBytes = (options: WireOptions): number =>
+  (options.label.length > 0 ? 2 + options.label.length : 0) +
+  (outgoingCipher(options)?.overheadBytes ?? checksumBytes);
 
 const checksumBytes = 5;
 
@@ -50,7 +63,8 @@ const writePart = (writer: Writer, part: Part): Writer =>
  * @returns the packet, which must not be changed: a packet of one part may be that part itself.
  */
 export function encodePacket(parts: readonly Part[], checksum: boolean, options: WireOptions): Uint8Array {
-  const { cipher, label } = options;
+  const { label } = options;
+  const cipher = outgoingCipher(options);
   // Encrypted packets need no checksum, because the cipher's tag detects corruption.
   if (cipher) return withLabel(cipher.seal(bodyOf(parts), label), label);
   const [only] = parts;
@@ -94,20 +108,20 @@ const writeLabel = (writer: Writer, label: Uint8Array): Writer =>
 
 /** Decodes a packet. It never throws for the bytes of a peer. */
 export function decodePacket(bytes: Uint8Array, options: WireOptions): DecodedPacket {
+  const { label, cipher } = options;
+  let isUnopened = false;
   try {
-    return readBody(openPacket(bytes, options), options, 0);
+    const { label: found, rest } = splitLabel(bytes);
+    if (!bytesEqual(found, label)) throw new WireError('label');
+    const opened = cipher ? cipher.open(rest, label) : rest;
+    // Nothing marks a packet as encrypted, so one that no key opens is either plaintext or has the wrong key.
+    isUnopened = opened === null;
+    if (isUnopened && !acceptsPlaintext(options)) throw new WireError('key');
+    return readBody(opened ?? rest, options, 0);
   } catch (error) {
-    return { messages: [], rejected: [reasonOf(error)] };
+    const reason = reasonOf(error);
+    return { messages: [], rejected: [isUnopened ? 'key' : reason] };
   }
-}
-
-function openPacket(bytes: Uint8Array, { label, cipher }: WireOptions): Uint8Array {
-  const { label: found, rest } = splitLabel(bytes);
-  if (!bytesEqual(found, label)) throw new WireError('label');
-  if (!cipher) return rest;
-  const opened = cipher.open(rest, label);
-  if (opened === null) throw new WireError('key');
-  return opened;
 }
 
 /** Separates the label from the rest. @throws WireError `truncated` while the label is incomplete. */

@@ -13,7 +13,15 @@ import {
 } from '../core/messages.ts';
 import { decodeFields, decodePeer, Fields, type SkippedRecord, wireType, writePeer } from './messages.ts';
 import { Reader, Writer } from './msgpack.ts';
-import { compressed, inflate, splitLabel, type WireOptions, withLabel } from './packet.ts';
+import {
+  acceptsPlaintext,
+  compressed,
+  inflate,
+  outgoingCipher,
+  splitLabel,
+  type WireOptions,
+  withLabel,
+} from './packet.ts';
 import { reasonOf, WireError } from './wire-error.ts';
 
 export type StreamMessage =
@@ -56,7 +64,9 @@ export const sealStream = (message: Uint8Array, options: WireOptions): Uint8Arra
   withLabel(sealAnswer(message, options), options.label);
 
 /** Adds the outer layers to a response. A response does not carry the label, but its encryption authenticates the label. */
-export function sealAnswer(message: Uint8Array, { label, cipher, compress }: WireOptions): Uint8Array {
+export function sealAnswer(message: Uint8Array, options: WireOptions): Uint8Array {
+  const { label, compress } = options;
+  const cipher = outgoingCipher(options);
   const body = compress ? compressed(message) : message;
   if (!cipher) return body;
   const header = new Writer()
@@ -138,11 +148,11 @@ export class StreamDecoder {
     const [type] = rest;
     if (type === undefined) throw new WireError('truncated');
     const { cipher } = this.#options;
-    if (!cipher) {
-      if (type === wireType.encrypt) throw new WireError('encrypted');
+    if (type !== wireType.encrypt) {
+      if (!acceptsPlaintext(this.#options)) throw new WireError('plaintext');
       return this.#body(rest, false);
     }
-    if (type !== wireType.encrypt) throw new WireError('plaintext');
+    if (!cipher) throw new WireError('encrypted');
     if (rest.length < 5) throw new WireError('truncated');
     const length = new DataView(rest.buffer, rest.byteOffset).getUint32(1);
     if (length > this.#options.streamBytesMax) throw new WireError('too_large');
