@@ -41,7 +41,7 @@ export function guardName(guard: unknown): string {
   return names.join(check({}, {}, { guards: [() => false, () => true] }) ? ' || ' : ' && ');
 }
 
-/** The display name of a transition's event: `ACK`, `after probeTimeout`, `done`; empty for `always`. */
+/** The name of a transition's event: `ACK`, `after probeTimeout`, `done`; empty for `always`. */
 export function eventName(transition: AnyTransitionDefinition): string {
   const { eventType } = transition;
   if (eventType.startsWith('xstate.done.state.')) return 'done';

@@ -1,8 +1,7 @@
 /** Breakpoints on recorded steps. The browser page and the terminal stepper share this syntax. */
 import { ClusterError, type MachineStep, type TraceStep } from '@cluster/core';
-import { displayNames } from './display/display-names.ts';
 
-/** Matches the steps that meet all of its conditions. Each name may be the released one, or the one that the lab shows. */
+/** Matches the steps that meet all of its conditions. */
 export interface Breakpoint {
   /** Default: any node. */
   readonly node?: string;
@@ -62,29 +61,19 @@ export function hitsBreakpoint(breakpoint: Breakpoint, step: TraceStep): boolean
     const { message } = step.input as { readonly message?: unknown };
     if (event === undefined || isEvent(step.input, event) || isEvent(message, event)) return true;
   }
-  return step.machines.some((one) => {
-    const { released } = displayNames(one.machine, step.core);
-    return (
-      (machine === undefined || isMachine(step.core, one, machine)) &&
-      (state === undefined || enters(one, released(state))) &&
-      (transition === undefined || takes(one, released(transition))) &&
-      (event === undefined || isEvent(one.event, released(event))) &&
-      (guard === undefined || one.taken.some((name) => name.endsWith(`[${released(guard)}]`)))
-    );
-  });
+  return step.machines.some(
+    (one) =>
+      (machine === undefined || isMachine(one, machine)) &&
+      (state === undefined || enters(one, state)) &&
+      (transition === undefined || takes(one, transition)) &&
+      (event === undefined || isEvent(one.event, event)) &&
+      (guard === undefined || one.taken.some((name) => name.endsWith(`[${guard}]`))),
+  );
 }
 
 /** Whether a machine step belongs to a machine ID, an instance, or `ID/instance`. */
-export function isMachine(core: string, { machine, instance }: MachineStep, name: string): boolean {
-  const names = displayNames(machine, core);
-  const instances = [instance, names.instance(instance)];
-  return (
-    instances.includes(name) ||
-    [machine, names.shown(machine)].some(
-      (id) => id === name || instances.some((one) => `${id}/${one}` === name),
-    )
-  );
-}
+export const isMachine = ({ machine, instance }: MachineStep, name: string): boolean =>
+  name === machine || name === instance || name === `${machine}/${instance}`;
 
 /** @param value a state value of the trace, such as `leader.steady | idle`. */
 const isIn = (value: string, state: string): boolean =>

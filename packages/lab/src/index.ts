@@ -1,10 +1,5 @@
-/**
- * @packageDocumentation Breakpoints, display names, trace merging, explanations of violations, and xstate inspection events. Runs in a
- * browser.
- */
+/** @packageDocumentation Breakpoints, trace merging, explanations of violations, and xstate inspection events. Runs in a browser. */
 export { type Breakpoint, formatBreakpoint, hitsBreakpoint, parseBreakpoint } from './breakpoint.ts';
-export { type DisplayNames, displayNames } from './display/display-names.ts';
-export { displayStep, displayTimer, displayViewEntry } from './display/display-step.ts';
 export { liveNodeError, parseLiveUrl } from './live-url.ts';
 export { mergeTraces, TraceMerger, type TracePart } from './merge.ts';
 export { stepLine, type StoryLine } from './story/lines.ts';

@@ -158,5 +158,3 @@ export function toyTrace(): string {
   clock.runUntil(200);
   return encodeTrace([toyHeader, ...recorder.records]);
 }
-
-export { standardTerms } from '../src/display/standard-terms.ts';

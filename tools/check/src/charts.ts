@@ -6,7 +6,6 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Chart, layoutOutline, layoutVersion, type Outline, outlineOf } from '@cluster/diagrams';
-import { displayNames } from '@cluster/lab';
 import type { GeneratedFolder } from './generated.ts';
 import { exportedMachines } from './machines.ts';
 
@@ -42,7 +41,7 @@ async function storedCharts(root: string): Promise<readonly StoredChart[]> {
   );
   const charts: StoredChart[] = [];
   for (const { package: name, machine } of await exportedMachines(root)) {
-    const outline = outlineOf(machine, displayNames(machine.id).shown);
+    const outline = outlineOf(machine);
     const digest = digestOf(outline);
     const before = stored.get(`${name} ${machine.id}`);
     charts.push(

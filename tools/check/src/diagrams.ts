@@ -1,5 +1,4 @@
 import { configJsonOf, mermaidOf, scxmlOf, svgOf } from '@cluster/diagrams';
-import { displayNames } from '@cluster/lab';
 import type { AnyStateMachine } from 'xstate';
 import { machineCharts } from './charts.ts';
 import type { GeneratedFolder } from './generated.ts';
@@ -16,10 +15,9 @@ export const diagrams: GeneratedFolder = {
 export const diagramName = (packageName: string, id: string): string =>
   id.includes('.') ? id : `${packageName}.${id}`;
 
-/** Mermaid is for reading. The other formats can be run, so they keep the released names. */
 const texts = {
   json: { extension: 'json', write: configJsonOf },
-  mermaid: { extension: 'mmd', write: (machine) => mermaidOf(machine, displayNames(machine.id).shown) },
+  mermaid: { extension: 'mmd', write: mermaidOf },
   scxml: { extension: 'scxml', write: scxmlOf },
 } satisfies Record<string, { extension: string; write: (machine: AnyStateMachine) => string }>;
 
@@ -40,8 +38,7 @@ export async function machineFiles(
     files.set(file, content);
   };
   if (format === 'svg')
-    for (const chart of await machineCharts(root))
-      add(chart.package, chart.id, 'svg', svgOf(chart, displayNames(chart.id)));
+    for (const chart of await machineCharts(root)) add(chart.package, chart.id, 'svg', svgOf(chart));
   else {
     const { extension, write } = texts[format];
     for (const { package: name, machine } of await exportedMachines(root))

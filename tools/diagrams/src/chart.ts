@@ -6,7 +6,7 @@
 /** A transition, with the name that it has in traces. */
 export interface ChartTransition {
   readonly name: string;
-  /** The text on the arrow: `EVENT [guard]`. Like the actions and the titles of states, it uses display names. */
+  /** The text on the arrow: `EVENT [guard]`. */
   readonly label: string;
   /** The actions are shown only on hover: as a part of the label they would make most charts too wide. */
   readonly actions: readonly string[];
@@ -45,9 +45,6 @@ export interface ChartArrow {
   /** The upper left corner of its label. */
   readonly label: readonly [number, number];
 }
-
-/** Translates the released names in a text to their display names, or back. */
-export type Rename = (text: string) => string;
 
 export interface Chart {
   /** The machine ID in traces. */

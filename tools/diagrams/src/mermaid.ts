@@ -6,47 +6,40 @@
  */
 import { actionNames, eventName, guardName } from '@cluster/core/support';
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
-import type { Rename } from './chart.ts';
 
 // Mermaid breaks note lines at about this width itself: agree with it.
 const noteColumns = 32;
 const reserved = new Set(['as', 'class', 'default', 'direction', 'end', 'note', 'state', 'style']);
 
-/** @param shown gives the display names. The IDs of the states keep the released ones. */
-export function mermaidOf(machine: AnyStateMachine, shown: Rename = (text) => text): string {
-  const lines = ['---', `title: ${JSON.stringify(shown(machine.id))}`, '---', 'stateDiagram-v2'];
-  return `${[...lines, ...inside(machine.root, '  ', shown)].join('\n')}\n`;
+export function mermaidOf(machine: AnyStateMachine): string {
+  const lines = ['---', `title: ${JSON.stringify(machine.id)}`, '---', 'stateDiagram-v2'];
+  return `${[...lines, ...inside(machine.root, '  ')].join('\n')}\n`;
 }
 
 /** What stands between the braces of a composite state. */
-function inside(node: AnyStateNode, indent: string, shown: Rename): string[] {
+function inside(node: AnyStateNode, indent: string): string[] {
   const states = Object.values<AnyStateNode>(node.states);
   const separator = node.type === 'parallel' ? [`${indent}--`] : [];
-  const lines = node.type === 'parallel' ? [] : [initialArrow(node, indent, shown)];
+  const lines = node.type === 'parallel' ? [] : [initialArrow(node, indent)];
   for (const [index, state] of states.entries()) {
     if (index > 0) lines.push(...separator);
-    lines.push(...box(state, indent, shown));
+    lines.push(...box(state, indent));
   }
-  for (const state of states) lines.push(...arrowsOut(state, indent, shown));
-  const any = anyState(node, indent, shown);
+  for (const state of states) lines.push(...arrowsOut(state, indent));
+  const any = anyState(node, indent);
   return any.length === 0 ? lines : [...lines, ...separator, ...any];
 }
 
-function box(node: AnyStateNode, indent: string, shown: Rename): string[] {
-  const title = `${indent}state ${JSON.stringify(shown(node.key))} as ${idOf(node.path)}`;
+function box(node: AnyStateNode, indent: string): string[] {
+  const title = `${indent}state ${JSON.stringify(node.key)} as ${idOf(node.path)}`;
   if (isComposite(node))
     return [
       `${title} {`,
-      ...inside(node, `${indent}  `, shown),
+      ...inside(node, `${indent}  `),
       `${indent}}`,
-      ...note(node, entryAndExit(node, shown), indent),
+      ...note(node, entryAndExit(node), indent),
     ];
-  const rows = [
-    ...entryAndExit(node, shown),
-    ...transitionsOf(node)
-      .filter(staysPut)
-      .map((one) => describe(one, shown)),
-  ];
+  const rows = [...entryAndExit(node), ...transitionsOf(node).filter(staysPut).map(describe)];
   return [title, ...rows.map((row) => `${indent}${idOf(node.path)}${label(row)}`), ...note(node, [], indent)];
 }
 
@@ -57,51 +50,49 @@ function note(node: AnyStateNode, rows: readonly string[], indent: string): stri
   return [`${indent}note right of ${idOf(node.path)}`, ...body, `${indent}end note`];
 }
 
-function initialArrow(node: AnyStateNode, indent: string, shown: Rename): string {
+function initialArrow(node: AnyStateNode, indent: string): string {
   const { target, actions } = node.initial;
   const [first] = (target ?? []) as readonly AnyStateNode[];
-  const names = actionNames(actions).map(shown);
+  const names = actionNames(actions);
   return `${indent}[*] --> ${idOf(first?.path ?? [])}${label(names.length > 0 ? `/ ${names.join(', ')}` : '')}`;
 }
 
-function arrowsOut(node: AnyStateNode, indent: string, shown: Rename): string[] {
+function arrowsOut(node: AnyStateNode, indent: string): string[] {
   const leaving = transitionsOf(node).filter(
     (transition) => !staysPut(transition) && !goesInside(transition),
   );
-  const lines = leaving.flatMap((transition) => draw(idOf(node.path), transition, indent, shown));
+  const lines = leaving.flatMap((transition) => draw(idOf(node.path), transition, indent));
   return node.type === 'final' ? [...lines, `${indent}${idOf(node.path)} --> [*]`] : lines;
 }
 
 /** What a composite state does with an event whichever of its states is active. */
-function anyState(node: AnyStateNode, indent: string, shown: Rename): string[] {
+function anyState(node: AnyStateNode, indent: string): string[] {
   const own = transitionsOf(node).filter((transition) => staysPut(transition) || goesInside(transition));
   if (own.length === 0) return [];
   const id = idOf([...node.path, 'any state']);
   const rows = own.flatMap((transition) =>
-    staysPut(transition)
-      ? [`${indent}${id}${label(describe(transition, shown))}`]
-      : draw(id, transition, indent, shown),
+    staysPut(transition) ? [`${indent}${id}${label(describe(transition))}`] : draw(id, transition, indent),
   );
   return [`${indent}state "any state" as ${id}`, ...rows];
 }
 
-const draw = (from: string, transition: AnyTransitionDefinition, indent: string, shown: Rename): string[] =>
+const draw = (from: string, transition: AnyTransitionDefinition, indent: string): string[] =>
   (transition.target ?? []).map(
-    (target) => `${indent}${from} --> ${idOf(target.path)}${label(describe(transition, shown))}`,
+    (target) => `${indent}${from} --> ${idOf(target.path)}${label(describe(transition))}`,
   );
 
-function describe(transition: AnyTransitionDefinition, shown: Rename): string {
+function describe(transition: AnyTransitionDefinition): string {
   const actions = actionNames(transition.actions);
   const words = [eventName(transition)];
   if (transition.guard !== undefined) words.push(`[${guardName(transition.guard)}]`);
   if (actions.length > 0) words.push('/', actions.join(', '));
   else if (staysPut(transition)) words.push('/ (ignored)');
-  return shown(words.join(' ').trim());
+  return words.join(' ').trim();
 }
 
-function entryAndExit(node: AnyStateNode, shown: Rename): string[] {
-  const entry = actionNames(node.entry).map(shown);
-  const exit = actionNames(node.exit).map(shown);
+function entryAndExit(node: AnyStateNode): string[] {
+  const entry = actionNames(node.entry);
+  const exit = actionNames(node.exit);
   return [
     ...(entry.length > 0 ? [`entry / ${entry.join(', ')}`] : []),
     ...(exit.length > 0 ? [`exit / ${exit.join(', ')}`] : []),

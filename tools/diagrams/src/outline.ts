@@ -2,7 +2,7 @@
 import type { MachineDefinition, StateDefinition } from '@cluster/core';
 import { definitionOf } from '@cluster/core/support';
 import type { AnyStateMachine } from 'xstate';
-import type { ChartState, ChartTransition, Rename } from './chart.ts';
+import type { ChartState, ChartTransition } from './chart.ts';
 
 export interface OutlineState extends Pick<ChartState, 'isRegion' | 'history'> {
   readonly path: string;
@@ -31,18 +31,13 @@ export interface Outline {
 
 const pathIn = (parent: string, key: string): string => (parent === '' ? key : `${parent}.${key}`);
 
-export const outlineOf = (machine: AnyStateMachine, shown?: Rename): Outline =>
-  outlineOfDefinition(definitionOf(machine), shown);
+export const outlineOf = (machine: AnyStateMachine): Outline => outlineOfDefinition(definitionOf(machine));
 
-/** @param shown gives the display names. Paths and transition names stay as in traces. */
-export function outlineOfDefinition(
-  { id, root }: MachineDefinition,
-  shown: Rename = (text) => text,
-): Outline {
+export function outlineOfDefinition({ id, root }: MachineDefinition): Outline {
   const arrows = new Map<string, OutlineArrow>();
   const outlined = {
-    ...stateOf(root, '', undefined, { arrows, shown, start: root.initial ?? root.states[0]?.key ?? '' }),
-    title: shown(id),
+    ...stateOf(root, '', undefined, { arrows, start: root.initial ?? root.states[0]?.key ?? '' }),
+    title: id,
   };
   return { root: outlined, arrows: [...arrows.values()], ranks: ranksOf(root, [...arrows.values()]) };
 }
@@ -51,18 +46,17 @@ function stateOf(
   state: StateDefinition,
   path: string,
   parent: StateDefinition | undefined,
-  machine: { readonly arrows: Map<string, OutlineArrow>; readonly start: string; readonly shown: Rename },
+  machine: { readonly arrows: Map<string, OutlineArrow>; readonly start: string },
 ): OutlineState {
-  const { arrows, start, shown } = machine;
+  const { arrows, start } = machine;
   const inside: ChartTransition[] = [];
   // A placeholder, from which the arrows begin that apply to any state inside a composite one.
   const anyState = pathIn(path, '*');
   let hasAny = false;
-  for (const { name, event, guard, ...transition } of state.transitions) {
-    const actions = transition.actions.map(shown);
+  for (const { name, event, guard, actions, ...transition } of state.transitions) {
     // The machine itself has no box. A transition from a state to it leads to its initial state.
     const targets = transition.targets.map((target) => (target === '' && path !== '' ? start : target));
-    const label = shown(`${event}${guard === undefined ? '' : ` [${guard}]`}`.trim());
+    const label = `${event}${guard === undefined ? '' : ` [${guard}]`}`.trim();
     if (targets.length === 0) inside.push({ name, label, actions });
     // An arrow from a state to itself would cross its own label. So such a transition is listed inside the state.
     else if (targets.length === 1 && targets[0] === path) inside.push({ name, label: `↻ ${label}`, actions });
@@ -82,10 +76,10 @@ function stateOf(
   const { key, description, entry, exit, type } = state;
   return {
     path,
-    title: shown(key),
+    title: key,
     description,
-    entry: entry.map(shown),
-    exit: exit.map(shown),
+    entry,
+    exit,
     isInitial: parent?.initial === key,
     isFinal: type === 'final',
     ...(type === 'history' && { history: state.history === 'deep' ? 'H*' : 'H' }),

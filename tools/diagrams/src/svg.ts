@@ -12,7 +12,6 @@ import {
   initialArrow,
   labelLines,
   linePlace,
-  type Rename,
   rowPlace,
   titleOfChart,
   transitionInFull,
@@ -81,16 +80,8 @@ const style = [
   `@media(prefers-color-scheme:dark){${rulesOf(dark)}}`,
 ].join('');
 
-/** The display names of the machine that a chart was made with. */
-interface Names {
-  readonly shown: Rename;
-  readonly released: Rename;
-}
-
-const same: Rename = (words) => words;
-
-export function svgOf(chart: Chart, names: Names = { shown: same, released: same }): string {
-  const { key, x: keyX, y: keyY, inner } = placeKey(chart, names);
+export function svgOf(chart: Chart): string {
+  const { key, x: keyX, y: keyY, inner } = placeKey(chart);
   const width = Math.ceil(inner + 2 * margin);
   const height = Math.ceil(
     Math.max(headerHeight + chart.height, keyY + Math.max(...key.map(heightOf))) + margin,
@@ -125,11 +116,8 @@ interface Placed {
 }
 
 /** The text stands beside a narrow drawing, and below a wide one. */
-function placeKey(chart: Chart, { shown, released }: Names): Placed {
-  const blocks = [
-    ...chart.states.map((state) => blockOf(chart, state, shown)),
-    releasedNames(chart, released),
-  ].filter(({ lines }) => lines.length > 0);
+function placeKey(chart: Chart): Placed {
+  const blocks = chart.states.map((state) => blockOf(chart, state)).filter(({ lines }) => lines.length > 0);
   const beside = chart.width + columnGap + columnWidth;
   if (beside <= besideMax)
     return { key: [blocks], x: margin + chart.width + columnGap, y: headerHeight + 6, inner: beside };
@@ -193,23 +181,7 @@ function inColumns(blocks: readonly Block[], count: number): readonly (readonly 
   return columns;
 }
 
-/** The names that a reader has to search for in the code. */
-function releasedNames({ states, arrows }: Chart, released: Rename): Block {
-  const transitions = [
-    ...states.flatMap(({ inside }) => inside),
-    ...arrows.flatMap((arrow) => arrow.transitions),
-  ];
-  const words = [
-    ...states.flatMap(({ title, entry, exit }) => [title, ...entry, ...exit]),
-    ...transitions.flatMap((transition) => transitionInFull(transition).match(/\w+/g) ?? []),
-  ];
-  const lines = [...new Set(words)]
-    .filter((word) => released(word) !== word)
-    .map((word) => `${word}: ${released(word)}`);
-  return { title: 'Names in code and traces', lines };
-}
-
-function blockOf({ arrows, id }: Chart, state: ChartState, shown: Rename): Block {
+function blockOf({ arrows, id }: Chart, state: ChartState): Block {
   const { path, description, entry, exit, inside } = state;
   const isAny = state.title === 'any state';
   const does = [
@@ -226,11 +198,7 @@ function blockOf({ arrows, id }: Chart, state: ChartState, shown: Rename): Block
     ),
   ];
   return {
-    title: isAny
-      ? shown(path)
-          .replace(/^(.*)\.\*$/, 'any state of $1')
-          .replace('*', 'any state')
-      : shown(path || id),
+    title: isAny ? path.replace(/^(.*)\.\*$/, 'any state of $1').replace('*', 'any state') : path || id,
     lines,
   };
 }

@@ -6,7 +6,6 @@ import { readFileSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 import { sourceFiles } from '@cluster/check';
 import type { Chart } from '@cluster/diagrams';
-import { displayNames } from '@cluster/lab';
 import { type MachineSources, namesOf, type SourceRange } from './page/run/source-names.ts';
 
 interface SourceFile {
@@ -30,7 +29,7 @@ export function machineSources(root: string, charts: readonly Chart[]): MachineS
     const { guards, actions } = namesOf(chart);
     const ranges: Record<string, SourceRange> = (machines[chart.id] = {});
     for (const name of [...guards, ...actions]) {
-      const range = locate(displayNames(chart.id).released(name), nearestFirst);
+      const range = locate(name, nearestFirst);
       if (range === undefined) continue;
       ranges[name] = range;
       files[range.file] = all.find(({ path }) => path === range.file)?.text ?? '';

@@ -203,13 +203,11 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
         for (const key of ['Enter', 'Shift+Enter']) await page.keyboard.press(key);
     }
     expect(reached).toEqual(titles);
-    expect(await page.getByLabel('State', { exact: true }).innerText()).toMatch(
-      /The group has quiesced.*In code and traces: leader\.resting/,
-    );
+    expect(await page.getByLabel('State', { exact: true }).innerText()).toContain('The group has quiesced');
     expect(await page.innerText('.breakpoints')).toContain('machine=raft.role state=leader.quiescent');
   });
 
-  test('a guard with a display name explains itself, links to its source and is a breakpoint', async () => {
+  test('a guard explains itself, links to its source and is a breakpoint', async () => {
     const transition = page.getByRole('link', { name: 'ELECTION_DUE [preVoteEnabled], from follower' });
     await transition.press('Shift+Enter');
     for (const key of ['Home', '>']) await page.press('body', key);
@@ -233,7 +231,6 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
       await page.selectOption('[aria-label=Machine]', { label: 'leases.nodeLease' });
       expect(await stateTitles()).toContain('acquiring');
       await page.selectOption('[aria-label=Node]', 'n1');
-      expect(await page.innerText('.context.others')).not.toContain('standing');
       await page.press('body', '?');
       await page.getByRole('dialog', { name: 'Keys' }).waitFor();
       expect(await violations('help')).toEqual([]);

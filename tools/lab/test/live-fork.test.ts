@@ -2,7 +2,7 @@ import { encodeTrace, stringifyPlain } from '@cluster/core';
 import { type LiveStart, openRun } from '@cluster/worlds/lab';
 import { expect, test } from 'vitest';
 import { mergeLogs } from '../src/page/run/merge-logs.ts';
-import { liveStart } from '../src/page/run/live-start.ts';
+import { hasOtherRelease, liveStart } from '../src/page/run/live-start.ts';
 import { OpenRun } from '../src/page/run/open-run.ts';
 import { readTrace } from '../src/page/run/read-trace.ts';
 import type { RunLog } from '../src/page/run/run-log.ts';
@@ -96,4 +96,16 @@ test('a node that was down in a fork catches up from a snapshot, and rejoins', (
   expect(run.log.steps.map(({ input }) => input.type)).toContain('SNAPSHOT_INSTALLED');
   expect(viewOf(run, down)).toMatchObject({ leader, commit: viewOf(run, leader)['commit'] });
   expect(viewOf(run, up, 'swim')[`member ${down}`]).toMatch(/^alive/);
+});
+
+test('a node that runs the machines of another release is not continued', () => {
+  const ours = ['raft.role', 'swim.member'].flatMap((id) => log.definitionAt(leader, id, Infinity) ?? []);
+  expect(hasOtherRelease(log, ours)).toBe(false);
+  const older = mergeLogs(
+    [...traces].map(([name, records]) => {
+      const text = encodeTrace(records);
+      return readTrace(name, name === others[1] ? text.replaceAll('VOTE_WON', 'ELECTED') : text).log;
+    }),
+  ) as RunLog;
+  expect(hasOtherRelease(older, ours)).toBe(true);
 });

@@ -1,5 +1,4 @@
 import { machineCharts, workspaceRoot } from '@cluster/check';
-import { displayNames } from '@cluster/lab';
 import { expect, test } from 'vitest';
 import { machineSources } from '../src/machine-sources.ts';
 import { namesOf } from '../src/page/run/source-names.ts';
@@ -19,7 +18,7 @@ test('every guard and action of every statechart links to code that names it', (
   const unlinked = charts.flatMap((chart) =>
     Object.values(namesOf(chart))
       .flat()
-      .filter((name) => !codeOf(chart.id, name).includes(displayNames(chart.id).released(name)))
+      .filter((name) => !codeOf(chart.id, name).includes(name))
       .map((name) => `${chart.id} ${name}`),
   );
   expect(unlinked).toEqual([]);

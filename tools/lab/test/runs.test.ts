@@ -166,3 +166,14 @@ test('a heartbeat is not mistaken for an earlier one that arrived before the tra
     [250, 253],
   ]);
 });
+
+test('a trace is not forked if the simulator takes other steps than it has recorded', () => {
+  const log = new RunLog(run.log.header);
+  log.append(run.log.steps);
+  const trace = new OpenRun('trace', log);
+  expect(() => trace.assertRepeated(open().log.steps)).not.toThrow();
+  const other = new OpenRun('other', lab.openRun({ ...spec, seed: 4 }));
+  other.advance(untilMs);
+  const { seq } = log.steps[200] as TraceStep;
+  expect(() => trace.assertRepeated(other.log.steps, seq)).toThrow(`cannot be replayed: step ${seq} differs`);
+});

@@ -3,7 +3,6 @@
  * points to that step, so the inputs from or about the subject that changed nothing are listed.
  */
 import type { TraceBreak, TraceStep } from '@cluster/core';
-import { displayStep } from '../display/display-step.ts';
 import { type Concern, type Fields, kindOf, type Relation, type StoryLine } from './lines.ts';
 
 const linesMax = 6;
@@ -65,8 +64,7 @@ export function ignoredInputs(
   };
 }
 
-function lineOf({ step: recorded, sender }: Ignored): StoryLine {
-  const step = displayStep(recorded);
+function lineOf({ step, sender }: Ignored): StoryLine {
   const done = new Set(
     effectsOf(step).map((effect) =>
       effect['type'] === 'send' ? `send ${kindOf({ input: effect as TraceStep['input'] })}` : effect['type'],

@@ -1,6 +1,5 @@
 /** One sentence for a step. */
 import type { MachineStep, TraceStep } from '@cluster/core';
-import { displayMachineStep, displayStep } from '../display/display-step.ts';
 
 /** A step of a story. */
 export interface StoryLine {
@@ -53,10 +52,6 @@ export function stepLine(
   step: TraceStep,
   machine: MachineStep | undefined = step.machines.find(({ from, to }) => from !== to && from !== ''),
 ): StoryLine {
-  return lineOf(displayStep(step), machine && displayMachineStep(step.core, machine));
-}
-
-function lineOf(step: TraceStep, machine: MachineStep | undefined): StoryLine {
   const { seq, node } = step;
   if (machine === undefined)
     return { seq, text: `${node} handles ${triggerOf(step)}, and no machine changes state.` };

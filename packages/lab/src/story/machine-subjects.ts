@@ -1,6 +1,5 @@
 /** Subjects that are machine instances: transactions, members, locks, slots, links, and whatever else an invariant names. */
 import type { MachineStep, TraceBreak, TraceStep } from '@cluster/core';
-import { displayStep } from '../display/display-step.ts';
 import { mentions } from './ignored-inputs.ts';
 import { type Concern, type Fields, type Findings, type StoryLine, stepLine, triggerOf } from './lines.ts';
 
@@ -182,7 +181,7 @@ export function explainMember(
   // For example, a claim that restarts the suspicion timer.
   const reentry = movesOf(name, claims).findLast(({ machine }) => machine.taken.length > 0);
   const line = (step: TraceStep | undefined, action: (step: TraceStep) => string): StoryLine | undefined =>
-    step && { seq: step.seq, text: `${step.node} ${action(step)} on ${triggerOf(displayStep(step))}.` };
+    step && { seq: step.seq, text: `${step.node} ${action(step)} on ${triggerOf(step)}.` };
   const record = (step: TraceStep): string => {
     const state = stateIn(step);
     return typeof state === 'string'

@@ -8,8 +8,8 @@ import {
   layoutWith,
   outlineOfDefinition,
 } from '@cluster/diagrams/browser';
-import type { DisplayNames } from '@cluster/lab';
 import { embeddedCharts } from './embedded.ts';
+import type { MachineNow } from './run/moments.ts';
 import type { BuiltInChart } from './run/source-names.ts';
 import { parsed } from './simulator.ts';
 
@@ -23,15 +23,19 @@ let elk: Promise<Elk> | null = null;
 const builtInCharts = signal<ReadonlyMap<string, BuiltInChart> | null>(null);
 void parsed().then(() => (builtInCharts.value = embeddedCharts()));
 
-/** @param recorded the machine's definition in the run. Traces of 0.3 and earlier have none: then the page's own is used. */
+/**
+ * @param recorded the machine's definition in the run. Traces of 0.3 and earlier have none: then the page's own is used, if it still has
+ * the machine's state.
+ */
 export function chartOf(
-  machine: string,
+  { machine, state }: Pick<MachineNow, 'machine' | 'state'>,
   recorded: MachineDefinition | undefined,
-  names: DisplayNames,
 ): Charted {
   if (builtInCharts.value === null) return { chart: null, why: 'Loading its statechart…' };
   const builtIn = builtInCharts.value.get(machine);
-  const definition = recorded ?? builtIn?.definition;
+  const hasState = (key: string): boolean =>
+    builtIn?.chart.states.some(({ title }) => title === key) === true;
+  const definition = recorded ?? (state.split(/\.| \| /).every(hasState) ? builtIn?.definition : undefined);
   if (definition === undefined)
     return {
       chart: null,
@@ -44,22 +48,18 @@ export function chartOf(
       isBuiltIn ? { ...builtIn, isBuiltIn } : { chart: null, why: 'Laying out its statechart…' },
     );
     known.set(definition, charted);
-    if (!isBuiltIn) void layOut(definition, names, charted);
+    if (!isBuiltIn) void layOut(definition, charted);
   }
   return charted.value;
 }
 
-async function layOut(
-  definition: MachineDefinition,
-  { shown }: DisplayNames,
-  charted: Signal<Charted>,
-): Promise<void> {
+async function layOut(definition: MachineDefinition, charted: Signal<Charted>): Promise<void> {
   try {
     const chart = await layoutWith(
       await (elk ??= startElk()),
       '',
       definition.id,
-      outlineOfDefinition(definition, shown),
+      outlineOfDefinition(definition),
     );
     charted.value = { chart, definition, isBuiltIn: false };
   } catch (error) {

@@ -7,7 +7,6 @@ import type { LabSpec } from '@cluster/worlds/lab';
 import { type Attempt, attempt } from './attempts.ts';
 import { withChoice } from './passing-run.ts';
 import type { OpenRun } from './run/open-run.ts';
-import type { RunLog } from './run/run-log.ts';
 import { grouped, milliseconds } from './run/labels.ts';
 import { openRun } from './simulator.ts';
 import { notice, refuse, run } from './state.ts';
@@ -49,7 +48,7 @@ export async function lookAhead(): Promise<void> {
   const endMs = value.log.broke?.t ?? value.log.endMs;
   const invariant = value.log.broke?.invariant;
   try {
-    const places = placesOf(value.log, spec, endMs);
+    const places = placesOf(value, spec, endMs);
     const crossroads = places.map(({ atMs }): Crossroads => ({ atMs, tried: 0, broken: 0 }));
     for await (const [{ of }, end] of attempt(futuresOf(spec, places, endMs + aheadMs))) {
       if (run.value !== value) return;
@@ -77,8 +76,10 @@ interface Place {
 }
 
 /** Replays the run once, to find the events at which it can be forked. */
-function placesOf(log: RunLog, spec: LabSpec, endMs: number): readonly Place[] {
+function placesOf(known: OpenRun, spec: LabSpec, endMs: number): readonly Place[] {
+  const { log } = known;
   const again = openRun(spec);
+  known.assertRepeated(again.records);
   if (again.ended !== undefined)
     return Array.from({ length: crossroadsMax }, (_, at) => {
       const atMs = (endMs * at) / crossroadsMax;
@@ -90,6 +91,7 @@ function placesOf(log: RunLog, spec: LabSpec, endMs: number): readonly Place[] {
     const after = again.records.findLast(({ kind }) => kind === 'step')?.seq ?? 0;
     places.push({ atMs: again.nowMs, after, event: again.steps });
   }
+  known.assertRepeated(again.records);
   return places;
 }
 

@@ -41,6 +41,11 @@ export async function searchPassingRun(): Promise<void> {
   isStopped = false;
   search.value = 0;
   try {
+    if (value.live === null) {
+      const again = await openWhole(spec);
+      again.advance({ untilMs: broke.t });
+      value.assertRepeated(again.records);
+    }
     for await (const [other, end] of attempt(others(value.log, spec, broke.t + graceMs))) {
       if (isStopped || run.value !== value) return;
       if (end.error !== null) throw new Error(end.error);

@@ -282,6 +282,7 @@ export function fork(title: string, ...choices: readonly (Fault | HandChoice)[])
   try {
     const next = new OpenRun(title, openRun(spec), { from: value, after: index.value });
     next.advanceToSeq(after);
+    value.assertRepeated(next.log.steps, after);
     next.choose(...choices);
     next.chapters = value.chapters.filter(({ atMs }) => atMs <= next.log.endMs);
     // Show the effect of the choice immediately.
@@ -305,6 +306,7 @@ async function forkWhole(
     const earlier = (spec.script ?? []).filter((choice) => choice.after < after);
     const script = [...earlier, ...choices.map((choice) => ({ ...choice, after }))];
     const live = await openWhole({ ...spec, script });
+    value?.assertRepeated(live.records, after);
     const next = new OpenRun(title, live, value === null ? null : { from: value, after: index.value });
     open(next);
     const { happenings, steps } = next.log;

@@ -1,4 +1,4 @@
-/** Steps as JSON for other tools, with the released names. Bytes become base64, and other values that JSON lacks become strings. */
+/** Steps as JSON for other tools. Bytes become base64, and other values that JSON lacks become strings. */
 import { printable } from '@cluster/core';
 import { toBase64 } from '@cluster/core/support';
 import type { TraceCursor } from './trace-cursor.ts';
@@ -6,8 +6,7 @@ import type { TraceCursor } from './trace-cursor.ts';
 /** `{header, steps}` in chunks, because the whole may exceed the maximum string length. */
 export function* jsonOf(cursor: TraceCursor, indices: readonly number[]): Generator<string> {
   yield `{"header":${stringify(cursor.header)},"steps":[`;
-  for (const [i, index] of indices.entries())
-    yield `${i === 0 ? '' : ','}${stringify(cursor.view(index, 'recorded'))}`;
+  for (const [i, index] of indices.entries()) yield `${i === 0 ? '' : ','}${stringify(cursor.view(index))}`;
   yield ']}';
 }
 

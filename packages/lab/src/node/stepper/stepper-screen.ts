@@ -253,10 +253,7 @@ export class StepperScreen {
     const shows = (index: number): boolean => {
       const step = this.#cursor.step(index);
       if (step === undefined || !this.#filter(step)) return false;
-      // A released name finds the step as well as the name that is shown.
-      const lines = (['displayed', 'recorded'] as const).flatMap((naming) =>
-        renderHappening(this.#cursor.view(index, naming), '', plain),
-      );
+      const lines = renderHappening(this.#cursor.view(index), '', plain);
       return lines.join('\n').toLowerCase().includes(this.#needle);
     };
     let at = this.#index + this.#direction;

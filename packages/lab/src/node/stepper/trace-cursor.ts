@@ -16,7 +16,6 @@ import {
 import { isMachine } from '../../breakpoint.ts';
 import { explainViolation, type Story } from '../../story/story.ts';
 import { type Change, keyOf, Moment } from './moment.ts';
-import { type Naming, namings } from './naming.ts';
 import { TraceIndex } from './trace-index.ts';
 import { type Bytes, TraceLines } from './trace-lines.ts';
 
@@ -146,34 +145,33 @@ export class TraceCursor {
     return this.#index.effectsOf(index);
   }
 
-  /** Data from other records is read lazily. @param naming `recorded` for other programs, `displayed` for people. */
-  view(index: number, naming: Naming = 'displayed'): StepView {
+  /** Data from other records is read lazily. */
+  view(index: number): StepView {
     const step = this.step(index) as TraceStep;
-    const names = namings[naming];
-    const { seq, t, at, message, node, core, input, machines, effects } = names.step(step);
+    const { seq, t, at, message, node, core, input, machines, effects } = step;
     const cause = (): StepReference | null => {
       const found = this.causeOf(index);
-      return found === -1 ? null : this.#reference(found, naming);
+      return found === -1 ? null : this.#reference(found);
     };
-    const consequences = (): StepReference[] =>
-      this.consequencesOf(index).map((one) => this.#reference(one, naming));
+    const consequences = (): StepReference[] => this.consequencesOf(index).map((one) => this.#reference(one));
     // Includes the checkpoints after the step, up to the next step.
     const moment = (): Moment => this.#momentAfter(this.#index.positionOf(index + 1));
     const timers = (): PendingView[] =>
       [...moment().timersOf(node, core)]
-        .map(([timer, dueMs]) => ({ timer: names.timer(core, timer), dueMs, inMs: dueMs - t }))
+        .map(([timer, dueMs]) => ({ timer, dueMs, inMs: dueMs - t }))
         .toSorted((a, b) => a.dueMs - b.dueMs || (a.timer < b.timer ? -1 : 1));
     const states = (): MachineView[] => {
       const touched = new Set(step.machines.map(({ machine, instance }) => keyOf(core, machine, instance)));
       return [...moment().machinesOf(node)]
         .toSorted(([a], [b]) => (a < b ? -1 : 1))
-        .map(([key, machine]) => ({ ...names.state(machine), changed: touched.has(key) }));
+        .map(([key, machine]) => ({ ...machine, changed: touched.has(key) }));
     };
     const known = (): KnownValue[] =>
-      [...moment().viewOf(node, core)].map(([key, recorded]) => {
-        const [name, value] = names.viewEntry(core, key, parsePlain(JSON.stringify(recorded)));
-        return { name, value, changed: step.view !== undefined && Object.hasOwn(step.view, key) };
-      });
+      [...moment().viewOf(node, core)].map(([name, value]) => ({
+        name,
+        value: parsePlain(JSON.stringify(value)),
+        changed: step.view !== undefined && Object.hasOwn(step.view, name),
+      }));
     const sent = (): SentMessage[] => this.#sentBy(index, seq);
     return {
       seq,
@@ -239,8 +237,8 @@ export class TraceCursor {
     return sent;
   }
 
-  #reference(index: number, naming: Naming): StepReference {
-    const { seq, t, at, node, core, input } = namings[naming].step(this.step(index) as TraceStep);
+  #reference(index: number): StepReference {
+    const { seq, t, at, node, core, input } = this.step(index) as TraceStep;
     return { seq, t, ...(at === undefined ? {} : { at }), node, core, input: input.type };
   }
 
@@ -277,5 +275,5 @@ const recordsAfterMax = 64;
 export function passes({ node, core, machine }: StepFilter, step: TraceStep): boolean {
   if (node !== undefined && step.node !== node) return false;
   if (core !== undefined && step.core !== core) return false;
-  return machine === undefined || step.machines.some((one) => isMachine(step.core, one, machine));
+  return machine === undefined || step.machines.some((one) => isMachine(one, machine));
 }

@@ -1,6 +1,5 @@
 /** Short texts about steps and values, for the log, the diagram and the tooltips. */
 import { notableOf, printable, type TraceStep } from '@cluster/core';
-import { displayStep } from '@cluster/lab';
 import { brief } from './brief.ts';
 import { isSummary } from './gaps.ts';
 import { mainGroup } from './groups.ts';
@@ -40,7 +39,7 @@ export const noDataSince = (sinceMs: number | undefined): string =>
 /** The outcome of a step: its error code, the changes of states, and the most important ones of the view. */
 export function changesOf(step: TraceStep): readonly string[] {
   if (isSummary(step)) return [];
-  const { machines, view = {} } = displayStep(step);
+  const { machines, view = {} } = step;
   const code = notableOf(step)?.code;
   const moves = machines
     .filter(({ from, to }) => from !== to && from !== '')

@@ -1,5 +1,12 @@
 /** Finds the point from which the simulator can continue a run of live nodes, and the external events after it. */
-import { type CoreState, type TraceCheckpoint, type TraceStep, unpackPlain } from '@cluster/core';
+import {
+  type CoreState,
+  type MachineDefinition,
+  plainEqual,
+  type TraceCheckpoint,
+  type TraceStep,
+  unpackPlain,
+} from '@cluster/core';
 import type { LiveStart } from '@cluster/worlds/lab';
 import type { RunLog } from './run-log.ts';
 
@@ -11,6 +18,21 @@ const writesMax = 2000;
 export function diedAtMs(log: RunLog, node: string): number | null {
   const lastMs = log.timeAt(log.lastOf.get(node) ?? -1);
   return lastMs < log.endMs - silentMsMax ? lastMs : null;
+}
+
+/**
+ * Whether a node has the membership or Raft machines of another release, whose checkpoints the simulator cannot restore.
+ * @param ours the definitions of the lab's own machines.
+ */
+export function hasOtherRelease(log: RunLog, ours: readonly MachineDefinition[]): boolean {
+  const continued = ours.filter(({ id }) => /^(raft|swim)\./.test(id));
+  return [...new Set(log.states.map(({ node }) => node))].some((node) => {
+    const recorded = continued.map(({ id }) => log.definitionAt(node, id, Infinity));
+    return (
+      recorded.every((one) => one === undefined) ||
+      recorded.some((one, at) => one !== undefined && !plainEqual(one, continued[at]))
+    );
+  });
 }
 
 /**

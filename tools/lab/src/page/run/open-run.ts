@@ -1,5 +1,6 @@
 /** A run that is open in the page: read from a file, or continued by the simulator. */
 import { signal } from '@preact/signals';
+import type { TraceEvent, TraceStep } from '@cluster/core';
 import type { Fault } from '@cluster/sim';
 import type { HandChoice, LabSpec, WatchedRun } from '@cluster/worlds/lab';
 import { Moments } from './moments.ts';
@@ -81,6 +82,22 @@ export class OpenRun {
   /** Simulates until a step has happened, and no further, so that a fault can be caused directly after it. */
   advanceToSeq(seq: number): void {
     while (this.#seq < seq && !this.isOver && this.log.endMs < soughtMsMax) this.step(soughtMsMax);
+  }
+
+  /**
+   * Throws unless the simulator has repeated this run. That of another release takes other steps with the same seed.
+   * @param again the records of the repetition, which are compared up to the step `untilSeq`.
+   */
+  assertRepeated(again: readonly TraceEvent[], untilSeq = Infinity): void {
+    const isCompared = (record: TraceEvent): record is TraceStep =>
+      record.kind === 'step' && record.seq <= untilSeq;
+    const repeated = again.findLast(isCompared);
+    const recorded = this.log.steps[this.log.indexOf(repeated?.seq ?? -1)];
+    if (this.live !== null || repeated === undefined || recorded?.seq !== repeated.seq) return;
+    if (recorded.t === repeated.t && recorded.node === repeated.node) return;
+    throw new Error(
+      `This trace cannot be replayed: step ${recorded.seq} differs in this lab's simulator. Use the lab of the release that recorded it.`,
+    );
   }
 
   /** Causes faults now. Later faults of its script are dropped. */

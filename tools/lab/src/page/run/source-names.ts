@@ -18,7 +18,7 @@ export interface SourceRange {
 export interface MachineSources {
   /** The text of each file that a range refers to. */
   readonly files: Readonly<Record<string, string>>;
-  /** By machine ID, then by the display name of a guard or action. */
+  /** By machine ID, then by the name of a guard or action. */
   readonly machines: Readonly<Record<string, Readonly<Record<string, SourceRange>>>>;
 }
 

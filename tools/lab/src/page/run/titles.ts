@@ -1,6 +1,5 @@
 /** Says in a few words what a step was. */
 import { printable, type TraceStep } from '@cluster/core';
-import { displayStep } from '@cluster/lab';
 import { isSummary, type Missed } from './gaps.ts';
 import { brief, grouped, noDataSince, spaced, timeOfDay, timerName } from './labels.ts';
 import { messageKindOf } from './message-kind.ts';
@@ -13,7 +12,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** The input that caused the step. */
 export function titleOf(log: RunLog, index: number): string {
-  const step = displayStep(log.steps[index] as TraceStep);
+  const step = log.steps[index] as TraceStep;
   const { input } = step;
   if (step.core === 'world') return diversionOf(log, input) ?? happeningOf(input);
   if (isSummary(step)) return 'state after the steps that were not kept';

@@ -1,7 +1,7 @@
 /** Why a machine has not taken a transition: what was missing the last time, down to the guard and the values that it saw. */
 import type { MachineDefinition, MachineStep, StateDefinition } from '@cluster/core';
 import type { ChartTransition } from '@cluster/diagrams/chart';
-import { type Breakpoint, displayNames } from '@cluster/lab';
+import type { Breakpoint } from '@cluster/lab';
 import { type MachineNow, machineKey } from './moments.ts';
 import type { OpenRun } from './open-run.ts';
 
@@ -68,17 +68,15 @@ export function whyNot(
   const { steps } = run.log;
   const [event = '', guard = ''] = transition.label.replace(/^↻ /, '').split(/ \[|\]$/);
   const definition = run.log.definitionAt(node, machine.machine, until);
-  const { shown, released } = displayNames(machine.machine, machine.core);
   const nothing = { index: -1, saw: {} };
   for (let index = until; index >= 0; index--) {
     const step = steps[index];
     if (step?.node !== node || step.core !== machine.core) continue;
     for (const one of step.machines.toReversed()) {
       if (one.machine !== machine.machine || one.instance !== machine.instance) continue;
-      if (!isOf(one, released(event)) || !activePaths(one.from, definition).has(source)) continue;
+      if (!isOf(one, event) || !activePaths(one.from, definition).has(source)) continue;
       if (one.taken.includes(transition.name)) return { ...nothing, index, says: 'Last taken' };
-      const other =
-        one.taken.length === 0 ? '' : `, and took another transition: ${shown(one.taken.join(', '))}`;
+      const other = one.taken.length === 0 ? '' : `, and took another transition: ${one.taken.join(', ')}`;
       if (guard === '') return { ...nothing, index, says: `${event} was received${other}.` };
       const key = machineKey(machine.core, machine.machine, machine.instance);
       const before = run.moments.after(index - 1).nodes.get(node);
@@ -92,11 +90,11 @@ export function whyNot(
   }
   const now = activePaths(machine.state, definition).has(source)
     ? ''
-    : ` The machine is now in ${shown(machine.state)}.`;
+    : ` The machine is now in ${machine.state}.`;
   const what = event.startsWith('after ')
     ? `${event.slice(6)} has not expired`
     : `no ${event || 'event'} has arrived`;
-  return { ...nothing, says: `In ${shown(source) || 'any state'}, ${what} so far.${now}` };
+  return { ...nothing, says: `In ${source || 'any state'}, ${what} so far.${now}` };
 }
 
 /** The breakpoint for a transition of a statechart. */

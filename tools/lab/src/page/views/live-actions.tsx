@@ -2,7 +2,8 @@
 import { stringifyPlain } from '@cluster/core';
 import type { JSX } from 'preact';
 import { dependOn } from '../depend-on.ts';
-import { diedAtMs, liveStart } from '../run/live-start.ts';
+import { embeddedCharts } from '../embedded.ts';
+import { diedAtMs, hasOtherRelease, liveStart } from '../run/live-start.ts';
 import { OpenRun } from '../run/open-run.ts';
 import { milliseconds } from '../run/labels.ts';
 import { openRun, simulatorLoaded } from '../simulator.ts';
@@ -41,6 +42,11 @@ async function forkLive(from: OpenRun, spared?: string): Promise<void> {
     if (found === null) throw new Error('The nodes have not sent a consistent set of checkpoints yet.');
     const { start, atMs } = found;
     await simulatorLoaded();
+    const ours = Array.from(embeddedCharts().values(), ({ definition }) => definition);
+    if (hasOtherRelease(log, ours))
+      throw new Error(
+        'The simulator cannot continue a node of another release. Use the lab of the release that all nodes run.',
+      );
     const spec = { world: 'live', seed: 1, from: stringifyPlain(start) };
     const title = spared === undefined ? `simulated from ${milliseconds(atMs)}` : `${spared} has not died`;
     const next = new OpenRun(title, openRun(spec), { from, after: log.indexAt(atMs) });

@@ -1,7 +1,6 @@
 /** The statechart of one machine of the shown node, its context, and what the step has changed in it. */
 import { computed, signal } from '@preact/signals';
-import type { ChartState, ChartTransition } from '@cluster/diagrams/chart';
-import { displayNames, displayTimer } from '@cluster/lab';
+import type { Chart, ChartState, ChartTransition } from '@cluster/diagrams/chart';
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { dependOn } from '../depend-on.ts';
@@ -148,42 +147,40 @@ const chosenFit = signal<boolean | null>(null);
 const isWhole = computed(() => chosenFit.value ?? report.value === null);
 const listsSources = signal(false);
 
-const labelOf = (now: MachineNow): string => {
-  const names = displayNames(now.machine, now.core);
-  const [machine, instance] = [names.shown(now.machine), names.instance(now.instance)];
+const labelOf = ({ machine, instance }: MachineNow): string => {
   const name = machine.split('.').at(-1) ?? machine;
   return instance === name || instance === machine ? machine : `${machine} · ${instance}`;
 };
 
-/** The transition for which the user has asked why it was not taken. */
+/** The transition for which the user has asked why it was not taken. Nodes of different releases have different charts. */
 const asked = signal<{
-  readonly machine: string;
+  readonly chart: Chart;
   readonly transition: ChartTransition;
   readonly source: string;
 } | null>(null);
 
 /** The state that the user has clicked. */
-const described = signal<{ readonly machine: string; readonly state: ChartState } | null>(null);
+const described = signal<{ readonly chart: Chart; readonly state: ChartState } | null>(null);
 
-function StateDescription({ now }: { now: MachineNow }): JSX.Element | null {
-  if (described.value?.machine !== now.machine) return null;
-  const { title, path, description } = described.value.state;
-  const isRenamed = displayNames(now.machine, now.core).shown(path) !== path;
+function StateDescription({ chart }: { chart: Chart | null }): JSX.Element | null {
+  if (described.value?.chart !== chart) return null;
+  const { title, description } = described.value.state;
   return (
     <section class="why" aria-label="State" aria-live="polite">
       <button aria-label="Close" onClick={() => (described.value = null)}>
         ×
       </button>
-      <b>{title}</b> {description} {isRenamed ? `In code and traces: ${path}.` : ''}
+      <b>{title}</b> {description}
     </section>
   );
 }
 
 /** @param sourcesOf the machine whose sources the page has; empty if they are not those of this run. */
-function WhyNot({ now, sourcesOf }: { now: MachineNow; sourcesOf: string }): JSX.Element | null {
+function WhyNot(props: { now: MachineNow; chart: Chart | null; sourcesOf: string }): JSX.Element | null {
+  const { now, chart, sourcesOf } = props;
   const { value: question } = asked;
   const { value: open } = run;
-  if (question?.machine !== now.machine || open === null) return null;
+  if (question?.chart !== chart || open === null) return null;
   const { transition, source } = question;
   const answer = whyNot(open, index.value, shownNode.value, now, transition, source);
   const guards = guardsOf(transition).map((name) => ({ name, code: codeOf(sourcesOf, name) }));
@@ -214,13 +211,12 @@ function WhyNot({ now, sourcesOf }: { now: MachineNow; sourcesOf: string }): JSX
 
 function Drawing({ now }: { now: MachineNow }): JSX.Element {
   const recorded = run.value?.log.definitionAt(shownNode.value, now.machine, index.value);
-  const names = displayNames(now.machine, now.core);
-  const charted = chartOf(now.machine, recorded, names);
+  const charted = chartOf(now, recorded);
   const { chart } = charted;
   const sourcesOf = charted.chart !== null && charted.isBuiltIn ? now.machine : '';
   const active = activePaths(now.state, charted.chart === null ? undefined : charted.definition);
   const named = (path: string): string =>
-    names.shown(charted.chart === null ? path : nameInTrace(path, charted.definition));
+    charted.chart === null ? path : nameInTrace(path, charted.definition);
   const silentSince = moment.value.nodes.get(shownNode.value)?.silentSince.get(now.core);
   const place = useRef<HTMLDivElement>(null);
   // In a chart that is larger than its panel, scrolls to the active state.
@@ -248,19 +244,16 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
           isWhole={isWhole.value}
           onAsk={(transition, source) => {
             described.value = null;
-            asked.value = { machine: chart.id, transition, source };
+            asked.value = { chart, transition, source };
           }}
-          onBreakState={(state) => toggleBreakpoint({ machine: names.shown(chart.id), state: named(state) })}
-          onBreak={(transition, source, target) => {
-            const shownTransition = { ...transition, name: names.shown(transition.name) };
-            toggleBreakpoint(
-              breakpointOn(names.shown(chart.id), shownTransition, named(source), named(target)),
-            );
-          }}
+          onBreakState={(state) => toggleBreakpoint({ machine: chart.id, state: named(state) })}
+          onBreak={(transition, source, target) =>
+            toggleBreakpoint(breakpointOn(chart.id, transition, named(source), named(target)))
+          }
           onAskState={(state, isActive) => {
             asked.value = null;
-            described.value = { machine: chart.id, state };
-            if (isActive) ask(`#${state.path}`, `is ${names.shown(state.path)}`);
+            described.value = { chart, state };
+            if (isActive) ask(`#${state.path}`, `is ${state.path}`);
           }}
         />
       ),
@@ -277,7 +270,8 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
       {silentSince === undefined ? null : <p class="caveat">Last known state: {noDataSince(silentSince)}.</p>}
       {recorded !== undefined || chart === null ? null : (
         <p class="caveat">
-          This older trace has no machine definitions: the chart is that of the lab's version.
+          This older trace has no machine definitions: the chart is that of the lab's version, and its names
+          may differ.
         </p>
       )}
       <div class={`drawing${silentSince === undefined ? '' : ' silent'}`} ref={place}>
@@ -285,7 +279,7 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
           drawing
         ) : (
           <p class="empty">
-            {names.shown(now.machine)} is in state <b>{names.shown(now.state)}</b>. {charted.why}
+            {now.machine} is in state <b>{now.state}</b>. {charted.why}
           </p>
         )}
       </div>
@@ -295,12 +289,12 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
           <SourceLinks title="actions" machine={sourcesOf} names={namesOf(chart).actions} />
         </section>
       )}
-      <StateDescription now={now} />
-      <WhyNot now={now} sourcesOf={sourcesOf} />
+      <StateDescription chart={chart} />
+      <WhyNot now={now} chart={chart} sourcesOf={sourcesOf} />
       <dl class="context">
         {timers.map(({ timer, dueAt }) => (
           <div key={timer} class="timer">
-            <dt>{timerName(displayTimer(now.core, timer))}</dt>
+            <dt>{timerName(timer)}</dt>
             <dd>{dueAt >= textMs.value ? `in ${milliseconds(dueAt - textMs.value)}` : 'due'}</dd>
           </div>
         ))}

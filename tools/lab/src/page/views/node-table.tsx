@@ -1,6 +1,5 @@
 /** A table of all nodes with the most important values of their cores. Changes of the current step are highlighted. */
 import { signal } from '@preact/signals';
-import { displayNames, displayViewEntry } from '@cluster/lab';
 import type { JSX } from 'preact';
 import { dependOn } from '../depend-on.ts';
 import type { NodeNow } from '../run/moments.ts';
@@ -40,22 +39,14 @@ const isFigure = (key: string): boolean => !/[: ]/.test(key);
 /** For nodes without a view: the states of those machines of which a node has only one. */
 function statesOf(node: NodeNow | undefined): Values {
   const states: Record<string, string> = {};
-  for (const { core, machine, instance, state } of node?.machines.values() ?? [])
-    if (machine.endsWith(instance)) states[instance] = displayNames(machine, core).shown(state);
+  for (const { machine, instance, state } of node?.machines.values() ?? [])
+    if (machine.endsWith(instance)) states[instance] = state;
   return states;
 }
 
-/** The key and the value of a view's entry as they are shown. */
-function textsOf(
-  core: string,
-  key: string,
-  value: unknown,
-  lettersMax: number,
-): readonly [key: string, value: string] {
-  const nodes = run.value?.log.nodes ?? [];
-  const [name, shown] = displayViewEntry(core, key, value);
-  return [withShortNames(name, nodes), brief(withShortNames(brief(shown, 400), nodes), lettersMax)];
-}
+/** The value of a view's entry as it is shown. */
+const textOf = (value: unknown, lengthMax: number): string =>
+  brief(withShortNames(brief(value, 400), run.value?.log.nodes ?? []), lengthMax);
 
 const isPlain = (value: unknown): boolean =>
   value === null || ['number', 'string', 'boolean'].includes(typeof value);
@@ -99,7 +90,7 @@ export function NodeTable(): JSX.Element | null {
           <tr>
             <th>node</th>
             {columns.map((key) => (
-              <th key={key}>{spaced(displayViewEntry(mains[0]?.core ?? '', key, null)[0])}</th>
+              <th key={key}>{spaced(key)}</th>
             ))}
             {hasLogs ? <th class="entries">log tail</th> : null}
           </tr>
@@ -142,7 +133,7 @@ export function NodeTable(): JSX.Element | null {
                   >
                     {isStale && key in view && !rarelyChanged.has(key)
                       ? '?'
-                      : textsOf(core ?? '', key, view[key], columns.length > 3 ? 14 : 24)[1]}
+                      : textOf(view[key], columns.length > 3 ? 14 : 24)}
                   </td>
                 ))}
                 {hasLogs && !isSilent ? (
@@ -188,7 +179,7 @@ export function KnownOthers(): JSX.Element | null {
   return (
     <dl class="context others" tabIndex={0} title={`What ${shownNode.value} knows`}>
       {others.map(([key, value]) => {
-        const [name, text] = textsOf(owner, key, value, 60);
+        const [name, text] = [withShortNames(key, run.value?.log.nodes ?? []), textOf(value, 60)];
         return (
           <div
             key={key}
@@ -196,9 +187,7 @@ export function KnownOthers(): JSX.Element | null {
             onClick={() => askWhoWrote({ node: shownNode.value, key }, `${name} ${text}`)}
           >
             <dt>{name}</dt>
-            <dd title={`${textsOf(owner, key, value, 400)[1]}\nClick to find the step that wrote this`}>
-              {text}
-            </dd>
+            <dd title={`${textOf(value, 400)}\nClick to find the step that wrote this`}>{text}</dd>
           </div>
         );
       })}

@@ -1,6 +1,5 @@
 /** Links to the source of guards and actions, and the dialog that shows it. */
 import { signal } from '@preact/signals';
-import { displayNames } from '@cluster/lab';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { sources } from '../embedded.ts';
@@ -24,7 +23,7 @@ export function SourceLink({ machine, name }: { machine: string; name: string })
   return (
     <button
       class="link"
-      title={`${displayNames(machine).released(name)} at ${range.file}:${range.from}`}
+      title={`${name} at ${range.file}:${range.from}`}
       onClick={() => (opened.value = range)}
     >
       {name}

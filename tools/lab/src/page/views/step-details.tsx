@@ -3,7 +3,6 @@
  * are shown instead.
  */
 import { notableOf, type TraceStep } from '@cluster/core';
-import { displayStep } from '@cluster/lab';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { dependOn } from '../depend-on.ts';
@@ -57,14 +56,13 @@ export function StepDetails(): JSX.Element | null {
   if (log === undefined) return null;
   const message = selectedMessage.value === null ? undefined : log.message(selectedMessage.value);
   if (message !== undefined) return <MessageDetails log={log} message={message} />;
-  const recorded = log.steps[index.value];
-  if (recorded === undefined)
+  const step = log.steps[index.value];
+  if (step === undefined)
     return (
       <div class="details">
         <p class="empty">No step yet. Press → for the first step, or space to play.</p>
       </div>
     );
-  const step = displayStep(recorded);
   const cause = log.causeOf(index.value);
   const led = log.ledTo(index.value);
   const sent = log.messageOf(index.value);
@@ -84,7 +82,7 @@ export function StepDetails(): JSX.Element | null {
         {group === undefined ? '' : ` (${group})`}
         {sent === undefined ? '' : ` · in flight for ${milliseconds(log.timeAt(index.value) - sent.sentAt)}`}
       </p>
-      <Failure step={recorded} />
+      <Failure step={step} />
       {isOld ? (
         <p class="place">From before the buffer: only rare transitions and their nearest causes were kept.</p>
       ) : null}
