@@ -52,11 +52,15 @@ function expectValue(found: unknown, wanted: number): void {
   if (found !== wanted) throw new Error(`The result is ${String(found)} instead of ${wanted}.`);
 }
 
+/** The benchmark measures the queues of the query path, and not the read barrier. */
+const consistency = 'read-your-writes';
+
 const works: Readonly<Record<Work, (options?: QueryOptions) => Promise<void>>> = {
   read: async (options) => {
     const id = below(rows);
     const result = await client.query('SELECT square FROM accounts WHERE id = ?', {
       params: [id],
+      consistency,
       ...options,
     });
     expectValue(result.rows[0]?.[0], id * id);
@@ -69,7 +73,8 @@ const works: Readonly<Record<Work, (options?: QueryOptions) => Promise<void>>> =
     });
     writes.acknowledged++;
   },
-  report: async (options) => expectValue((await client.query(report, options)).rows[0]?.[0], reportRows),
+  report: async (options) =>
+    expectValue((await client.query(report, { consistency, ...options })).rows[0]?.[0], reportRows),
   batch: async (options) => {
     const from = below(rows - rowsPerBatch);
     const sql = 'UPDATE items SET edits = edits + 1 WHERE id >= ? AND id < ?';
@@ -157,7 +162,7 @@ async function runMixed({ criticalPerSecond, leadMs, low, runMs }: MixedOrder): 
 
 async function storesEachWriteOnce(): Promise<boolean> {
   const sql = 'SELECT sum(edits) FROM accounts';
-  const stored = Number((await client.query(sql, { ...patient, consistency: 'linearizable' })).rows[0]?.[0]);
+  const stored = Number((await client.query(sql, patient)).rows[0]?.[0]);
   return stored >= writes.acknowledged && stored <= writes.sent;
 }
 

@@ -56,7 +56,7 @@ const valueBytes = 256;
 const allCases: Readonly<Record<string, Case>> = {
   insert: { title: `INSERT of ${valueBytes} B`, work: 'insert', clients: [1, 32, 256] },
   read: { title: 'read() of a row by its key, own replica', work: 'read', clients: [1, 64] },
-  query: { title: 'query() of a row by its key', work: 'query', clients: [1, 64] },
+  query: { title: 'read-your-writes query() of a row by its key', work: 'query', clients: [1, 64] },
   execute: { title: 'libSQL execute() of a row by its key', work: 'execute', clients: [1, 64] },
   'execute-insert': { title: 'libSQL execute() of an INSERT', work: 'executeInsert', clients: [1] },
   'read-light': { title: 'read by key, light client', work: 'balance', clients: [32], at: 'light' },

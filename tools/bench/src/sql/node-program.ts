@@ -34,7 +34,7 @@ async function startManager({ options, seeds }: ManagerOrder): Promise<string> {
   works = {
     insert: () => node.query(insert, { params: [value] }),
     read: () => node.read(select, { params: [anyId()], consistency: 'stale' }),
-    query: () => node.query(select, { params: [anyId()] }),
+    query: () => node.query(select, { params: [anyId()], consistency: 'read-your-writes' }),
     execute: () => client.execute({ sql: select, args: [anyId()] }),
     executeInsert: () => client.execute(line),
     join: () => client.execute({ sql: ordersJoin, args: [anyUser()] }),
@@ -79,7 +79,7 @@ serveParent({
   serve: async (options: ServeSqlOptions | null) =>
     manager && (await serveSql(manager, { bind: '127.0.0.1:0', ...options })).url,
   query: async (sql: string) => {
-    await manager?.query(sql, { consistency: 'linearizable' });
+    await manager?.query(sql);
   },
   transportAddress: () => manager && formatAddress(manager.transportAddress),
   // Blocks the event loop again and again, without using CPU time that the other processes need.

@@ -33,8 +33,8 @@ export async function useAsClient(api: ClientApi, name: string): Promise<void> {
   const { index } = await api.query(write(name), { idempotencyKey: name });
   await api.query(write(name), { session: { clientId: await api.openSession(), sequence: 1 } });
   await api.query(read(name), { key: name, sessionId: name, consistency: 'stale' });
-  await api.query(read(name), { consistency: 'linearizable' });
-  await api.query(`SELECT * FROM "${name}"`).catch(() => undefined);
+  await api.query(read(name));
+  await api.query(`SELECT * FROM "${name}"`, { consistency: 'read-your-writes' }).catch(() => undefined);
   await first(api.rows(read(name)));
   await first(api.changes({ fromIndex: index ?? 0 }));
   await api.sessions.call(name, bytes);

@@ -62,7 +62,7 @@ export const longWrites = {
     });
     repeat(60, async (name) => {
       const { manager } = nodes.get(name) ?? {};
-      const [before, options] = [exposed, { consistency: 'linearizable', timeoutMs: 3000 } as const];
+      const [before, options] = [exposed, { timeoutMs: 3000 }];
       const result = await (prng.chance(0.5)
         ? manager?.read('read', options)
         : manager?.query('read', options));

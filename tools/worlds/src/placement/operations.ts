@@ -269,9 +269,7 @@ const shardOutage: Action = async (fleet, workload) => {
   if (observer.marginOf(0) >= 0 && observer.marginOf(group) < 0) {
     await fleet.expect(invariants.failsAlone, () => readinessProblem(fleet.members), 20_000);
     const caller = pick(prng, workload.callers);
-    const refusal = await caller.call((api) =>
-      api.query(readSql(0), { group, consistency: 'linearizable', timeoutMs: 1500 }),
-    );
+    const refusal = await caller.call((api) => api.query(readSql(0), { group, timeoutMs: 1500 }));
     if (
       refusal.ok ||
       ![shardName(group), `shard with Raft group ${group}`].some((text) => refusal.error.includes(text))

@@ -24,7 +24,7 @@ const unplacedCodes = new Set(['MANAGER_NO_ENDPOINT', 'MANAGER_TRANSACTION_REFUS
 type Caller = Pick<Process<unknown>, 'isStopping' | 'name'>;
 
 export async function readList(api: ClientApi, group: number, key: number): Promise<string[]> {
-  const { rows } = await api.query(readSql(key), { group, consistency: 'linearizable' });
+  const { rows } = await api.query(readSql(key), { group });
   return rows.map(([element]) => String(element));
 }
 
@@ -175,7 +175,7 @@ export class Workload {
     ];
     const calls: (() => Promise<unknown>)[] = [
       () => api.query(sql, stale),
-      () => api.query(sql, { group }),
+      () => api.query(sql, { group, consistency: 'read-your-writes' }),
       async () => {
         // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the rows are only consumed
         for await (const row of api.rows(sql, { group })) void row;

@@ -13,6 +13,9 @@ const codec = new MessageCodec();
 /** For the `forwarded…` messages. Only the transport limits their size. */
 export const wideCodec = new MessageCodec({ bytesMax: Infinity, isWide: true });
 
+/** The `consistency` of a `Query` inside a message that has no levels. */
+const unused = 'stale';
+
 /** Half of a released message, which leaves room for its other fields. */
 const smallBytesMax = 8 * 1024 * 1024;
 
@@ -52,6 +55,7 @@ const workRequestOf = (queries: MessageCodec): Body<Work> => ({
       kind: 'Query',
       sql,
       params: [...params],
+      consistency: unused,
       timeoutMs: messageTimeoutMs(timeoutMs),
     });
     const bytes = new Uint8Array(1 + name.length + query.length);
@@ -101,7 +105,7 @@ export const workResponse: Body<Outcome<StatementResult> & { readonly nodeId: st
 export type RowsRequest = Pick<MessageOf<'Query'>, 'minIndex' | 'params' | 'routed' | 'sql' | 'timeoutMs'>;
 
 export const rowsRequest: Body<RowsRequest> = {
-  encode: (request) => codec.encode({ kind: 'Query', ...request }),
+  encode: (request) => codec.encode({ kind: 'Query', ...request, consistency: unused }),
   decode: (bytes) => codec.decode('Query', bytes),
 };
 

@@ -28,6 +28,9 @@ import { FakeBalancer, FakeDatabase, FakeLog } from '../../fakes.ts';
 
 const context: PeerContext = { from: 'n2', role: 'node', signal: new AbortController().signal };
 
+const stale = { consistency: 'stale' } as const;
+const ofOwnWrites = { consistency: 'read-your-writes' } as const;
+
 type Answer = (to: string, message: ClusterMessageInput) => Promise<MessageOf<'QueryResult'>>;
 
 const answerFrom = (nodeId: string, more: Partial<ClusterMessageInput> = {}): MessageOf<'QueryResult'> =>
@@ -137,7 +140,7 @@ describe('a read', () => {
       rowsAffected: 0,
       lastInsertRowid: null,
       nodeId: 'n1',
-      index: null,
+      index: 1,
     });
     expect([sent.length, database?.reads]).toEqual([0, 1]);
   });
@@ -163,7 +166,7 @@ describe('a read', () => {
       ratio: 0,
       answer: () => Promise.reject(failure('TRANSPORT_CONNECTION_LOST', 'unsafe')),
     });
-    await expect(service.query('read a')).rejects.toMatchObject({ code: 'TRANSPORT_CONNECTION_LOST' });
+    await expect(service.query('read a', stale)).rejects.toMatchObject({ code: 'TRANSPORT_CONNECTION_LOST' });
     expect(sent).toHaveLength(1);
     expect(metrics.value('retries_refused')).toBe(1);
   });
@@ -203,13 +206,15 @@ describe('a read', () => {
     await expect(service.query('read a')).rejects.toMatchObject({ code: 'MANAGER_NO_ENDPOINT' });
   });
 
-  it('that is linearizable passes a barrier on the replica that serves it', async () => {
+  it('passes a barrier on the replica that serves it, unless it names a weaker level or an index', async () => {
     const { service, log, balancer } = setUp();
     balancer.nodes = ['n1'];
-    expect((await service.query('read a', { consistency: 'linearizable' })).index).toBe(1);
-    expect(log.barriers).toBe(1);
-    await service.query('read a');
-    expect(log.barriers).toBe(1);
+    expect((await service.query('read a')).index).toBe(1);
+    await service.query('read a', { minIndex: 0 });
+    await service.query('read a', { minIndex: 1, consistency: 'linearizable' });
+    expect(log.barriers).toBe(3);
+    for (const options of [stale, ofOwnWrites, { minIndex: 1 }]) await service.query('read a', options);
+    expect(log.barriers).toBe(3);
   });
 
   it('waits for the write that it names, and abandons a replica that lags too far', async () => {
@@ -228,18 +233,18 @@ describe('a read', () => {
   });
 });
 
-describe('a read after a write by the same caller', () => {
+describe('a read-your-writes read after a write by the same caller', () => {
   it('requires that write, unless it asks for weaker consistency, and returns no index unless requested', async () => {
     const { service, log, sent } = setUp({ answer: async (to) => answerFrom(to, { index: 8 }) });
     const own = new OwnWrites();
     log.plan = async (command) => ({ index: 7, term: 1, result: command });
-    expect((await service.query('read a', {}, { own })).index).toBeNull();
+    expect((await service.query('read a', ofOwnWrites, { own })).index).toBeNull();
     expect((await service.query('write a', {}, { own })).index).toBe(7);
     log.state = { ...log.state, appliedIndex: 7 };
-    expect((await service.query('read a', {}, { own })).index).toBeNull();
+    expect((await service.query('read a', ofOwnWrites, { own })).index).toBeNull();
     expect((await service.query('read a', { minIndex: 3 }, { own })).index).toBe(8);
     await service.query('read a', { consistency: 'stale' }, { own });
-    await service.query('read a', {});
+    await service.query('read a', ofOwnWrites);
     expect(sent.map(({ message }) => (message as { minIndex?: number }).minIndex)).toEqual([0, 7, 7, 0, 0]);
   });
 
@@ -247,7 +252,7 @@ describe('a read after a write by the same caller', () => {
     const { service, sent } = setUp({ answer: async (to) => answerFrom(to, { index: 9 }) });
     const own = new OwnWrites();
     own.transactionEnded();
-    for (let i = 0; i < 2; i++) await service.query('read a', {}, { own });
+    for (let i = 0; i < 2; i++) await service.query('read a', ofOwnWrites, { own });
     expect(sent.map(({ message }) => message)).toMatchObject([
       { consistency: 'linearizable' },
       { consistency: 'stale', minIndex: 9 },
@@ -281,13 +286,15 @@ describe('a lagging replica', () => {
     const { service, state, balancer, database, query, metrics } = setUp();
     balancer.nodes = ['n1', 'n2'];
     state.fresh = false;
-    expect((await service.query('read a')).nodeId).toBe('n2');
-    expect(await serveQuery(service, query({ sql: 'read a', routed: true }), context)).toMatchObject({
+    expect((await service.query('read a', stale)).nodeId).toBe('n2');
+    expect(
+      await serveQuery(service, query({ sql: 'read a', routed: true, ...stale }), context),
+    ).toMatchObject({
       failure: { code: 'MANAGER_REPLICA_BEHIND', fault: 'environment', retry: 'safe' },
     });
     expect([database?.reads, metrics.value('reads_behind')]).toEqual([0, 1]);
     state.fresh = true;
-    expect((await service.query('read a')).nodeId).toBe('n1');
+    expect((await service.query('read a', stale)).nodeId).toBe('n1');
   });
 
   it('still serves linearizable reads, and refuses reads that name a log index', async () => {
@@ -297,7 +304,9 @@ describe('a lagging replica', () => {
       serveQuery(service, query({ sql: 'read a', routed: true, ...more }), context);
     expect(await ask({ consistency: 'linearizable' })).toMatchObject({ rows: [['read a']] });
     expect(log.barriers).toBe(1);
-    expect(await ask({ minIndex: 1 })).toMatchObject({ failure: { code: 'MANAGER_REPLICA_BEHIND' } });
+    expect(await ask({ ...stale, minIndex: 1 })).toMatchObject({
+      failure: { code: 'MANAGER_REPLICA_BEHIND' },
+    });
   });
 
   it('costs no retry, counts neither for nor against the node, and is avoided for a while', async () => {
@@ -305,12 +314,12 @@ describe('a lagging replica', () => {
       ratio: 0,
       answer: async (to) => (to === 'n2' ? behind('n2') : answerFrom(to)),
     });
-    for (let i = 0; i < 3; i++) expect((await service.query('read a')).nodeId).toBe('n3');
+    for (let i = 0; i < 3; i++) expect((await service.query('read a', stale)).nodeId).toBe('n3');
     expect(sent.map(({ to }) => to)).toEqual(['n2', 'n3', 'n3', 'n3']);
     expect(balancer.outcomes.filter(({ nodeId }) => nodeId === 'n2')).toEqual([{ nodeId: 'n2', ok: true }]);
     expect(metrics.value('queries_retried')).toBe(0);
     await clock.advance(500);
-    await service.query('read a');
+    await service.query('read a', stale);
     expect(sent.slice(4).map(({ to }) => to)).toEqual(['n2', 'n3']);
   });
 
@@ -318,19 +327,19 @@ describe('a lagging replica', () => {
     const { service, state, balancer, clock } = setUp();
     balancer.nodes = ['n1'];
     state.fresh = false;
-    const soon = service.query('read a');
+    const soon = service.query('read a', stale);
     await clock.advance(30);
     state.fresh = true;
     await clock.advance(20);
     expect((await soon).nodeId).toBe('n1');
     state.fresh = false;
-    const never = rejection(service.query('read a', { timeoutMs: 100 }));
+    const never = rejection(service.query('read a', { ...stale, timeoutMs: 100 }));
     await clock.advance(200);
     expect(await never).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT' });
   });
 });
 
-describe('reads of a hot key', () => {
+describe('stale reads of a hot key', () => {
   it('that are identical and concurrent are coalesced, and each caller gets its own result', async () => {
     const { service, balancer, sent } = setUp();
     const shared = new Map<string, Promise<unknown>>();
@@ -342,16 +351,20 @@ describe('reads of a hot key', () => {
         return answer;
       },
     });
-    const read = (sql: string, params: SqlValue[], key = 'hot') => service.query(sql, { params, key });
+    const read = (sql: string, params: SqlValue[], key = 'hot') =>
+      service.query(sql, { ...stale, params, key });
     const [one, other] = await Promise.all([read('read a', [1]), read('read a', [1])]);
     expect(sent).toHaveLength(1);
     expect(one.rows).toEqual(other.rows);
     expect(one.rows[0]).not.toBe(other.rows[0]);
     await Promise.all([read('read a', ['1']), read('read b', [1]), read('read a', [1], 'cold')]);
     expect(sent).toHaveLength(4);
+    // The shared response may be older than a linearizable read.
+    await service.query('read a', { params: [1], key: 'hot' });
+    expect(sent).toHaveLength(5);
     const shard = setUp({ group: 3 });
     Object.assign(shard.balancer, balancer);
-    await shard.service.query('read a', { params: [1], key: 'hot' });
+    await shard.service.query('read a', { ...stale, params: [1], key: 'hot' });
     expect(shard.sent).toHaveLength(1);
   });
 
@@ -364,8 +377,8 @@ describe('reads of a hot key', () => {
       isHotKey: () => true,
       coalesce: (_key: string, _question: string, ask: () => Promise<unknown>) => (answer ??= ask()),
     });
-    const impatient = rejection(service.query('read a', { key: 'hot', timeoutMs: 10 }));
-    const patient = service.query('read a', { key: 'hot' });
+    const impatient = rejection(service.query('read a', { ...stale, key: 'hot', timeoutMs: 10 }));
+    const patient = service.query('read a', { ...stale, key: 'hot' });
     await clock.advance(20);
     expect(await impatient).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT' });
     await clock.advance(40);

@@ -95,15 +95,15 @@ describe('a query that an application sends to a node', () => {
     expect(sent[1]).toMatchObject({ session: { sequence: 300 } });
   });
 
-  it('sees earlier writes, unless it specifies its own freshness', async () => {
+  it('requires the index of earlier writes if it asks for read-your-writes', async () => {
     const { send, sent } = setUp(() => ({ index: 7 }));
     await send('n2', { sql: 'write a' });
-    await send('n3', {});
-    await send('n3', { minIndex: 0 });
+    await send('n3', { consistency: 'read-your-writes' });
+    await send('n3', { consistency: 'read-your-writes', minIndex: 9 });
     await send('n3', { consistency: 'linearizable' });
     expect(sent.slice(1)).toMatchObject([
       { consistency: 'stale', minIndex: 7 },
-      { minIndex: 0 },
+      { consistency: 'stale', minIndex: 9 },
       { consistency: 'linearizable' },
     ]);
   });

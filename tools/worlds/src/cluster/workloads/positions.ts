@@ -52,11 +52,15 @@ export class Positions {
     }
   }
 
-  /** Reads the host's previous write by its index, and then a new write by the default consistency. */
+  /** Reads the host's previous write by its index, and then a new write by read-your-writes. */
   async ownWrites(operation: Operation): Promise<void> {
     const { deployment, history, id, process } = operation;
     const expectVisible = async (write: Appended, minIndex: number): Promise<void> => {
-      const list = await readList(operation, write.key, { minIndex });
+      const list = await readList(
+        operation,
+        write.key,
+        minIndex > 0 ? { minIndex } : { consistency: 'read-your-writes' },
+      );
       if (write.history === history() && !list.includes(write.element))
         await deployment.fail(
           invariants.ownWritesRead,

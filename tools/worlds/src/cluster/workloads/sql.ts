@@ -129,10 +129,10 @@ export async function burst(operation: Operation): Promise<void> {
   await Promise.all([...low, ...writes('Critical', pendingMax)]);
 }
 
-/** A linearizable read. */
+/** A default read, which the history checks as linearizable. */
 export const read = (operation: Operation): Promise<unknown> =>
   statement(operation, false, (sql, params) =>
-    operation.api.query(sql, { ...operation.deployment.nextPriority(), params, consistency: 'linearizable' }),
+    operation.api.query(sql, { ...operation.deployment.nextPriority(), params }),
   );
 
 /** A read by `rows()`, which is linearizable too. */
