@@ -22,7 +22,6 @@ export const calls = new CallChecks('BALANCER_ARGUMENT_INVALID', {
     hedge: {
       signal: rules.signal,
       stuckMs: rules.timeoutMs,
-      reuseSignals: rules.flag,
       lazySignals: rules.flag,
     },
     run: {

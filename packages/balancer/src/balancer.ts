@@ -29,16 +29,17 @@ import {
   loggerWithoutCredentials,
   metricsWithoutCredentials,
   rateLimitedLogger,
+  rules,
 } from '@cluster/core/support';
 import { type BalancerConfig, parseBalancerConfig, type StrategyName, strategyNames } from './config.ts';
 import type { BalancerConfigInput } from './generated/options.ts';
 import { BalancerCore } from './core/balancer-core.ts';
-import type { Endpoint, EndpointInput, EndpointMode, LoadReport } from './core/endpoint.ts';
+import type { EndpointInput, EndpointStatus, LoadReport } from './core/endpoint.ts';
 import type { Explanation } from './core/explanation.ts';
 import type { RouteReason } from './core/explanation.ts';
 import type { BalancerEffect, BalancerInput, EndpointChange, Restrictions } from './core/messages.ts';
 import { slotIn, routeId, usesIn } from './core/open-routes.ts';
-import type { PickRequest } from './core/pickers.ts';
+import type { PickRequest } from './pick-request.ts';
 import { type Demand, DemandMeter } from './demand.ts';
 import { aborted, balancerBroken, balancerStopped, endpointInvalid, tooManyEndpoints } from './errors.ts';
 import { logEvent } from './event-log.ts';
@@ -64,36 +65,8 @@ export type BalancerEvent =
       readonly to: string;
     };
 
-/** The current state of an endpoint, as this balancer sees it. */
-export interface EndpointStatus {
-  readonly nodeId: string;
-  readonly state: EndpointMode;
-  readonly weight: number;
-  /** Requests of this balancer that are in flight. */
-  readonly inFlight: number;
-  /** Moving averages; null if unknown. */
-  readonly latencyMs: number | null;
-  readonly queueDepth: number | null;
-  readonly utilization: number | null;
-  readonly errorStreak: number;
-  readonly ejections: number;
-}
-
-const numberOrNull = (value: number): number | null => (Number.isNaN(value) ? null : value);
-
-const statusOf = ({ nodeId, mode, weight, inFlight, ...endpoint }: Readonly<Endpoint>): EndpointStatus => ({
-  nodeId,
-  state: mode,
-  weight,
-  inFlight,
-  latencyMs: numberOrNull(Math.exp(endpoint.logLatency.value)),
-  queueDepth: numberOrNull(endpoint.queue.value),
-  utilization: numberOrNull(endpoint.utilization.value),
-  errorStreak: endpoint.errorStreak,
-  ejections: endpoint.ejections,
-});
-
 const noRequest: PickRequest = {};
+const priorities = rules.oneOf(['Critical', 'High', 'Normal', 'Low']);
 
 function checkNames(name: string, value: readonly string[] | undefined): void {
   if (value !== undefined && !Array.isArray(value))
@@ -103,6 +76,15 @@ function checkNames(name: string, value: readonly string[] | undefined): void {
 function checkText(name: string, value: string | undefined): void {
   if (value !== undefined && typeof value !== 'string')
     throw argumentError('BALANCER_ARGUMENT_INVALID', `pick({${name}}) must be a string`, value);
+}
+
+function checkPriority(value: PickRequest['priority']): void {
+  if (value !== undefined && !priorities.accepts(value))
+    throw argumentError(
+      'BALANCER_ARGUMENT_INVALID',
+      `pick({priority}) must be ${priorities.expected}`,
+      value,
+    );
 }
 
 /** Without absent fields, and with copied lists: a recorded input must not change when the caller's lists do. */
@@ -447,7 +429,7 @@ export class Balancer {
   }
 
   endpoints(): readonly EndpointStatus[] {
-    return Array.from(this.#core.endpoints(), statusOf);
+    return this.#core.endpoints();
   }
 
   /** Streams events from now on. A consumer that falls more than 1,024 events behind gets one `Overflow` in place of those it missed. */
@@ -510,6 +492,7 @@ export class Balancer {
     checkNames('preferred', request.preferred);
     checkText('sessionId', sessionId);
     checkText('statement', statement);
+    checkPriority(priority);
     const nowMs = this.#nowMs();
     const changes = this.#hotspots.advance(nowMs);
     if (changes.length > 0) this.#hotspotsChanged(changes);
@@ -527,7 +510,6 @@ export class Balancer {
     restrictions.isStrict = pinned === undefined ? undefined : this.config.affinity.strict;
     restrictions.newSession = sessionId;
     restrictions.statement = statement;
-    // Other values are not refused: released programs may pass an object with a `priority` of their own.
     restrictions.isUrgent = priority === 'High' || priority === 'Critical' ? true : undefined;
     return nowMs;
   }

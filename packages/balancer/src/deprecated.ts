@@ -9,19 +9,9 @@ export {
   /** @deprecated Import it from `@cluster/balancer/internal`. */
   type BalancerInput,
   /** @deprecated Import it from `@cluster/balancer/internal`. */
-  type Endpoint,
-  /** @deprecated Import it from `@cluster/balancer/internal`. */
-  type Estimate,
-  /** @deprecated Import it from `@cluster/balancer/internal`. */
   Hedging,
   /** @deprecated Import it from `@cluster/balancer/internal`. */
   type HedgingOptions,
   /** @deprecated Import it from `@cluster/balancer/internal`. */
-  type Picker,
-  /** @deprecated Import it from `@cluster/balancer/internal`. */
-  pickers,
-  /** @deprecated Import it from `@cluster/balancer/internal`. */
   type PickView,
-  /** @deprecated Import it from `@cluster/balancer/internal`. */
-  type Tier,
 } from './internal.ts';

@@ -10,8 +10,7 @@
  * hangs.
  */
 import { type Clock, ClusterError, type TimerHandle } from '@cluster/core';
-import { ControllerPool, onAbort } from '@cluster/core/support';
-import { LazySignal } from '@cluster/core/support';
+import { LazySignal, onAbort } from '@cluster/core/support';
 import { LatencyHistogram } from './latency-histogram.ts';
 
 /** When a request is hedged, and how many may be. */
@@ -35,8 +34,6 @@ export interface HedgeOptions {
    * limit such requests itself.
    */
   readonly stuckMs?: number | undefined;
-  /** Reuses the signal of a request once it has responded, which is faster. Set it only if nothing keeps the signal longer. */
-  readonly reuseSignals?: boolean | undefined;
   /** The requests get a `LazySignal`. @internal */
   readonly lazySignals?: boolean | undefined;
 }
@@ -55,8 +52,6 @@ export interface Lateness {
 
 /** Decides when a response is late, and whether the request may be hedged. */
 export class Hedging {
-  /** @internal */
-  readonly controllers = new ControllerPool();
   readonly #options: HedgingOptions;
   readonly #latencies = new LatencyHistogram();
   readonly #lateness: Lateness | undefined;
@@ -200,19 +195,15 @@ class HedgedRequest<T> {
   }
 
   #controller(): Controller {
-    const { lazySignals, reuseSignals } = this.#options;
-    if (lazySignals === true) return new LazySignal();
-    return reuseSignals === true ? this.#hedging.controllers.take() : new AbortController();
+    return this.#options.lazySignals === true ? new LazySignal() : new AbortController();
   }
 
   async #send(ask: Ask<T>, controller: Controller, startMs: number): Promise<void> {
     const hedging = this.#hedging;
     const isOriginal = controller === this.#original;
-    const isLazy = controller instanceof LazySignal;
     try {
-      const answer = await ask(isLazy ? controller : controller.signal);
+      const answer = await ask(controller instanceof LazySignal ? controller : controller.signal);
       if (!this.#settle(controller)) return;
-      if (!isLazy && this.#options.reuseSignals === true) hedging.controllers.release(controller);
       const nowMs = this.#clock.nowMs();
       hedging.observe(nowMs - startMs);
       const cancelsOriginal = this.#original !== null;

@@ -1,6 +1,6 @@
 /** @packageDocumentation Client-side load balancing: five strategies, retries, outlier ejection, sticky sessions and hedging. */
 export { ClusterError, type BalancerErrorCode, balancerErrors } from './error-codes.ts';
-export { Balancer, type BalancerEvent, type EndpointStatus } from './balancer.ts';
+export { Balancer, type BalancerEvent } from './balancer.ts';
 export {
   type BalancerConfig,
   balancerConfigSchema,
@@ -12,11 +12,11 @@ export type { HotKey } from './heavy-hitters.ts';
 export type { Demand } from './demand.ts';
 export type { BalancerConfigInput } from './generated/options.ts';
 export type { EjectionCause } from './core/endpoint.machine.ts';
-export type { EndpointInput, EndpointMode, LoadReport } from './core/endpoint.ts';
+export type { EndpointInput, EndpointMode, EndpointStatus, LoadReport } from './core/endpoint.ts';
 export { type CostTerms, type Explanation, explanationLine } from './core/explanation.ts';
 export type { RouteReason } from './core/explanation.ts';
 export type { EndpointChange } from './core/messages.ts';
-export type { PickRequest } from './core/pickers.ts';
+export type { PickRequest } from './pick-request.ts';
 export type { HotKeyRelief, HotspotEvent } from './hotspots.ts';
 export type { HedgeOptions } from './hedging.ts';
 export type { BalancerPorts, ReplicaMap } from './ports.ts';

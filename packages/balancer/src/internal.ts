@@ -1,8 +1,6 @@
 /** @packageDocumentation Internals, for tests and tools. They may change in any release. */
 export { BalancerCore } from './core/balancer-core.ts';
-export type { Endpoint, Estimate, Tier } from './core/endpoint.ts';
 export type { BalancerEffect, BalancerInput } from './core/messages.ts';
-export { type Picker, pickers } from './core/pickers.ts';
 export type { PickView } from './core/strategy.ts';
 export { hedgingOf } from './balancer.ts';
 export { type Ask, Hedging, type HedgingOptions } from './hedging.ts';

@@ -2,7 +2,7 @@
 import { type Clock, ClusterError } from '@cluster/core';
 import { onAbort } from '@cluster/core/support';
 import type { LoadReport } from './core/endpoint.ts';
-import type { PickRequest } from './core/pickers.ts';
+import type { PickRequest } from './pick-request.ts';
 import { aborted, attemptTimedOut, noEndpoint } from './errors.ts';
 import type { Route } from './route.ts';
 

@@ -1,7 +1,6 @@
 // The world `balancer-failover` sweeps strategies, affinity and the share of dead endpoints. These are the situations that it lacks.
-import { packPlain, unpackPlain } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
-import { type BalancerConfigInput, BalancerCore, parseBalancerConfig, strategyNames } from '../src/index.ts';
+import { type BalancerConfigInput, strategyNames } from '../src/index.ts';
 import { distribution, type Workbench, workbench } from './support/bench.ts';
 
 const named = (prefix: string, length: number): string[] => Array.from({ length }, (_, i) => `${prefix}${i}`);
@@ -227,26 +226,5 @@ describe('locality-aware, when a location fails most requests without an error s
     ]);
     degrade(bench, 'rack');
     expect(concurrent(bench, 4)).toEqual(['near', 'near', 'rack', 'rack']);
-  });
-
-  it('a checkpoint of 0.8 replays without the spillover', () => {
-    const make = (): BalancerCore => new BalancerCore(parseBalancerConfig(config), 1);
-    const out = { observer: null, emit: () => undefined };
-    const core = make();
-    const endpoints = [
-      { nodeId: 'near', datacenter: 'eu' },
-      { nodeId: 'far', datacenter: 'us' },
-    ];
-    core.handle({ type: 'SET_ENDPOINTS', endpoints }, 0, out);
-    const state = unpackPlain(core.checkpoint()) as { table: { columns: { errorRate: number[] } } };
-    state.table.columns.errorRate[0] = 0.8;
-    const inFlightAfterTwoPicks = (checkpoint: object): number[] => {
-      const restored = make();
-      restored.restore(packPlain(checkpoint));
-      for (let picks = 0; picks < 2; picks++) restored.handle({ type: 'PICK' }, 0, out);
-      return Array.from(restored.endpoints(), ({ inFlight }) => inFlight);
-    };
-    expect(inFlightAfterTwoPicks(state)).toEqual([1, 1]);
-    expect(inFlightAfterTwoPicks({ ...state, spillsOnErrors: undefined })).toEqual([2, 0]);
   });
 });

@@ -64,14 +64,4 @@ describe('the A/B test of learned costs', () => {
     answer(learning, 1, 5);
     expect(learning.mode).toBe('testing');
   });
-
-  it.each([
-    ['trial', 'testing'],
-    ['on', 'active'],
-    ['paused', 'paused'],
-  ] as const)('restores a checkpoint in mode %s as %s', (mode, restored) => {
-    const learning = new Learning();
-    learning.restore({ ...learning.checkpoint(), mode });
-    expect(learning.mode).toBe(restored);
-  });
 });

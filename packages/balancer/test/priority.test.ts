@@ -140,6 +140,12 @@ it('a Critical request does not move its session away from an endpoint that awai
   expect(events.map(({ type }) => type)).not.toContain('SessionMoved');
 });
 
+it('refuses an unknown priority', () => {
+  expect(() => workbench(nodes).balancer.pick({ priority: 'high' as 'High' })).toThrow(
+    /pick\(\{priority\}\) must be "Critical", "High", "Normal" or "Low"/,
+  );
+});
+
 it('run() keeps the priority in its retries', async () => {
   const { balancer } = halfOpen();
   const tried: string[] = [];

@@ -44,18 +44,16 @@ function runAll({ target }: Event): void {
 export async function withFirstAbort<T>(
   signals: readonly (AbortSignal | undefined)[],
   work: (signal: AbortSignal) => Promise<T>,
-  pool?: ControllerPool,
 ): Promise<T> {
   // In Node 20, a new signal and its listener cost as much as five requests over the network.
   const [only, another] = signals.filter((signal) => signal !== undefined);
   if (only !== undefined && another === undefined) return work(only);
-  const first = pool?.take() ?? new AbortController();
+  const first = new AbortController();
   const stops = signals.map((signal) => onAbort(signal, () => first.abort(signal?.reason)));
   try {
     return await work(first.signal);
   } finally {
     for (const stop of stops) stop();
-    pool?.release(first);
   }
 }
 
@@ -107,22 +105,4 @@ export function interruptible<Iterator extends AsyncIterableIterator<unknown>>(
       return own.throw.call(generator, error);
     },
   });
-}
-
-const pooledMax = 256;
-
-/**
- * Reuses abort controllers that have not fired, because creating a signal costs more than a short request. Use it only for signals that
- * nothing retains after its call has ended.
- */
-export class ControllerPool {
-  readonly #free: AbortController[] = [];
-
-  take(): AbortController {
-    return this.#free.pop() ?? new AbortController();
-  }
-
-  release(controller: AbortController): void {
-    if (this.#free.length < pooledMax && !controller.signal.aborted) this.#free.push(controller);
-  }
 }

@@ -1,5 +1,5 @@
 /** The helpers that the main entry exported in 0.6, and therefore still does. This list is closed: new helpers go into `support.ts`. */
-export { abortable, ControllerPool, interruptible, onAbort, withFirstAbort } from './abort.ts';
+export { abortable, interruptible, onAbort, withFirstAbort } from './abort.ts';
 export { resolveAliases, settingAliases, snapshotsOf, withAliases } from './aliases.ts';
 export { callRestore } from './call-restore.ts';
 export { isLogger } from './any-logger.ts';

@@ -177,10 +177,6 @@ export class RaftReplica {
         Math.min(defaultSnapshotPieceBytesMax, this.config.commandBytesMax),
       rests: mayQuiesce,
       ...(mayQuiesce && ports.keepalives && { quiescesEagerly: true }),
-      asksForAll: true,
-      restartsGracePeriod: true,
-      awaitsFormerLeader: true,
-      countsReadRequests: true,
       backsOff: adaptsTimeouts,
     };
     this.core = new RaftCore(coreConfig, ports.seed, rules);

@@ -81,10 +81,6 @@ describe('a read at a follower that is a majority with the leader', () => {
     expect(node.sent('readAnswer')).toEqual([{ type: 'readAnswer', term: 1, boot: 9, request: 1, index: 1 }]);
   });
 
-  it('takes a round with the settings in a trace of 0.9', () => {
-    expect(ask(steady({ countsReadRequests: undefined }), 'c')).toEqual(['confirm']);
-  });
-
   it('waits until the leader has committed an entry of its own term', () => {
     const node = new Bench({}, { entries: log(1, 1), appliedIndex: 1 });
     node.becomeLeader();

@@ -122,7 +122,7 @@ describe('a proposal that was forwarded to a leader which then fails', () => {
   });
 
   it.each(['before', 'after'])('does not wait if the connection is lost %s the election', (when) => {
-    const group = new BenchCluster(names, { awaitsFormerLeader: true });
+    const group = new BenchCluster(names);
     group.elect('a');
     const follower = group.node('c');
     const ref = follower.propose('x');

@@ -110,7 +110,7 @@ describe('at a follower, a proposal', () => {
   });
 
   it('requests batched results from each leader until they arrive batched', () => {
-    const node = new Bench({ asksForAll: true });
+    const node = new Bench();
     const proposeTwo = (ref: number): number[] => {
       node.clear();
       const proposals = [ref, ref + 1].map((one) => ({ ...draft(one), timeoutMs: 5000 }));
@@ -198,6 +198,7 @@ describe('at a follower, a proposal', () => {
     const ref = node.propose('x');
     node.clear();
     node.receive('c', heartbeat(2));
+    node.input({ type: 'PEER_LOST', peer: 'b' });
     expect(node.sent('propose')).toEqual([]);
     expect(node.of('respond')).toEqual([
       { type: 'respond', ref, answer: { status: 'unknown', submitted: true } },
@@ -233,6 +234,7 @@ describe('at a follower, a proposal', () => {
     node.clear();
     node.receive('b', { type: 'voteResponse', term: 3, pre: false, granted: false });
     node.receive('b', heartbeat(3));
+    node.input({ type: 'PEER_LOST', peer: 'c' });
     expect(node.sent('propose')).toEqual([]);
     expect(answers(node)).toEqual([`${ref} unknown`]);
   });

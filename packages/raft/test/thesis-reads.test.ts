@@ -17,6 +17,14 @@ function steady(past: Past = {}, config: Partial<typeof defaults> = {}): Bench {
   return node;
 }
 
+/** With four voters, a follower's request alone does not confirm the leader. */
+function steadyOfFour(): Bench {
+  const node = steady({}, { voters: ['a', 'b', 'c', 'd'] });
+  node.accept('d');
+  node.clear();
+  return node;
+}
+
 /** A follower of `b` in term 1. */
 function follower(): Bench {
   const node = new Bench();
@@ -353,14 +361,13 @@ describe('a node that receives read messages', () => {
   });
 
   it('sends a follower the read index after a round, only for the latest request of an incarnation', () => {
-    const node = steady({}, { countsReadRequests: false });
+    const node = steadyOfFour();
     const ask = (request: number, boot = 9, term = 1): void =>
       node.receive('c', { type: 'readRequest', term, boot, request });
     ask(1);
     ask(3);
     ask(2);
-    confirm(node, 'b');
-    confirm(node, 'b');
+    for (const from of ['b', 'd', 'b', 'd']) confirm(node, from);
     expect(node.sent('readAnswer', 'c').map(({ request, index }) => [request, index])).toEqual([
       [1, 1],
       [3, 1],
@@ -368,6 +375,7 @@ describe('a node that receives read messages', () => {
     node.clear();
     ask(1, 10);
     confirm(node, 'c');
+    confirm(node, 'd');
     expect(node.sent('readAnswer', 'c')).toEqual([
       { type: 'readAnswer', term: 1, boot: 10, request: 1, index: 1 },
     ]);
@@ -378,15 +386,15 @@ describe('a node that receives read messages', () => {
   });
 
   it('drops pending requests when it loses leadership', () => {
-    const node = steady({}, { countsReadRequests: false });
+    const node = steadyOfFour();
     node.receive('c', { type: 'readRequest', term: 1, boot: 9, request: 1 });
     node.receive('c', { type: 'readRequest', term: 1, boot: 9, request: 2 });
     node.receive('b', heartbeat(2));
     node.passElectionTimeout();
     node.clear();
     node.becomeLeader();
-    node.accept('b');
-    confirm(node, 'b');
+    for (const from of ['b', 'd']) node.accept(from);
+    for (const from of ['b', 'd']) confirm(node, from);
     expect(node.sent('confirm')).toEqual([]);
     expect(node.sent('readAnswer')).toEqual([]);
   });

@@ -5,7 +5,6 @@ import type {
   CreateOptions,
   ShardInput,
 } from '@cluster/manager/node';
-import type { verifyBackup } from '@cluster/raft/node';
 import type { ScriptReader } from '@cluster/sql';
 import { expectTypeOf, it } from 'vitest';
 
@@ -16,7 +15,6 @@ type MapCallback<T> = (value: T, index: number) => unknown;
 it('functions that were released with one parameter can be passed to map()', () => {
   expectTypeOf<typeof ClusterNetworkManager.create>().toExtend<MapCallback<CreateOptions>>();
   expectTypeOf<typeof ClusterClient.connect>().toExtend<MapCallback<ConnectOptions>>();
-  expectTypeOf<typeof verifyBackup>().toExtend<MapCallback<string>>();
   expectTypeOf<typeof ScriptReader.read>().toExtend<MapCallback<string>>();
 });
 

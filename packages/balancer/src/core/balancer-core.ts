@@ -18,7 +18,7 @@ import {
 } from '@cluster/core';
 import { emptyView, hashText, OwnValues } from '@cluster/core/support';
 import type { BalancerConfig, StrategyName } from '../config.ts';
-import type { Endpoint, EndpointInput, EndpointMode, LoadReport } from './endpoint.ts';
+import type { EndpointInput, EndpointMode, EndpointStatus, LoadReport } from './endpoint.ts';
 import { type EjectionCause, type EndpointEvent, endpointMachine } from './endpoint.machine.ts';
 import { drainingMode, EndpointTable, healthyMode, isDrained, probingMode } from './endpoint-table.ts';
 import { canSpare, nextEjection, remainingPool } from './ejection.ts';
@@ -35,10 +35,9 @@ import { ProbeDeferral } from './probe-deferral.ts';
 import { homeOf } from './rendezvous.ts';
 import { StatementCosts } from './statement-costs.ts';
 import { takeSubset } from './subset.ts';
-import { choose, lowest, SlotList, type PickView, rate, type Strategy } from './strategy.ts';
+import { choose, lowest, SlotList, type PickView, rate } from './strategy.ts';
 import { adaptive, derive } from './strategies/adaptive.ts';
 import { panicStrategy, strategies } from './strategies/index.ts';
-import { localityAwareIgnoringErrors } from './strategies/locality-aware.ts';
 
 type Out = Sink<BalancerEffect>;
 type Input<T extends BalancerInput['type']> = Extract<BalancerInput, { type: T }>;
@@ -72,8 +71,6 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   readonly #learning = new Learning();
   readonly #view: { -readonly [K in keyof PickView]: PickView[K] };
   #strategy: StrategyName;
-  /** False after restoring a checkpoint of 0.8 or earlier, so that those traces replay as they ran. */
-  #spillsOnErrors = true;
   #picks = 0;
   #turns = 0;
   #expiryArmed = false;
@@ -133,14 +130,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return this.#strategy;
   }
 
-  /** The number of open routes. Released programs read it. */
-  get openRoutes(): number {
-    return this.#routes.size;
-  }
-
-  /** Copies. */
-  endpoints(): Iterable<Readonly<Endpoint>> {
-    return Array.from(this.#table.slots(), (slot) => this.#table.endpoint(slot));
+  endpoints(): EndpointStatus[] {
+    return Array.from(this.#table.slots(), (slot) => this.#table.statusOf(slot));
   }
 
   has(nodeId: string): boolean {
@@ -361,13 +352,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       return choose(panicStrategy(this.#strategy), this.#table, this.#among, this.#view);
     return this.#strategy === 'adaptive' && this.#costs.knows(this.#statement)
       ? this.#chooseByCosts(this.#among)
-      : choose(this.#usualStrategy(), this.#table, this.#among, this.#view);
-  }
-
-  #usualStrategy(): Strategy {
-    return this.#strategy === 'locality-aware' && !this.#spillsOnErrors
-      ? localityAwareIgnoringErrors
-      : strategies[this.#strategy];
+      : choose(strategies[this.#strategy], this.#table, this.#among, this.#view);
   }
 
   /** What a pick would choose now, and why. */
@@ -384,7 +369,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
         nodes: [],
       };
     const isPanic = this.#reason === 'panic';
-    const strategy = isPanic ? panicStrategy(this.#strategy) : this.#usualStrategy();
+    const strategy = isPanic ? panicStrategy(this.#strategy) : strategies[this.#strategy];
     const costs = rate(strategy, this.#table, this.#among, this.#view);
     // Ties go to the first: a random draw would change the next picks.
     const lowestNow = (): number => list[lowest(costs, count, { below: () => 1 })] as number;
@@ -941,8 +926,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       machines: this.#machines.checkpoint(),
       routes: this.#routes.checkpoint(),
       costs: this.#costs.checkpoint(),
-      trial: this.#learning.checkpoint(),
-      spillsOnErrors: this.#spillsOnErrors,
+      learning: this.#learning.checkpoint(),
     };
     return packPlain(state);
   }
@@ -959,9 +943,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#table.restore(state.table);
     this.#machines.restore(state.machines);
     this.#routes.restore(state.routes);
-    if (state.costs !== undefined) this.#costs.restore(state.costs);
-    if (state.trial !== undefined) this.#learning.restore(state.trial);
-    this.#spillsOnErrors = state.spillsOnErrors === true;
+    this.#costs.restore(state.costs);
+    this.#learning.restore(state.learning);
     this.#refreshModes();
   }
 }
@@ -977,8 +960,6 @@ interface CoreState {
   readonly table: ReturnType<EndpointTable['checkpoint']>;
   readonly machines: ReturnType<MachineTable<typeof endpointMachine, BalancerEffect>['checkpoint']>;
   readonly routes: ReturnType<OpenRoutes['checkpoint']>;
-  /** Absent in checkpoints of earlier versions. */
-  readonly costs?: ReturnType<StatementCosts['checkpoint']>;
-  readonly trial?: LearningCheckpoint;
-  readonly spillsOnErrors?: boolean;
+  readonly costs: ReturnType<StatementCosts['checkpoint']>;
+  readonly learning: LearningCheckpoint;
 }

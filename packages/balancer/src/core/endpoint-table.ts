@@ -3,7 +3,7 @@
  * that fifty objects take. An endpoint keeps its slot for as long as it is listed; a free slot is reused.
  */
 import type { BalancerConfig } from '../config.ts';
-import { type Endpoint, type EndpointInput, type EndpointMode, tierOf } from './endpoint.ts';
+import { type EndpointInput, type EndpointMode, type EndpointStatus, tierOf } from './endpoint.ts';
 
 const modes: readonly EndpointMode[] = ['healthy', 'ejected', 'probing', 'draining', 'ejected'];
 /** The codes in the column `mode`. */
@@ -112,12 +112,10 @@ export interface Best {
 
 export interface EndpointTableCheckpoint {
   /** In the order they were listed. */
-  /** The slots, under the key that released traces have. */
-  readonly places: readonly (readonly [nodeId: string, slot: number])[];
+  readonly slots: readonly (readonly [nodeId: string, slot: number])[];
   readonly free: readonly number[];
   readonly best: Best;
-  /** Checkpoints of earlier versions lack some. */
-  readonly columns: Readonly<Partial<Record<ColumnName, readonly number[]>>>;
+  readonly columns: Readonly<Record<ColumnName, readonly number[]>>;
 }
 
 export class EndpointTable {
@@ -196,47 +194,20 @@ export class EndpointTable {
     return modes[this.columns.mode[slot] as number] as EndpointMode;
   }
 
-  /** One endpoint as an object. */
-  endpoint(slot: number): Endpoint {
+  statusOf(slot: number): EndpointStatus {
     const at = (name: ColumnName): number => this.columns[name][slot] as number;
+    const ifKnown = (name: ColumnName): number | null => (Number.isNaN(at(name)) ? null : at(name));
     return {
       nodeId: this.nameOf(slot),
+      state: this.modeOf(slot),
       weight: at('weight'),
-      tier: at('tier') as Endpoint['tier'],
-      mode: this.modeOf(slot),
       inFlight: at('inFlight'),
-      queue: { value: at('queue'), atMs: at('queueAtMs') },
-      utilization: { value: at('utilization'), atMs: at('utilizationAtMs') },
-      logLatency: { value: Math.log(at('plainLatencyMs')), atMs: at('latencyAtMs') },
+      latencyMs: ifKnown('plainLatencyMs'),
+      queueDepth: ifKnown('queue'),
+      utilization: ifKnown('utilization'),
       errorStreak: at('errorStreak'),
       ejections: at('ejections'),
-      healthySinceMs: at('healthySinceMs'),
-      probe: at('probe'),
-      turn: at('turn'),
-      credit: at('credit'),
-      seenBy: at('seenBy'),
     };
-  }
-
-  /** Adds an endpoint from an object as `endpoint` returns it. */
-  addEndpoint(endpoint: Endpoint, config: BalancerConfig): number {
-    const slot = this.add(endpoint, endpoint.healthySinceMs, config);
-    const { columns } = this;
-    const put = (name: ColumnName, value: number): void => void (columns[name][slot] = value);
-    put('tier', endpoint.tier);
-    this.setMode(slot, endpoint.mode);
-    put('inFlight', endpoint.inFlight);
-    put('queue', endpoint.queue.value);
-    put('queueAtMs', endpoint.queue.atMs);
-    put('utilization', endpoint.utilization.value);
-    put('utilizationAtMs', endpoint.utilization.atMs);
-    const latencyMs = Math.exp(endpoint.logLatency.value);
-    put('latencyMs', latencyMs);
-    put('plainLatencyMs', latencyMs);
-    put('latencyAtMs', endpoint.logLatency.atMs);
-    put('turn', endpoint.turn);
-    put('credit', endpoint.credit);
-    return slot;
   }
 
   checkpoint(): EndpointTableCheckpoint {
@@ -244,14 +215,14 @@ export class EndpointTable {
     const columns = Object.fromEntries(
       columnNames.map((name) => [name, Array.from(this.columns[name].subarray(0, size))]),
     ) as Record<ColumnName, number[]>;
-    return { places: [...this.#slots], free: [...this.#free], best: { ...this.best }, columns };
+    return { slots: [...this.#slots], free: [...this.#free], best: { ...this.best }, columns };
   }
 
-  restore({ places: slots, free, best, columns }: EndpointTableCheckpoint): void {
+  restore({ slots, free, best, columns }: EndpointTableCheckpoint): void {
     Object.assign(this.best, best);
-    const size = columns.weight?.length ?? 0;
+    const size = columns.weight.length;
     this.columns = makeColumns(Math.max(16, 2 ** Math.ceil(Math.log2(size + 1))));
-    for (const name of columnNames) this.columns[name].set(columns[name] ?? []);
+    for (const name of columnNames) this.columns[name].set(columns[name]);
     this.#names.length = 0;
     for (let slot = 0; slot < size; slot++) this.#names.push('');
     this.#slots.clear();

@@ -1,4 +1,4 @@
-/** An endpoint as its owner describes it, the load that it reports, and a copy of its statistics. */
+/** An endpoint as its owner describes it, the load that it reports, and its status. */
 import type { BalancerConfig } from '../config.ts';
 
 /** An endpoint to route requests to. */
@@ -31,36 +31,19 @@ export type EndpointMode = 'healthy' | 'ejected' | 'probing' | 'draining';
 /** 0 the same rack (or not known), 1 the same datacenter, 2 another datacenter. */
 export type Tier = 0 | 1 | 2;
 
-/** A moving average; `atMs` is when it was last updated. NaN = unknown. */
-export interface Estimate {
-  value: number;
-  atMs: number;
-}
-
-/** A copy of the statistics of one endpoint. */
-export interface Endpoint {
+/** The current state of an endpoint, as this balancer sees it. */
+export interface EndpointStatus {
   readonly nodeId: string;
-  weight: number;
-  tier: Tier;
-  mode: EndpointMode;
-  /** This router's open routes. */
-  inFlight: number;
-  readonly queue: Estimate;
-  readonly utilization: Estimate;
-  /** Its value is the natural logarithm of the averaged milliseconds. */
-  readonly logLatency: Estimate;
-  errorStreak: number;
-  /** Consecutive ejections, and since when it has been healthy. */
-  ejections: number;
-  healthySinceMs: number;
-  /** The slot of the probe's route, counted from 1; 0 = no probe is in flight. */
-  probe: number;
-  /** When it was last chosen by round-robin, counted in choices. */
-  turn: number;
-  /** Its balance in weighted round-robin. */
-  credit: number;
-  /** The pick that last considered it. */
-  seenBy: number;
+  readonly state: EndpointMode;
+  readonly weight: number;
+  /** Requests of this balancer that are in flight. */
+  readonly inFlight: number;
+  /** Moving averages; null if unknown. */
+  readonly latencyMs: number | null;
+  readonly queueDepth: number | null;
+  readonly utilization: number | null;
+  readonly errorStreak: number;
+  readonly ejections: number;
 }
 
 /** An unknown location counts as near: a cluster without location names is in one place. */

@@ -35,7 +35,6 @@ interface ArmStatistics {
   squares: number;
 }
 
-/** The field names are stored in trace checkpoints. */
 interface Statistics {
   pausedUntilMs: number;
   /** Mean log latency of all responses: now, and at the end of the shadow phase. NaN before the first. */
@@ -51,8 +50,7 @@ interface Statistics {
   learned: ArmStatistics;
 }
 
-/** Checkpoints of 0.3 name the modes `trial` and `on`. */
-export type LearningCheckpoint = Statistics & { readonly mode: LearningMode | 'trial' | 'on' };
+export type LearningCheckpoint = Statistics & { readonly mode: LearningMode };
 
 const emptyShadow = { answers: 0, expectedMs: 0, tookMs: 0, costs: 0, gains: 0 };
 const emptyArms = (): Pick<Statistics, 'usual' | 'learned'> => ({
@@ -162,8 +160,7 @@ export class Learning {
   }
 
   restore({ mode, ...statistics }: LearningCheckpoint): void {
-    const renamed = mode === 'trial' ? 'testing' : mode === 'on' ? 'active' : mode;
-    this.#machine.restore({ value: renamed, context: {}, timers: [] });
+    this.#machine.restore({ value: mode, context: {}, timers: [] });
     this.#statistics = statistics;
   }
 }

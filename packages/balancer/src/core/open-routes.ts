@@ -181,15 +181,13 @@ export class OpenRoutes {
     this.#fill(before);
   }
 
-  #fill(from: Partial<Record<keyof Columns, ArrayLike<number>>>): void {
+  #fill(from: Record<keyof Columns, ArrayLike<number>>): void {
     for (const [name, column] of Object.entries(from)) this.#columns[name as keyof Columns].set(column);
   }
 }
 
-/** Checkpoints of an earlier version lack a column. */
-export interface OpenRoutesCheckpoint extends Partial<Record<keyof Columns, readonly number[]>> {
+export interface OpenRoutesCheckpoint extends Readonly<Record<keyof Columns, readonly number[]>> {
   readonly size: number;
   /** First free slot, oldest, youngest. */
   readonly ends: readonly [free: number, oldest: number, youngest: number];
-  readonly uses: readonly number[];
 }

@@ -59,8 +59,7 @@ interface LeaseControllerCheckpoint {
   readonly suspicions: TableCheckpoint;
   readonly failovers: TableCheckpoint;
   readonly lastBeats: readonly (readonly [life: string, atMs: number])[];
-  /** Absent in checkpoints of earlier versions. */
-  readonly silent?: readonly string[];
+  readonly silent: readonly string[];
   readonly dueMs: number | null;
 }
 

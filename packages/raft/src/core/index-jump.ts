@@ -36,8 +36,7 @@ export interface IndexJumpCheckpoint {
   readonly machine: InstanceCheckpoint;
   readonly target: number;
   readonly clock: JumpClock;
-  /** Absent in traces of older releases. */
-  readonly attempts?: Attempts;
+  readonly attempts: Attempts;
 }
 
 /** What this process has learned about its ability to compact. */
@@ -226,6 +225,6 @@ export class IndexJump {
     (this.#machine = this.#newMachine()).restore(from.machine);
     this.#target = from.target;
     this.#clock = from.clock;
-    this.#attempts = { ...(from.attempts ?? noAttempts) };
+    this.#attempts = { ...from.attempts };
   }
 }

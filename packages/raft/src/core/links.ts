@@ -72,7 +72,7 @@ export class Links {
     return nowMs - Math.max(sentMs, this.#busyMs.get(peer) ?? sentMs);
   }
 
-  /** Undefined while all links are fast, as in the traces of older releases. */
+  /** Undefined while all links are fast. */
   checkpoint(): LinksCheckpoint | undefined {
     if (this.#roundTripsMs.size + this.#busyMs.size === 0) return undefined;
     return { roundTripsMs: [...this.#roundTripsMs], busyMs: [...this.#busyMs] };

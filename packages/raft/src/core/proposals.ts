@@ -154,10 +154,10 @@ export class Proposals {
 
   #orphan(pending: Pending, nowMs: number, out: Out): void {
     const { config, identity } = this.#shared;
-    const { awaitsFormerLeader, electionTimeoutMinMs, electionTimeoutMaxMs } = config;
+    const { electionTimeoutMinMs, electionTimeoutMaxMs } = config;
     // A leader that was replaced because it failed will not respond.
     const isAlive = pending.leaderId != null && identity.silenceMsOf(pending.leaderId) < electionTimeoutMinMs;
-    if (awaitsFormerLeader !== true || !isAlive) return this.#answer(pending, unknown, out);
+    if (!isAlive) return this.#answer(pending, unknown, out);
     pending.at = 'orphaned';
     pending.orphanDeadlineMs = nowMs + orphanTimeouts * electionTimeoutMaxMs;
   }
@@ -371,7 +371,7 @@ export class Proposals {
       this.#shared.send(out, to, { type: 'propose', term, boot: this.#boot, drafts });
     const all = proposals.map(({ ref, kind, session, command }) => ({ ref, kind, session, command }));
     for (const drafts of batches(all, entryBytes, config.appendBytesMax)) send(drafts);
-    if (all.length > 1 && config.asksForAll === true && this.#batchedResultsTerm !== term) send([]);
+    if (all.length > 1 && this.#batchedResultsTerm !== term) send([]);
   }
 
   /** Appends drafts to the leader's log, as far as the limit on uncommitted bytes allows. */

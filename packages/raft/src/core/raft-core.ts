@@ -148,10 +148,6 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   get storagesIndex(): number {
     return this.#parts.shared.identity.index;
   }
-  /** This node's latest start ID. */
-  get ownStart(): number {
-    return this.#parts.shared.identity.start;
-  }
   /** The log ID once it is committed; 0 before. */
   get logNumber(): number {
     return this.#parts.shared.identity.log;

@@ -105,7 +105,6 @@ export class ReadRounds {
    */
   respondIfConfirmed(node: string, { boot, request }: ReadKey, out: RaftOut): boolean {
     const { commitIndex: index, config, log, membership, rules, term } = this.#shared;
-    if (config.countsReadRequests !== true) return false;
     const witnesses = [config.nodeId, node];
     const evidence = { term, commitTerm: log.termAt(index), quorum: membership.quorum, witnesses };
     if (!(rules.confirmsRead ?? confirmsRead)(evidence)) return false;

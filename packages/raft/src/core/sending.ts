@@ -369,15 +369,7 @@ export class Sending {
     for (const { peer, machine: saved, ...columns } of from) {
       const machine = this.#machineOf(peer);
       machine.restore(saved);
-      // Traces of older releases lack these fields.
-      const {
-        isBehind = true,
-        repair = null,
-        heardMs = null,
-        scale = 1,
-        sends = 0,
-      } = columns as Partial<TransferState>;
-      this.#transfers.set(peer, { ...columns, isBehind, repair, heardMs, scale, sends, machine });
+      this.#transfers.set(peer, { ...columns, machine });
     }
   }
 }

@@ -67,8 +67,7 @@ export interface SnapshotsCheckpoint {
   readonly beginSequence: number;
   readonly asked: readonly number[];
   readonly failure: string;
-  /** Absent in traces of older releases. */
-  readonly compaction?: Compaction;
+  readonly compaction: Compaction;
 }
 
 /** What the snapshots need from other parts of the core. */
@@ -531,7 +530,7 @@ export class Snapshots implements SnapshotSource {
     this.#beginSequence = from.beginSequence;
     this.#waitingRefs = [...from.asked];
     this.#failure = from.failure;
-    this.#compaction = { ...(from.compaction ?? noCompaction) };
+    this.#compaction = { ...from.compaction };
   }
 }
 

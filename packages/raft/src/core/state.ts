@@ -65,16 +65,8 @@ export interface CoreConfig {
   readonly rests?: boolean;
   /** The node's keepalives reveal a silent leader, so the group quiesces as soon as it has settled. */
   readonly quiescesEagerly?: boolean;
-  /** A follower asks for `proposedAll`. Not in traces of older releases, which are replayed as they ran. */
-  readonly asksForAll?: boolean;
-  /** After a leader change, a forwarded proposal waits for the former leader's verdict. Not in older traces either. */
-  readonly awaitsFormerLeader?: boolean;
-  /** Election timeouts grow while elections keep failing. Not in older traces either. */
+  /** Election timeouts grow while elections keep failing. Not if the user has set them. */
   readonly backsOff?: boolean;
-  /** The grace period of an empty voter restarts at a late first contact. Not in older traces either. */
-  readonly restartsGracePeriod?: boolean;
-  /** A follower's read request counts as its confirmation of the leader. Not in older traces either. */
-  readonly countsReadRequests?: boolean | undefined;
 }
 
 /** A split vote is ordinary, so the backoff begins after this many terms without a leader. */
@@ -101,7 +93,7 @@ export interface SharedCheckpoint {
   readonly readBack?: ReadBackCheckpoint;
   readonly durability: DurabilityCheckpoint;
   readonly membership: MembershipCheckpoint;
-  /** The storage identity, under the key that stored traces use. */
+  /** The storage identity. */
   readonly recognition: StorageIdentityCheckpoint;
 }
 

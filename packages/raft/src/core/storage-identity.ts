@@ -79,7 +79,6 @@ interface CachedLabel {
 export interface StorageIdentityConfig {
   readonly nodeId: string;
   readonly electionTimeoutMaxMs: number;
-  readonly restartsGracePeriod?: boolean;
 }
 
 /** A member that has a different log ID. `log` is 0 if the member sends none, like older releases. */
@@ -685,8 +684,7 @@ export class StorageIdentity {
 
   #record(from: string, atMs: number, label: Label | null, nameless: number): void {
     // The grace period must not pass before the first contact. Wiped voters that connect together would elect one of themselves.
-    const { electionTimeoutMaxMs, restartsGracePeriod } = this.#config;
-    const isLate = restartsGracePeriod === true && this.#nowMs - this.#startedMs > electionTimeoutMaxMs;
+    const isLate = this.#nowMs - this.#startedMs > this.#config.electionTimeoutMaxMs;
     if (this.#heard.size === 0 && isLate && this.#isFresh()) this.#startedMs = this.#nowMs;
     const heard = this.#heard.get(from);
     if (heard !== undefined) {

@@ -34,9 +34,6 @@ export interface BackupLog {
  * Checks that a backup is complete and that its checksums match. It writes nothing.
  * @throws ClusterError `RAFT_BACKUP_DAMAGED`
  */
-export function verifyBackup(file: BackupInput): Promise<readonly BackupLog[]>;
-/** The same, with options. It is a separate form, so that `files.map(verifyBackup)` compiles. */
-export function verifyBackup(file: BackupInput, options?: BackupVerifyOptions): Promise<readonly BackupLog[]>;
 export async function verifyBackup(
   file: BackupInput,
   { onPartial, onWarning }: BackupVerifyOptions = {},

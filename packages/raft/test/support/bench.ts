@@ -30,7 +30,6 @@ export const defaults: CoreConfig = {
   checkQuorum: true,
   leaseReads: false,
   leaseShare: 0.7,
-  countsReadRequests: true,
   commandBytesMax: 1 << 20,
   appendBytesMax: 1 << 18,
   inflightMessagesMax: 64,

@@ -93,9 +93,7 @@ export class Schedule {
   }
 
   restore({ restsSinceMs, earlySync }: CheckpointOf<Schedule>): void {
-    // The checkpoints in traces of older releases lack it.
-    if (earlySync === undefined) this.#earlySync.reset(this.#known);
-    else this.#earlySync.restore(earlySync);
+    this.#earlySync.restore(earlySync);
     this.#pausedSinceMs = restsSinceMs;
   }
 

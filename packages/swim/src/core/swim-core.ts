@@ -227,8 +227,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     this.#exchanges.restore(checkpoint.exchanges);
     this.#checks.restore(checkpoint.checks);
     this.#rejoin.restore(checkpoint.rejoin);
-    // The checkpoints in traces of older releases lack it.
-    if (checkpoint.redial !== undefined) this.#redial.restore(checkpoint.redial);
+    this.#redial.restore(checkpoint.redial);
     this.#deathNotifier.restore(checkpoint.recall);
     this.#schedule.restore(checkpoint.schedule);
   }

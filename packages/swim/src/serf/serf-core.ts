@@ -230,8 +230,7 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
     this.#address = checkpoint.address;
     this.#tags = checkpoint.tags;
     this.#eventsFrom = checkpoint.eventsFrom;
-    // Absent in checkpoints of 0.3.
-    this.#expectsFrom = checkpoint.expectsFrom ?? null;
+    this.#expectsFrom = checkpoint.expectsFrom;
     this.#broadcasts = checkpoint.broadcasts;
     this.#isLeaving = checkpoint.isLeaving;
     this.#prng.restore(checkpoint.prng);

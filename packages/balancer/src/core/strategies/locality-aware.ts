@@ -23,7 +23,7 @@ function hasRoom({ columns }: EndpointTable, slot: number, { config, nowMs }: Pi
   return faded(value, atMs, 0, config.loadMemoryMs, nowMs) < config.spillUtilization;
 }
 
-const byLocality = (spillsOnErrors: boolean): Strategy => ({
+export const localityAware: Strategy = {
   rate(table, { list, count }, view, costs) {
     const { inFlight, queue, queueAtMs, weight, tier } = table.columns;
     const { config, nowMs, routers } = view;
@@ -37,7 +37,7 @@ const byLocality = (spillsOnErrors: boolean): Strategy => ({
       const cost = (1 + (inFlight[slot] as number) * routers + waiting) / (weight[slot] as number);
       costs[i] = cost;
       const at = tier[slot] as number;
-      works[at] ||= !spillsOnErrors || !mostlyFails(table, slot, view);
+      works[at] ||= !mostlyFails(table, slot, view);
       if (cost > (shortest[at] as number)) continue;
       const ties = cost === shortest[at] && nearestRoom[at] === true;
       nearestRoom[at] = ties || hasRoom(table, slot, view);
@@ -52,8 +52,4 @@ const byLocality = (spillsOnErrors: boolean): Strategy => ({
       if (at > farthest || !nearestRoom[at]) costs[i] = Infinity;
     }
   },
-});
-
-export const localityAware: Strategy = byLocality(true);
-/** The strategy up to 0.8, which replays the traces of those releases. */
-export const localityAwareIgnoringErrors: Strategy = byLocality(false);
+};

@@ -81,7 +81,7 @@ export interface BalancerComponent {
     askAnother: () => ((signal: AbortSignal) => Promise<T>) | null,
     nodeId: string,
     statement?: string,
-    options?: { readonly stuckMs: number; readonly reuseSignals: boolean; readonly lazySignals?: boolean },
+    options?: { readonly stuckMs: number; readonly lazySignals?: boolean },
   ): Promise<T>;
   onEvent?(listener: (change: RoutingChange) => void): void;
   /** No new queries for this node, until `resume`. */

@@ -191,7 +191,6 @@ export class ReadRouter {
     };
     return balancer.hedge(at(route), atAnother, route.nodeId, request.sql, {
       stuckMs: attemptTimeoutMs,
-      reuseSignals: true,
       lazySignals: true,
     });
   }
