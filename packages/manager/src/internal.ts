@@ -35,7 +35,6 @@ export type { MembershipChange, MembershipComponent, MemberView } from './networ
 export type { PathsComponent, PathView } from './operations/health/ports.ts';
 export type { QuorumComponent } from './replication/quorum/ports.ts';
 export type { Environment } from './wiring/environment.ts';
-export { notAvailable, type UnavailableMethod } from './base/errors.ts';
 export { SimulatedStreams } from './network/messaging/simulated-streams.ts';
 export { messageTypeIds } from './network/messaging/messages.ts';
 export { givenName, withNumbers, checkedValue, pathOf } from '@cluster/transactions/database';

@@ -258,7 +258,7 @@ describe('groups that share a log on a real disk', () => {
     await groups[0]?.stop();
     await groups[1]?.propose(text('more for 1'));
     await expect(open()).rejects.toMatchObject({ code: 'RAFT_DATA_LOCKED' });
-    await store.close();
+    await store.stop();
     await expect(groups[1]?.propose(text('too late'))).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
     for (const ledger of ledgers) ledger.forget();
     await using again = await open();

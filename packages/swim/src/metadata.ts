@@ -71,13 +71,6 @@ export class Metadata {
     return this.#changes.subscribe(options);
   }
 
-  /** @deprecated Use `events`, which does the same. */
-  watch(
-    options: { readonly signal?: AbortSignal | undefined } = {},
-  ): AsyncIterableIterator<MetadataChange | MetadataOverflow> {
-    return this.events(options);
-  }
-
   /** Ends all consumers, because the member has stopped. */
   close(): void {
     this.#changes.close();

@@ -272,11 +272,6 @@ export class Transport {
     return this.#events.listen(listener);
   }
 
-  /** @deprecated Use `onEvent`, which does the same. */
-  onPeer(listener: (event: PeerEvent) => void): () => void {
-    return this.onEvent(listener);
-  }
-
   /** The connection state and queue sizes of each known peer. */
   peers(): readonly PeerStatus[] {
     return this.#engine.peers();
@@ -327,13 +322,7 @@ export class Transport {
    * Notifies the peers, waits up to `drainTimeoutMs` for running handlers and open streams, and closes all connections. Until the last
    * handler has finished, calls to connected peers still work. Idempotent.
    */
-  stop(): Promise<void> {
-    // A subclass may know only the old name.
-    return this.close();
-  }
-
-  /** @deprecated Use `stop`, which does the same. */
-  async close(): Promise<void> {
+  async stop(): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#engine.close(resolve);
     });

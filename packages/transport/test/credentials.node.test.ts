@@ -100,7 +100,7 @@ describe('the TLS self-test finds problems that no explicit check covers', () =>
   const start = async (tls: TlsCredentials): Promise<string> => {
     const config = { clusterName: 'prod', nodeId: 'n1', bind: { host: '127.0.0.1', port: 0 }, tls };
     try {
-      await (await startTransport(config, { directory: { lookup: () => undefined } })).close();
+      await (await startTransport(config, { directory: { lookup: () => undefined } })).stop();
       return 'started';
     } catch (error) {
       return ClusterError.is(error) ? error.line : 'no error of ours';
@@ -142,7 +142,7 @@ describe('two CAs with the same name', () => {
         },
       },
     );
-    await node.close();
+    await node.stop();
     return lines;
   };
 
@@ -172,6 +172,6 @@ describe('a file with several certificates', () => {
     };
     const [a, b] = [await start('n1', tls[0] as TlsCredentials), await start('n2', tls[1] as TlsCredentials)];
     expect(await a.ping('n2')).toBeGreaterThan(0);
-    await Promise.all([a.close(), b.close()]);
+    await Promise.all([a.stop(), b.stop()]);
   });
 });

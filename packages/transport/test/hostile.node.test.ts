@@ -163,7 +163,7 @@ describe('a peer with an invalid certificate', () => {
       const dialler = isListener ? stays : turns;
       const ends: string[] = [];
       for (const { transport } of [stays, turns])
-        transport.onPeer(({ type, reason }) => {
+        transport.onEvent(({ type, reason }) => {
           if (type === 'down') ends.push(reason);
         });
       expect(await ask(dialler, 'b')).toBe('answered');

@@ -49,7 +49,7 @@ async function node(
   );
   ends.push(() => transport.stop());
   const downs: string[] = [];
-  transport.onPeer(({ type, peer, reason }) => {
+  transport.onEvent(({ type, peer, reason }) => {
     if (type === 'down') downs.push(`${peer} ${reason}`);
   });
   transport.handle(64, (body) => body.slice());

@@ -33,6 +33,6 @@ test.skipIf(!hasOpenssl && !isCi)(
     const [n1, n2] = [await start('n1'), await start('n2')];
     n2.handle(64, (bytes) => bytes.slice());
     expect(await n1.request('n2', 64, Uint8Array.of(7))).toEqual(Uint8Array.of(7));
-    await Promise.all([n1.close(), n2.close()]);
+    await Promise.all([n1.stop(), n2.stop()]);
   },
 );

@@ -32,7 +32,7 @@ it('a manually assembled transport accepts its certificate as it is', async () =
   const [near, far] = [await make('n1'), await make('n2')];
   far.handle(64, (bytes) => bytes.slice());
   expect(await near.request('n2', 64, Uint8Array.of(7), { timeoutMs: 30_000 })).toEqual(Uint8Array.of(7));
-  await Promise.all([near.close(), far.close()]);
+  await Promise.all([near.stop(), far.stop()]);
 });
 
 it('stop() cancels a dial whose peer never answers, which would keep the process alive', async () => {

@@ -471,7 +471,7 @@ describe('certificates rotated at runtime', () => {
     ];
     const events: string[] = [];
     for (const node of [a, b, c]) node.handle(64, (body) => body.slice());
-    b.onPeer(({ type, peer, reason }) => void events.push(`${type} ${peer} ${reason}`));
+    b.onEvent(({ type, peer, reason }) => void events.push(`${type} ${peer} ${reason}`));
     b.handleStream(70, ({ readable, writable }) => readable.pipeTo(writable));
     expect(text(await c.request('b', 64, bytes('1')))).toBe('1');
     // Held open over all that follows, and used after each step.
@@ -578,7 +578,7 @@ describe('a wall clock that is set back', () => {
     b.handle(64, (body) => body.slice());
     b.handle(65, () => new Promise(() => undefined));
     const events: string[] = [];
-    a.onPeer(({ type }) => void events.push(type));
+    a.onEvent(({ type }) => void events.push(type));
     expect(text(await a.request('b', 64, bytes('1')))).toBe('1');
     const nowMs = Date.now();
     // Fakes the wall clock for the whole process; timers are unaffected.
@@ -706,12 +706,12 @@ describe('reconnecting and closing', () => {
     const nodes = new Nodes();
     const a = await nodes.start('a', { backoffMinMs: 20, backoffMaxMs: 50 });
     const events: string[] = [];
-    a.onPeer(({ type, peer, reason }) => void events.push(`${type} ${peer} ${reason}`));
+    a.onEvent(({ type, peer, reason }) => void events.push(`${type} ${peer} ${reason}`));
     const first = await nodes.start('b');
     first.handle(64, () => bytes('first'));
     expect(text(await a.request('b', 64, bytes('')))).toBe('first');
     const { local } = first;
-    await first.close();
+    await first.stop();
     await until(() => events.length === 2, 'it is down');
     const again = await nodes.start('b', { bind: local });
     again.handle(64, () => bytes('second'));
@@ -737,7 +737,7 @@ describe('reconnecting and closing', () => {
       const answers = await Promise.all([a.request('b', 64, bytes('')), b.request('a', 64, bytes(''))]);
       expect(answers.map(text)).toEqual(['ok', 'ok']);
       await until(() => nodes.metrics.value('connections_open') === 1, 'one connection is left');
-      await Promise.all([a.close(), b.close()]);
+      await Promise.all([a.stop(), b.stop()]);
     }
   });
 
@@ -748,10 +748,10 @@ describe('reconnecting and closing', () => {
     b.handle(64, () => new Promise(() => undefined));
     const call = codeOf(a.request('b', 64, bytes('')));
     await until(() => nodes.metrics.value('connections_open') === 1, 'they are connected');
-    await a.close();
+    await a.stop();
     expect(await call).toBe('TRANSPORT_CLOSED');
     expect(await codeOf(a.request('b', 64, bytes('')))).toBe('TRANSPORT_CLOSED');
     expect(a.post('b', 64, bytes(''))).toBe(false);
-    await b.close();
+    await b.stop();
   });
 });

@@ -262,7 +262,6 @@ export const managerErrors = {
     fault: 'caller',
     advice: 'Wait for the running restart, or abort its signal on the node that started it.',
   },
-  NOT_AVAILABLE: { fault: 'caller', advice: 'This code is no longer used. It is kept for compatibility.' },
 } as const satisfies Readonly<Record<string, ErrorKind>>;
 
 /** A code of `managerErrors`. */
@@ -341,12 +340,6 @@ export const splitBrain = (): ClusterError =>
     'MANAGER_SPLIT_BRAIN',
     'This node refuses reads and writes: it has met a different cluster that takes precedence.',
   );
-
-/** Methods of the public API that this version does not implement, by name. There are none now. */
-export const notAvailable: Readonly<Record<string, string>> = {};
-
-/** A method that is declared but not implemented; there is none. */
-export type UnavailableMethod = keyof typeof notAvailable;
 
 /** Converts a permission error from another node into a local one. Undefined for any other error. */
 export function remotePermissionError(error: unknown): ClusterError | undefined {

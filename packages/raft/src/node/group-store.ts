@@ -25,8 +25,6 @@ export interface GroupStore extends AsyncDisposable {
   start(config: ReplicaOptions, ports: StartRaftPorts): Promise<Raft>;
   /** Stops all replicas that were started on this store, and releases the data directory. */
   stop(): Promise<void>;
-  /** @deprecated Use `stop`, which does the same. */
-  close(): Promise<void>;
 }
 
 /** A Raft group in a data directory. */
@@ -73,7 +71,6 @@ export async function openGroupStore(options: GroupStoreOptions): Promise<Manage
     delete: (groupId) => replicas.delete(groupId),
     directoryOf: (groupId) => replicas.directoryOf(groupId),
     stop,
-    close: stop,
     [Symbol.asyncDispose]: stop,
   };
 }

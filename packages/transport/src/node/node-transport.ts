@@ -73,8 +73,8 @@ export class NodeTransport extends Transport {
     this.rotate(tls);
   }
 
-  override async close(): Promise<void> {
+  override async stop(): Promise<void> {
     this.#watch.stop();
-    await super.close();
+    await super.stop();
   }
 }

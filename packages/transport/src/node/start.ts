@@ -123,7 +123,7 @@ async function open(
   try {
     return await transport.start();
   } catch (error) {
-    await transport.close();
+    await transport.stop();
     throw error;
   }
 }

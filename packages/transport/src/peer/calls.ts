@@ -97,18 +97,6 @@ export class Call implements FrameListener, Expiring {
   get peer(): string {
     return this.#session.peer;
   }
-  /** @deprecated Use `dueMs`. This is the same deadline in units of 10 ms. */
-  get dueTick(): number {
-    return this.dueMs / 10;
-  }
-  /** @deprecated Always null: calls are not linked to each other. */
-  get previous(): Expiring | null {
-    return null;
-  }
-  /** @deprecated Always null: calls are not linked to each other. */
-  get next(): Expiring | null {
-    return null;
-  }
   get settled(): boolean {
     return this.#done === null;
   }

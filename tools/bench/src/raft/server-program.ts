@@ -35,7 +35,7 @@ const channel = (): RaftChannel => ({
       lent: true,
     }),
   onPeerLost: (lost) =>
-    void transport.onPeer(({ type, peer }) => {
+    void transport.onEvent(({ type, peer }) => {
       if (type === 'down') lost(peer);
     }),
 });

@@ -52,7 +52,7 @@ export async function soakTransport(
     { directory: { lookup: (nodeId) => (nodeId === server ? wire.address : undefined) } },
   );
   const link = { isUp: false, resumed: 0 };
-  const stop = sender.onPeer(({ type: what, reason }) => {
+  const stop = sender.onEvent(({ type: what, reason }) => {
     link.isUp = what === 'up';
     if (reason === 'resumed') link.resumed++;
   });

@@ -76,7 +76,7 @@ function raftChannel(transport: Transport): Parameters<typeof startRaft>[1]['cha
     onMessage: (receive) =>
       transport.handle(raftType, (bytes, { from }) => receive(from, bytes), { roles: ['node'] }),
     onPeerLost: (lost) =>
-      void transport.onPeer(({ type, peer }) => {
+      void transport.onEvent(({ type, peer }) => {
         if (type === 'down') lost(peer);
       }),
   };

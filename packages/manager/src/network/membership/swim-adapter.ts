@@ -59,7 +59,7 @@ export function membershipComponent(
   const text = (value: Uint8Array): string => new TextDecoder().decode(value);
   const metadataListeners: ((change: MetadataView) => void)[] = [];
   pump(
-    metadata.watch(),
+    metadata.events(),
     (change) => {
       // After an overflow, a listener reads `entries` again. The stream of events has an overflow of its own.
       if (change.member === null) return;
