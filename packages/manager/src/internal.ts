@@ -15,6 +15,10 @@ export {
   type LeaderBalancerOptions,
   leaderBalanceTimeoutsMs,
 } from './replication/leadership/leader-balance/leader-balancer.ts';
+export { RestartAgent } from './operations/restart/agent.ts';
+export { RollingRestart, type RollingRestartParts } from './operations/restart/rolling-restart.ts';
+export type { NodeReport } from './network/messaging/control-schemas.ts';
+export { NodeReplacement } from './data/sessions/node-replacement.ts';
 export { LeaderContact } from './replication/leader-contact.ts';
 export { PortableManager } from './manager.ts';
 export { MessageCodec, messageCodecHash, type MessageCodecOptions } from './network/messaging/codec.ts';
@@ -37,8 +41,7 @@ export type { QuorumComponent } from './replication/quorum/ports.ts';
 export type { Environment } from './wiring/environment.ts';
 export { SimulatedStreams } from './network/messaging/simulated-streams.ts';
 export { messageTypeIds } from './network/messaging/messages.ts';
-export { givenName, withNumbers, checkedValue, pathOf } from '@cluster/transactions/database';
-export { type SqlToken, sqlTokens } from '@cluster/transactions/thread';
+export { withNumbers } from '@cluster/transactions/database';
 export { decodeClaim, encodeClaim, type LogClaim } from './topology/bootstrap/log-claim.ts';
 export { BootstrapCore } from './topology/bootstrap/bootstrap-core.ts';
 export { BootstrapEngine } from './topology/bootstrap/bootstrap-engine.ts';

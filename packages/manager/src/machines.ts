@@ -1,9 +1,7 @@
 export {
   failoverMachine,
-  /** @deprecated Import `nodeLeaseMachine` from `@cluster/leases/machines`. */
-  nodeLeaseMachine as lifeMachine,
-  /** @deprecated Import `electionMachine` from `@cluster/leases/machines`. */
-  electionMachine as officeMachine,
+  nodeLeaseMachine,
+  electionMachine,
   suspicionMachine,
 } from '@cluster/leases/machines';
 export { leavePermitsMachine } from './operations/leave/leave-permits.machine.ts';

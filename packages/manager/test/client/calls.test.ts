@@ -1,7 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { CallbackList, wakingClock } from '@cluster/core/support';
-import { answerKinds, decodeSessionRequest } from '@cluster/sessions';
-import { SessionCalls } from '@cluster/sessions/internal';
+import { answerKinds, decodeSessionRequest, SessionCalls } from '@cluster/sessions';
 import { CountingClock, encode, failure, ManualClock, settle } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
 import { ClientSender } from '../../src/client/client-sender.ts';

@@ -40,8 +40,8 @@ export interface ApiEntry {
   readonly deprecated: readonly { readonly name: string; readonly advice: string }[];
 }
 
-/** Machines have their diagrams, and threads their programs. The others are parts of the manager, for those who put one together. */
-const leftOut = /\/(machines|worker|internal|support|coordination|transactions|sessions|restart)$/;
+/** Machines have their diagrams, and threads their programs. The others are not public. */
+const leftOut = /\/(machines|worker|internal|support)$/;
 
 /** @param withAll also of the entries that a reference leaves out. */
 export function apiEntries(member: WorkspacePackage, withAll = false): readonly ApiEntry[] {

@@ -2,7 +2,7 @@
 import type { Done } from '@cluster/core';
 import { restartRecord } from '@cluster/leases';
 import { commandVersionMachine, leaveMachine, leavePermitsMachine } from '@cluster/manager/machines';
-import type { NodeReport } from '@cluster/manager/restart';
+import type { NodeReport } from '@cluster/manager/internal';
 import { assign } from 'xstate';
 import { leases } from './leases-part.ts';
 import type { ManagerMutant } from './manager-world.ts';

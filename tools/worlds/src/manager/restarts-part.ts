@@ -11,7 +11,7 @@ import {
   RestartAgent,
   RollingRestart,
   type RollingRestartParts,
-} from '@cluster/manager/restart';
+} from '@cluster/manager/internal';
 import { type Calls, simulatedCalls } from './calls.ts';
 import type { Frame, ManagerNode, Part, PartKind } from './frame.ts';
 import { type LeavesMutant, LeavesPart } from './leaves-part.ts';

@@ -1,6 +1,6 @@
 /** Tests sessions, with callers at all nodes, and a few slots that are moved on purpose and by failures. */
 import { failoverRecord, nodeLeaseRecord, nodeOfLease } from '@cluster/leases';
-import { NodeReplacement } from '@cluster/manager/sessions';
+import { NodeReplacement } from '@cluster/manager/internal';
 import {
   type AnswerEpochs,
   answerKinds,
