@@ -17,6 +17,8 @@ import type { PartitionHappening, QuorumPorts } from './quorum-ports.ts';
 import { changeInvalid, type Roster, type RosterChange } from './roster.ts';
 import { changeObjection, evidenceOf, staticMembersMax } from './strategy.ts';
 
+type Report = Extract<QuorumEffect, { type: 'report' }>;
+
 /** Decides whether this node may act for the cluster. */
 export class QuorumEngine {
   readonly #config: QuorumConfig;
@@ -28,6 +30,8 @@ export class QuorumEngine {
   readonly #subscriptions: (() => void)[] = [];
   readonly #metrics: ReturnType<typeof quorumMetrics>;
   #encoded: { readonly message: QuorumMessage; readonly bytes: Uint8Array } | null = null;
+  /** The last `QuorumRegained`, until a `QuorumLost` has followed it. */
+  #regained: Report | null = null;
   #phase: 'new' | 'running' | 'stopped' = 'new';
 
   /** @throws ClusterError `SWIM_QUORUM_PORT_MISSING`. */
@@ -76,11 +80,13 @@ export class QuorumEngine {
     this.#dispatch({ type: 'START', boot });
   }
 
-  /** Stops permanently: this node no longer holds quorum. Idempotent. */
+  /** Stops permanently: this node no longer holds quorum, and emits `QuorumLost` if it did. Idempotent. */
   stop(): void {
     this.#phase = 'stopped';
     this.#driver.stop();
     for (const end of this.#subscriptions.splice(0)) end();
+    if (this.#regained !== null)
+      this.#report({ ...this.#regained, event: 'QuorumLost', missing: this.missing });
   }
 
   /** Rejoins after `standDown`, under a new boot ID. @param boot different from every earlier boot id of this node. */
@@ -253,7 +259,10 @@ export class QuorumEngine {
     );
   }
 
-  #report({ event: type, side, missing }: Extract<QuorumEffect, { type: 'report' }>): void {
+  #report(report: Report): void {
+    const { event: type, side, missing } = report;
+    if (type === 'QuorumRegained' || type === 'QuorumLost')
+      this.#regained = type === 'QuorumLost' ? null : report;
     this.#logger.log('info', type, { side, missing });
     this.#metrics.report(type, missing.length);
     const event: PartitionHappening = { type, member: null, side, missing, atMs: this.#ports.clock.nowMs() };

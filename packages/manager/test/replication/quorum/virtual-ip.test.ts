@@ -121,6 +121,13 @@ describe('the virtual IP address of the guide', () => {
     expect(site.changes).toEqual(['n3 acquires', 'n1 acquires', 'n3 releases']);
   });
 
+  it('is released when the primary stops, before the standby takes it', async () => {
+    const site = await new Site().start();
+    await site.world.settle(site.at(primaryId).stop());
+    await site.world.pass(20_000);
+    expect(site.changes).toEqual(['n3 acquires', 'n3 releases', 'n1 acquires']);
+  });
+
   it('is released on time if the lease expires between two heartbeats', async () => {
     const site = await new Site().start({ beatPeriodMs: 2000, quorumTtlMs: 4100 });
     const { world } = site;
