@@ -8,6 +8,8 @@ export const coreErrors = {
   CORE_UNREACHABLE: 'Unreachable code was reached. This is a bug.',
   TRACE_DISABLED: '`dumpTrace()` was called on a node that was started without `trace`.',
   TRACE_NO_CHECKPOINT: 'The trace has no checkpoint from which to start the replay.',
+  TRACE_NOT_REPLAYABLE:
+    'The trace does not fit these cores or machines, as when another release recorded it.',
   TRACE_UNREADABLE: 'The file is not a valid trace, or a newer version wrote it.',
   DISK_NOT_FOUND: 'The file or directory does not exist.',
   DISK_EXISTS: 'The file or directory already exists.',

@@ -1,6 +1,6 @@
 /** Replays a recorded core: restores a checkpoint, feeds the inputs that followed, and compares what it does with the record. */
 import type { ProtocolCore, Sink, Typed } from './core.ts';
-import { ClusterError } from './errors.ts';
+import { ClusterError, describeError } from './errors.ts';
 import { plainEqual } from './plain-equality.ts';
 import type { TraceCheckpoint, TraceRecord, TraceStep } from './trace.ts';
 
@@ -24,6 +24,7 @@ export interface ReplayResult {
  *
  * @param makeCore a fresh core of the recorded configuration.
  * @param untilSeq stop after this step (inclusive); default: the end.
+ * @throws ClusterError `TRACE_NO_CHECKPOINT`, or `TRACE_NOT_REPLAYABLE` if the core throws on the checkpoint or an input.
  */
 export function replay<C extends ProtocolCore<never, never>>(
   records: readonly TraceRecord[],
@@ -51,14 +52,14 @@ export function replay<C extends ProtocolCore<never, never>>(
     });
   }
   const core = makeCore();
-  core.restore(checkpoint.state);
+  feed(checkpoint, () => core.restore(checkpoint.state));
   const steps = mine.slice(start + 1).filter((record): record is TraceStep => record.kind === 'step');
   let count = 0;
   for (const step of steps) {
     count++;
     const replayed: Typed[] = [];
     const out: Sink<never> = { observer: null, emit: (effect) => void replayed.push(effect) };
-    core.handle(step.input as never, step.t, out);
+    feed(step, () => core.handle(step.input as never, step.t, out));
     if (
       !plainEqual(replayed, step.effects) &&
       !plainEqual(withoutWording(replayed), withoutWording(step.effects))
@@ -67,6 +68,21 @@ export function replay<C extends ProtocolCore<never, never>>(
     }
   }
   return { core, steps: count, divergence: null };
+}
+
+function feed({ kind, seq, core, node }: TraceStep | TraceCheckpoint, pass: () => void): void {
+  try {
+    pass();
+  } catch (cause) {
+    throw new ClusterError({
+      code: 'TRACE_NOT_REPLAYABLE',
+      fault: 'caller',
+      message: `Cannot replay ${kind} ${seq} of ${core} on ${node}: ${describeError(cause)}`,
+      advice:
+        'Replay a trace with the release that recorded it. `cluster-lab` shows the traces of every release.',
+      cause,
+    });
+  }
 }
 
 /**

@@ -1,5 +1,14 @@
-import { ClusterError, Driver, ListRecorder, type ProtocolCore, replay, Tracer } from '@cluster/core';
+import {
+  ClusterError,
+  Driver,
+  ListRecorder,
+  MachineCore,
+  type ProtocolCore,
+  replay,
+  Tracer,
+} from '@cluster/core';
 import { expect, it } from 'vitest';
+import { createMachine } from 'xstate';
 import { VirtualClock } from './virtual-clock.ts';
 
 /** A core that answers every input with one effect. */
@@ -30,4 +39,25 @@ it.each([
   }).dispatch({ type: 'GO' });
   const { steps, divergence } = replay(sink.records, 'n1', 'toy', () => coreThatEmits(replayed));
   expect([steps, divergence !== null]).toEqual([1, diverges]);
+});
+
+it('refuses a checkpoint with a state that the machine no longer has', () => {
+  const coreIn = (state: string) =>
+    new MachineCore(createMachine({ id: 'toy', initial: state, states: { [state]: {} } }));
+  const older = coreIn('resting');
+  older.handle({ type: 'GO' }, 0, { observer: null, emit: () => undefined });
+  const checkpoint = {
+    kind: 'checkpoint',
+    seq: 1,
+    t: 0,
+    node: 'n1',
+    core: 'toy',
+    state: older.checkpoint(),
+    begins: true,
+    timers: [],
+  } as const;
+  expect(replay([checkpoint], 'n1', 'toy', () => coreIn('resting')).core.state).toBe('resting');
+  expect(() => replay([checkpoint], 'n1', 'toy', () => coreIn('quiescent'))).toThrow(
+    expect.objectContaining({ code: 'TRACE_NOT_REPLAYABLE' }),
+  );
 });

@@ -2,7 +2,7 @@
  * Turns recorded steps into xstate inspection events. Our machines run without actors, so each machine instance is represented by a
  * stand-in with the members that inspectors read.
  */
-import type { MachineStep, TraceRecord } from '@cluster/core';
+import { ClusterError, type MachineStep, type TraceRecord } from '@cluster/core';
 import type {
   AnyMachineSnapshot,
   AnyStateMachine,
@@ -49,7 +49,7 @@ export function xstateInspector(
       to === '' && known !== undefined
         ? ({ ...known.snapshot, status: 'stopped' } as AnyMachineSnapshot)
         : logic.resolveState({
-            value: stateValue(logic.root, to),
+            value: stateValue(logic, to),
             context: { ...known?.snapshot.context, ...context },
           });
     const actor: StandIn = known ?? { id, sessionId: id, logic, snapshot, getSnapshot: () => actor.snapshot };
@@ -73,17 +73,26 @@ export function xstateInspector(
 const isMachine = (value: unknown): value is AnyStateMachine =>
   typeof value === 'object' && value !== null && 'resolveState' in value;
 
+const unknownState = (machine: string, state: string): ClusterError =>
+  new ClusterError({
+    code: 'TRACE_NOT_REPLAYABLE',
+    fault: 'caller',
+    message: `The trace has the state ${state}, which the machine ${machine} does not have.`,
+    advice: 'Pass the machines of the release that recorded the trace, or open it with `cluster-lab`.',
+  });
+
 /** The inverse of `stateName`, which lists the active states in pre-order. */
-function stateValue(root: AnyStateNode, name: string): StateValue {
+function stateValue({ id, root }: AnyStateMachine, name: string): StateValue {
   const keys = name.split(/\.| \| /);
-  const parse = (node: AnyStateNode | undefined): StateValue => {
+  const parse = (node: AnyStateNode): StateValue => {
     const count =
-      node?.type === 'parallel' ? Object.keys(node.states).length : node?.type === 'compound' ? 1 : 0;
+      node.type === 'parallel' ? Object.keys(node.states).length : node.type === 'compound' ? 1 : 0;
     const value: Record<string, StateValue> = {};
     for (let region = 0; region < count; region++) {
       const key = keys.shift() ?? '';
-      const child: AnyStateNode | undefined = node?.states[key];
-      if (node?.type === 'compound' && Object.keys(child?.states ?? {}).length === 0) return key;
+      const child: AnyStateNode | undefined = node.states[key];
+      if (child === undefined) throw unknownState(id, name);
+      if (node.type === 'compound' && Object.keys(child.states).length === 0) return key;
       value[key] = parse(child);
     }
     return value;

@@ -76,3 +76,21 @@ it('@statelyai/inspect sees the steps of a running core as it sees an actor of x
     context: { knocks: 1, colour: 'red' },
   });
 });
+
+it('a state that the machine no longer has is refused', () => {
+  const onStep = xstateInspector({ door }, () => undefined);
+  const moved = {
+    machine: door.id,
+    instance: 'door',
+    event: {},
+    from: '',
+    taken: [],
+    context: {},
+    actions: [],
+  };
+  const place = { kind: 'step', seq: 1, t: 0, node: 'a', core: 'door', cause: null } as const;
+  for (const to of ['ajar', 'open.light.dimmed | draught | bell.on'])
+    expect(() =>
+      onStep({ ...place, input: { type: 'KNOCK' }, machines: [{ ...moved, to }], effects: [] }),
+    ).toThrow(expect.objectContaining({ code: 'TRACE_NOT_REPLAYABLE' }));
+});
