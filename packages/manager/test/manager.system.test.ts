@@ -597,17 +597,6 @@ describe('create() without arguments', () => {
     expect(before).toContain(secret);
   });
 
-  it('warns when unencrypted gossip is reachable from other hosts', async () => {
-    const lines: string[] = [];
-    const tls = await issueNodeCertificate(authority, { clusterName: 'open', nodeId: 'n1' });
-    const logger = { log: (_level: string, text: string) => void lines.push(text) };
-    const settings = { clusterName: 'open', tls, logger };
-    await ClusterNetworkManager.create({ ...settings, bind: '127.0.0.1:0' });
-    expect(lines).toEqual([]);
-    await ClusterNetworkManager.create({ ...settings, bind: '0.0.0.0:0', advertise: '10.0.0.1:7000' });
-    expect(lines.join()).toContain('gossipKeys');
-  });
-
   it('requires certificates for an address that other hosts can reach', async () => {
     await expect(
       ClusterNetworkManager.create({ bind: '0.0.0.0:0', advertise: '10.0.0.1:7000' }),

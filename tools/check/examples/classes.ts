@@ -4,6 +4,7 @@
  * `//# Name` begins the page of a class, `//# title: Name` that of one with another title, `//## Title` a part of it, and `//: member` the lines that show a member. Members without an example
  * stand in the order of their names here. What follows `//-` is not on the page.
  */
+import { randomBytes } from 'node:crypto';
 import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
 import { ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
 import { sqlite } from '@cluster/sql';
@@ -12,6 +13,7 @@ const clusterName = 'shop';
 const authority = await createAuthority();
 const certificateOf = (nodeId: string) => issueNodeCertificate(authority, { clusterName, nodeId });
 const tls = await certificateOf('n1');
+const gossipKeys = [randomBytes(32).toString('base64')];
 
 //# ClusterNetworkManager
 //## Start, join, stop
@@ -20,6 +22,7 @@ const manager = await ClusterNetworkManager.create({
   nodeId: 'n1',
   clusterName: 'shop',
   tls,
+  gossipKeys,
   voters: ['n1'],
   database: sqlite({ dir: 'data/n1' }),
 });
@@ -30,6 +33,7 @@ const n2 = await ClusterNetworkManager.create({
   nodeId: 'n2',
   clusterName,
   tls: await certificateOf('n2'),
+  gossipKeys,
   voters: [],
   database: sqlite({ dir: 'data/n2' }),
 });

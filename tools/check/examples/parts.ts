@@ -1,5 +1,5 @@
 /** The examples of the guides that are only parts of a program, each as it stands there, with what it needs around it. A test runs this. */
-import { X509Certificate } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { failureOf, formatAddress, Workers } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
@@ -19,12 +19,14 @@ async function until(isSo: () => boolean): Promise<void> {
   while (!isSo()) await sleep(20);
 }
 
+const gossipKeys = [randomBytes(32).toString('base64')];
 const nodes: ClusterNetworkManager[] = [];
 for (const nodeId of ['n3', 'n1', 'n2', 'n4', 'n5']) {
   const node = await ClusterNetworkManager.create({
     nodeId,
     clusterName,
     tls: await issueNodeCertificate(authority, { clusterName, nodeId }),
+    gossipKeys,
     voters: nodes.length < 3 ? ['n1', 'n2', 'n3'] : [],
     join: nodes.map(({ gossipAddress }) => formatAddress(gossipAddress)),
     database: sqlite({ dir: `data/${nodeId}` }),

@@ -48,6 +48,7 @@ const manager = await ClusterNetworkManager.create({
   clusterName,
   nodeId: 'm',
   tls: await tlsOf('m'),
+  gossipKeys: [Buffer.alloc(32, 7).toString('base64')],
   database,
   logger: { log: () => undefined },
 });

@@ -26,6 +26,7 @@ export interface NodeOptions {
   readonly cert?: string;
   readonly key?: string;
   readonly gossipKey?: string;
+  readonly gossipPlaintext?: string;
   readonly data?: string;
   readonly shards?: string;
   readonly replicas?: string;
@@ -68,6 +69,7 @@ export async function sourcesOf(options: NodeOptions) {
       'tls.cert': options.cert,
       'tls.key': options.key,
       gossipKeys: await secretIn(gossipKey),
+      gossipPlaintext: options.gossipPlaintext,
       dataDir: options.data,
       shards: options.shards,
       shardReplicas: options.replicas,

@@ -166,8 +166,21 @@ export const managerConfigSchema = z
         .optional()
         .meta(
           meta('Keys of 16, 24 or 32 bytes, base64; the first encrypts, all decrypt.', {
-            advice: 'The same on every node. Default: gossip is not encrypted.',
+            advice:
+              'The same on every node. Required with `tls`. Default: the key of `secrets`, or of the development CA.',
           }),
+        ),
+      gossipPlaintext: z
+        .enum(['refuse', 'accept', 'send'])
+        .default('refuse')
+        .meta(
+          meta(
+            'What the node does with unencrypted gossip: `refuse` it, `accept` it, or accept and `send` it.',
+            {
+              advice:
+                'A running cluster adopts a key in three rolling restarts: `send`, `accept`, `refuse`. Only `send` works without a key: any host can then read and forge membership and metadata.',
+            },
+          ),
         ),
       dataDir: z
         .string()
@@ -558,6 +571,14 @@ export const managerConfigSchema = z
       !config.advertise
     ) {
       complain('transport', 'advertise is required with a wildcard bind');
+    }
+    const getsKey = config.tls === undefined || config.secrets !== undefined;
+    const hasKey = config.gossipKeys === undefined ? getsKey : config.gossipKeys.length > 0;
+    if (!hasKey && config.gossipPlaintext !== 'send') {
+      complain(
+        'gossipKeys',
+        'a key is required, because TLS does not protect gossip. Give every node the same 32 random bytes in base64, such as gossip.key of `cluster certs` (--gossip-key). If the cluster already runs without a key, add it in three rolling restarts, with `gossipPlaintext` (--gossip-plaintext) set to "send", "accept" and then "refuse". To leave gossip unencrypted, set only `gossipPlaintext: "send"`',
+      );
     }
     if (config.quorum !== undefined && config.voters === undefined) {
       complain('quorum', 'requires voters: a node that bootstraps alone would always hold quorum');

@@ -51,8 +51,10 @@ export type ManagerConfigInput = {
     /** Its private key. */
     key: NonNullable<ManagerConfigInputValues['tls']>['key'];
   } | undefined;
-  /** Keys of 16, 24 or 32 bytes, base64; the first encrypts, all decrypt. The same on every node. Default: gossip is not encrypted. */
+  /** Keys of 16, 24 or 32 bytes, base64; the first encrypts, all decrypt. The same on every node. Required with `tls`. Default: the key of `secrets`, or of the development CA. */
   gossipKeys?: ManagerConfigInputValues['gossipKeys'];
+  /** What the node does with unencrypted gossip: `refuse` it, `accept` it, or accept and `send` it. A running cluster adopts a key in three rolling restarts: `send`, `accept`, `refuse`. Only `send` works without a key: any host can then read and forge membership and metadata. Default `"refuse"`. */
+  gossipPlaintext?: ManagerConfigInputValues['gossipPlaintext'];
   /** Data directory for all durable state of the node. A node that restarts with an empty one receives a snapshot from the leader. Default: `log` in the directory of `sqlite()` or of a storage engine. Any other database or state machine needs it, or `inMemory`. */
   dataDir?: ManagerConfigInputValues['dataDir'];
   /** Runs a state machine or a database without a data directory. Default: false. For tests and caches: the data is lost when a majority of the voters stop at the same time. */

@@ -52,7 +52,7 @@ import { checkDurability, folderBesideDatabases } from './data-folder.ts';
 import { seedsOf } from './seeds.ts';
 import { checkParts } from './given-parts.ts';
 import { parseGivenSettings } from './given-settings.ts';
-import { developmentIdentityOf, exposedAddress, withIdentity } from './identity.ts';
+import { developmentIdentityOf, withIdentity } from './identity.ts';
 import type { Environment } from '../wiring/environment.ts';
 import { knownSessionsFile } from './known-sessions.ts';
 import { nodePorts } from './ports.ts';
@@ -70,7 +70,7 @@ interface SectionOptions {
     readonly wal?: WalConfigInput;
   };
   /** SWIM membership settings. */
-  readonly swim?: Partial<Omit<SwimConfigInput, 'name' | 'bind' | 'tags' | 'gossipKeys'>>;
+  readonly swim?: Partial<Omit<SwimConfigInput, 'name' | 'bind' | 'tags' | 'gossipKeys' | 'gossipPlaintext'>>;
   /** Transport settings. */
   readonly messaging?: Partial<Omit<TransportConfigInput, 'nodeId' | 'clusterName' | 'bind' | 'codecHashes'>>;
   /** Load balancer settings. */
@@ -225,12 +225,6 @@ export class ClusterNetworkManager extends PortableManager {
     if (counted && places)
       shards = await openCountedShards(counted, places, { database, participants }, systemClock, isInside);
     const stateMachine = givenMachine && toStateMachine(givenMachine);
-    const openTo = gossipKeys.length > 0 ? undefined : exposedAddress(config);
-    if (openTo !== undefined)
-      logger.log(
-        'warn',
-        `gossip is not encrypted and ${openTo.host} is reachable from other hosts, which can read the member list and forge failure reports: set the same \`gossipKeys\` on every node`,
-      );
     const renewal = new CertificateRenewal({
       what: 'of this node',
       load,

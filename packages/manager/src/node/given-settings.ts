@@ -15,7 +15,7 @@ type Settings = Readonly<Record<string, unknown>>;
 
 const schemas: Readonly<Record<string, z.ZodType>> = managerConfigSchema.shape;
 /** Rules between settings depend on these. Without one of them, a rule could report a problem that does not exist. */
-const related = ['advertise', 'voters', 'transport'];
+const related = ['advertise', 'voters', 'transport', 'secrets', 'gossipKeys', 'gossipPlaintext'];
 
 export function parseGivenSettings(given: Settings, problems: ConfigProblems): ManagerConfig {
   const input = withAdvertise(withText(given), problems);

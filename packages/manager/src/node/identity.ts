@@ -20,7 +20,7 @@ export interface Identity {
 }
 
 /** An address of this node that others can reach. */
-export const exposedAddress = ({ bind, advertise, transport }: ManagerConfig): Address | undefined =>
+const exposedAddress = ({ bind, advertise, transport }: ManagerConfig): Address | undefined =>
   [bind, advertise, transport.bind, transport.advertise].find(
     (address) => address !== undefined && !isLoopback(address.host),
   );

@@ -49,7 +49,7 @@ export function nodePorts({
   bootId,
   onLocked,
 }: NodePortsInput): NodePorts {
-  const { clusterName, dataDir } = config;
+  const { clusterName, dataDir, gossipPlaintext } = config;
   const takeFolder: NodePorts['takeFolder'] = async (databases) => {
     if (dataDir === undefined)
       return inMemoryDirectory({
@@ -122,7 +122,8 @@ export function nodePorts({
       renewal.start((renewed) => transport.rehearseAndRotate(renewed));
       return transport;
     },
-    startSwim: (settings, ports) => startSwim({ ...settings, gossipKeys: [...gossipKeys] }, ports),
+    startSwim: (settings, ports) =>
+      startSwim({ ...settings, gossipKeys: [...gossipKeys], gossipPlaintext }, ports),
     openEtcd: (etcd, timings) => openEtcdStore(etcd, clusterName, timings, logger),
     serveBackups: async (backup) => {
       const none = async (): Promise<void> => undefined;

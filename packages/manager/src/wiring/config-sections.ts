@@ -16,7 +16,13 @@ type Settings = Readonly<Record<string, unknown>>;
 /** Settings that the manager sets itself, and the option that determines them; null: there is none. */
 const ownedByManager: Readonly<Record<Section, Readonly<Record<string, string | null>>>> = {
   raft: { nodeId: 'nodeId', groupId: null, voters: 'voters', dataDir: 'dataDir' },
-  swim: { name: 'nodeId', bind: 'bind', tags: 'metadata', gossipKeys: 'gossipKeys' },
+  swim: {
+    name: 'nodeId',
+    bind: 'bind',
+    tags: 'metadata',
+    gossipKeys: 'gossipKeys',
+    gossipPlaintext: 'gossipPlaintext',
+  },
   messaging: {
     nodeId: 'nodeId',
     clusterName: 'clusterName',

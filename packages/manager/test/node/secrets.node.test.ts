@@ -144,7 +144,7 @@ describe('create()', () => {
 
   it('leaves a single problem of the certificate to start(), and reports two together', async () => {
     const tls = await issueNodeCertificate(authority, { clusterName, nodeId: 'n1' });
-    expect(await rejection((await create({ tls })).start())).toMatchObject({
+    expect(await rejection((await create({ tls, gossipPlaintext: 'send' })).start())).toMatchObject({
       code: 'TRANSPORT_CLUSTER_MISMATCH',
     });
     expect(await refusal({ tls, gossipKeys: ['c2hvcnQ='] })).toMatch(/^TRANSPORT_CLUSTER_MISMATCH .*\(2\)/);

@@ -36,6 +36,7 @@ export async function startLevelDb(
       nodeId,
       clusterName,
       tls,
+      gossipKeys: [Buffer.alloc(32, 7).toString('base64')],
       voters: serverNames,
       raft,
     };

@@ -55,7 +55,7 @@ const sections: readonly Section[] = [
     prefix: 'swim.',
     module: 'swim/src/config.ts',
     schema: 'swimConfigSchema',
-    owned: ['name', 'bind', 'tags', 'gossipKeys', 'advertise', 'dataDir'],
+    owned: ['name', 'bind', 'tags', 'gossipKeys', 'gossipPlaintext', 'advertise', 'dataDir'],
     defaults: { label: 'the `clusterName`' },
   },
   {

@@ -84,7 +84,11 @@ export const nodeCommand =
       .option('--ca <file>', 'CA certificate (PEM)')
       .option('--cert <file>', "this node's certificate (PEM)")
       .option('--key <file>', "this node's private key (PEM)")
-      .option('--gossip-key <file>', 'file with the gossip key in base64')
+      .option('--gossip-key <file>', 'file with the gossip key in base64; required with --cert')
+      .option(
+        '--gossip-plaintext <mode>',
+        'what to do with unencrypted gossip: refuse (default), accept, or send; only send works without a key',
+      )
       .option('--data <directory>', 'data directory')
       .option(
         '--shards <n>',
