@@ -1,4 +1,8 @@
-/** Of two processes with one node ID, the transport keeps the one that has connected last. A library that knows better can overrule that. */
+/**
+ * Lets a library refuse nodes. It can also decide between two processes with one node ID, of which the transport would keep the one that
+ * has connected last.
+ */
+import type { Outcome } from '@cluster/core';
 import type { Verdict } from './peer/lifecycle/protocol.ts';
 import type { Refusal } from './peer/lifecycle/refusal.ts';
 
@@ -9,14 +13,22 @@ export interface PeerProcess {
   readonly capabilities: readonly string[];
 }
 
-/** Takes part in every handshake. Its methods must not throw. */
+/** A request whose outcome decides whether a process stays connected. Until then, its messages and responses are held back. */
+export interface Probe {
+  readonly typeId: number;
+  readonly bytes: Uint8Array;
+  /** Null: the outcome proves nothing, and the request is sent again. */
+  verdictOf(outcome: Outcome<Uint8Array>): 'admit' | Refusal | null;
+}
+
+/** Takes part in every handshake with a node. Its methods must not throw. */
 export interface AdmissionPolicy {
   /** Up to 32 further capabilities to announce, each of up to 128 letters, digits, `.`, `_` and `-`. Peers ignore unknown ones. */
   capabilities(): readonly string[];
-  /** Must have no side effects: the verdict counts only if the certificate then proves that the peer is this node. Null: no opinion. */
-  validate(peer: PeerProcess): Verdict | null;
-  /** Called before the event that the node is up. */
-  admitted(peer: PeerProcess): void;
-  /** An authenticated node has refused a connection of this one. */
-  refused(refusal: Refusal): void;
+  /** The certificate has proved the node ID, but the transport may still refuse the connection. Null: no opinion. */
+  validate(peer: PeerProcess & { readonly codecHashes: Readonly<Record<string, string>> }): Verdict | null;
+  /** Called before the event that the node is up. @returns null if the process needs no probe. */
+  admitted(peer: PeerProcess): Probe | null;
+  /** An authenticated node has refused a connection of this one. @returns the refusal that callers get. */
+  refused(nodeId: string, refusal: Refusal): Refusal;
 }

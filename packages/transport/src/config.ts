@@ -2,12 +2,8 @@
 import { parseConfig, refuseSetting } from '@cluster/core';
 import * as z from 'zod';
 import { name, printable } from './wire/messages.ts';
-import {
-  batchCapability,
-  bulkCapability,
-  deflateCapability,
-  stopCapability,
-} from './peer/lifecycle/identity.ts';
+import { bulkCapability, deflateCapability } from './peer/lifecycle/identity.ts';
+import { releaseCapabilities } from './peer/lifecycle/release.ts';
 import { drainTimeoutMsMax } from './peer/lifecycle/connection.machine.ts';
 
 const kibi = 1024;
@@ -333,8 +329,7 @@ const useOf = (isOn: boolean | undefined): Use => {
 
 /** The capabilities that a node announces to its peers. */
 export const capabilitiesOf = (bulk: Use, compression: Use): readonly string[] => [
-  stopCapability,
-  batchCapability,
+  ...releaseCapabilities,
   ...(compression === 'never' ? [] : [deflateCapability]),
   ...(bulk === 'never' ? [] : [bulkCapability]),
 ];

@@ -309,7 +309,8 @@ export class Connections {
     }
     if (isHello) connection.isRelayed = hello.capabilities.includes(relayedCapability);
     // The verdict is part of the input, so that a trace replays without the policy.
-    const verdict = this.#local.admission?.validate(hello);
+    const { admission, core } = this.#local;
+    const verdict = core.nodeAt(connection.id) === hello.nodeId ? admission?.validate(hello) : null;
     this.#local.dispatch({
       type: isHello ? 'HELLO' : 'HELLO_ACK',
       connection: connection.id,
@@ -329,9 +330,10 @@ export class Connections {
     if (peer !== null && code !== connectionIdle.code)
       this.#local.log.warn('connection closed by peer', { code, reason }, { peer: peer.key });
     const refusal = { code, reason: `rejected by the peer: ${reason}` };
-    const isFromNode = this.#local.core.isToNode(id);
-    this.#local.dispatch({ type: 'REFUSED', connection: id, refusal });
-    if (isFromNode) this.#local.admission?.refused(refusal);
+    const { admission, core } = this.#local;
+    const nodeId = core.nodeAt(id);
+    const reported = nodeId === null ? undefined : admission?.refused(nodeId, refusal);
+    this.#local.dispatch({ type: 'REFUSED', connection: id, refusal: reported ?? refusal });
   }
 
   #handshakeFailed(

@@ -16,7 +16,7 @@ const advices: Readonly<Record<string, string>> = {
   TRANSPORT_IDENTITY_MISMATCH: 'Check the addresses in the directory and the SAN URI of the certificate.',
   TRANSPORT_CLUSTER_MISMATCH: 'Use the same clusterName on both sides, with certificates issued for it.',
   TRANSPORT_CODEC_MISMATCH: 'Run compatible versions on both nodes.',
-  TRANSPORT_VERSION_MISMATCH: 'Run compatible versions on both nodes.',
+  TRANSPORT_VERSION_MISMATCH: 'Upgrade the older side, one release at a time.',
   TRANSPORT_BOOT_ENDED: 'Give each process a unique node ID. A newer process uses this one.',
   TRANSPORT_SELF_DIALLED: 'Check the addresses in the directory: one of them points to this node.',
   TRANSPORT_NAME_IN_USE: 'Give each process a unique node ID and its own certificate.',
@@ -52,6 +52,10 @@ const faultOf = (code: string): Fault => (environmental.has(code) ? 'environment
 /** A refused or failed connection, as an error of the call that needed it. Nothing was sent. */
 export const refusalError = (peer: string, { code, reason }: Refusal): ClusterError =>
   error(code, faultOf(code), 'safe', `No connection to ${peer}: ${reason}.`);
+
+/** The peer was refused while the call was in flight. */
+export const refusedAfterSending = (peer: string, { code, reason }: Refusal): ClusterError =>
+  error(code, faultOf(code), 'unsafe', `Closed the connection to ${peer}: ${reason}.`);
 
 function error(
   code: string,

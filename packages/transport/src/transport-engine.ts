@@ -558,7 +558,7 @@ export class TransportEngine {
     const { capabilities, role } = attachment;
     const bootId = this.#local.core.peer(peer.key)?.bootId;
     if (role === 'node' && bootId != null)
-      this.#local.admission?.admitted({ nodeId: peerOf(peer.key), bootId, capabilities });
+      peer.probe(this.#local.admission?.admitted({ nodeId: peerOf(peer.key), bootId, capabilities }) ?? null);
     this.#bulk.attached(peer);
     peer.wake();
   }

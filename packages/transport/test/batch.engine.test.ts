@@ -1,4 +1,4 @@
-/** Small messages that share a frame, if the peer supports that. */
+/** Small messages that share a frame. */
 import { describe, expect, it } from 'vitest';
 import { Prng } from '@cluster/core';
 import { priorities } from '@cluster/transport';
@@ -46,19 +46,13 @@ const postTo = (b: Booted, count: number): void => {
 };
 
 describe('small messages in one event-loop turn', () => {
-  it('share a frame, but get separate frames for a peer on an older release', () => {
+  it('share a frame', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b');
-    const { heard } = stranger(world, { capabilities: ['batches-64k'] });
+    const { heard } = stranger(world, {});
     postTo(b, 3);
     world.run(50);
-    expect(heard.splice(0).slice(1)).toEqual(['batch 60']);
-    world.network.cutAll();
-    postTo(b, 3);
-    const older = stranger(world, { capabilities: [], bootId: 'older' });
-    world.run(50);
-    expect(older.heard.slice(1)).toEqual(['message 4', 'message 4', 'message 4']);
-    expect(b.engine.peers()).toMatchObject([{ queued: 0 }]);
+    expect(heard.slice(1)).toEqual(['batch 60']);
   });
 
   it.each([
@@ -68,7 +62,7 @@ describe('small messages in one event-loop turn', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b');
     const limits = { messageBytesMax: 100_000, streamWindowBytes: bytes, sessionWindowBytes: bytes };
-    const { heard } = stranger(world, { capabilities: ['batches-64k'], limits });
+    const { heard } = stranger(world, { limits });
     for (let i = 0; i < 600; i++) b.engine.post('x', type, new Uint8Array(256));
     world.run(50);
     expect(Math.max(...heard.slice(1).map((frame) => Number(frame.split(' ')[1])))).toBe(largest);
@@ -77,11 +71,10 @@ describe('small messages in one event-loop turn', () => {
   it('are sent individually to a restarted peer, whose window may be smaller', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b');
-    const capabilities = ['batches-64k'];
-    stranger(world, { capabilities, limits: { streamWindowBytes: 1 << 20, sessionWindowBytes: 1 << 20 } });
+    stranger(world, { limits: { streamWindowBytes: 1 << 20, sessionWindowBytes: 1 << 20 } });
     world.network.cutAll();
     postTo(b, 256);
-    const { heard } = stranger(world, { capabilities, bootId: 'smaller' });
+    const { heard } = stranger(world, { bootId: 'smaller' });
     // Each is charged 260 of 65,536 bytes.
     expect(heard.slice(1)).toEqual(Array.from({ length: 252 }, () => 'message 4'));
   });
@@ -269,7 +262,7 @@ describe('a batch frame', () => {
     const world = new EngineWorld(1);
     const b = world.boot('b');
     b.engine.handle(type, (_bytes, _context, answer) => answer({ ok: true, value: undefined }));
-    stranger(world, { capabilities: ['batches-64k'] }).say(frame);
+    stranger(world, {}).say(frame);
     world.run(50);
     expect(b.metrics.value('frames_rejected', { reason: 'batch' })).toBe(1);
   });

@@ -15,7 +15,14 @@ const limits = {
   streamBufferBytes: 65_536,
   streamsBufferBytes: 65_536,
 };
-const party = { clusterName: 'prod', nodeId: 'a', bootId: 'a1', codecHashes: {}, capabilities: [], limits };
+const party = {
+  clusterName: 'prod',
+  nodeId: 'a',
+  bootId: 'a1',
+  codecHashes: {},
+  capabilities: ['release.0.11'],
+  limits,
+};
 const identity = { clusterName: 'prod', role: 'node' as const, id: 'b' };
 
 const helloOfB = (changes: Partial<Hello>): Hello => ({

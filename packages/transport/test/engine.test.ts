@@ -828,7 +828,7 @@ describe('the control core', () => {
       ...a.engine.config,
       seed: 1,
       bootId: 'boot-1',
-      capabilities: ['stop', 'batches-64k', 'deflate', 'bulk'],
+      capabilities: ['release.0.11', 'stop', 'batches-64k', 'deflate', 'bulk'],
       limits: a.engine.limits,
       lingerMs: 1000,
       yieldTimeoutMs: 1000,

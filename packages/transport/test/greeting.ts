@@ -10,12 +10,12 @@ export function greeting(
     nodeId: 'x',
     expectedId: 'b',
     bootId: 'x1',
-    capabilities: [],
     codecHashes: {},
     sessionId: null,
     proposedId: 'p1',
     received: 0,
     ...changes,
+    capabilities: ['release.0.11', ...((changes['capabilities'] ?? []) as readonly string[])],
     limits: { ...limits, ...changes.limits },
   };
   return new TextEncoder().encode(`CLTP${JSON.stringify(hello)}`);

@@ -8,12 +8,13 @@
  * leader again, and leaves a cluster that was only announced for one at a configured address.
  *
  * A node that reports no log ID is fenced, or has not found its cluster yet, and may forward calls to the copy. It is used only while the
- * client has no connection to a node of its own cluster. A node before 0.10 cannot report one, and is always used.
+ * client has no connection to a node of its own cluster. A node before 0.10 does not know the request, and is refused.
  */
 import type { Address, Clock, ClusterError, Logger } from '@cluster/core';
 import { Deadline } from '../base/deadline.ts';
-import { managerError } from '../base/errors.ts';
+import { codeOf, managerError } from '../base/errors.ts';
 import type { MemberDirectory } from '../network/membership/directory.ts';
+import { outdatedNode } from '../network/membership/peer-releases-adapter.ts';
 import { controlMessages } from '../network/messaging/control-messages.ts';
 import { tryControl } from '../network/messaging/peer-support.ts';
 import type { MessengerComponent, SendOptions } from '../network/messaging/ports.ts';
@@ -40,8 +41,6 @@ interface Identity {
   readonly nodeId: string;
   readonly logId: string | null;
   readonly hasLeader: boolean;
-  /** False for a node before 0.10. */
-  readonly isSupported: boolean;
   /** When the node is asked again, if it is used without a pinned log ID. */
   readonly expiresMs: number;
 }
@@ -144,6 +143,13 @@ export class ClusterPin {
     }
   }
 
+  /** @throws ClusterError `TRANSPORT_VERSION_MISMATCH` if the node proves to be outdated. */
+  async checkRelease(nodeId: string): Promise<void> {
+    await this.#ask(nodeId, this.#options.attemptTimeoutMs).catch((error: unknown) => {
+      if (codeOf(error) === 'TRANSPORT_VERSION_MISMATCH') throw error;
+    });
+  }
+
   #isAdmitted(nodeId: string): boolean {
     const known = this.#identities.get(nodeId);
     if (known === undefined) return false;
@@ -157,8 +163,7 @@ export class ClusterPin {
     // Until a cluster has shown a leader, the configured nodes are trusted.
     const isTentative = known.logId === null || (this.#pinned === null && directory.isConfigured(nodeId));
     if (!isTentative) return known.logId === this.#pinned;
-    if (clock.nowMs() < known.expiresMs)
-      return !known.isSupported || this.#nodesOf(this.#pinned).length === 0;
+    if (clock.nowMs() < known.expiresMs) return this.#nodesOf(this.#pinned).length === 0;
     this.#identities.delete(nodeId);
     return false;
   }
@@ -271,11 +276,8 @@ export class ClusterPin {
     const { clock, directory, messenger } = this.#options;
     const call = { timeoutMs, failFast: true, priority: 'High' } as const;
     const reply = await tryControl(messenger, nodeId, controlMessages.clusterIdentity, undefined, call);
-    if (reply.type === 'failed') throw reply.error;
-    const identity: Identity =
-      reply.type === 'response'
-        ? { ...reply.value, isSupported: true, nodeId, expiresMs: clock.nowMs() + freshMs }
-        : { logId: null, hasLeader: false, isSupported: false, nodeId, expiresMs: Infinity };
+    if (reply.type !== 'response') throw reply.type === 'failed' ? reply.error : outdatedNode(nodeId);
+    const identity: Identity = { ...reply.value, nodeId, expiresMs: clock.nowMs() + freshMs };
     if (messenger.isConnected(nodeId)) this.#identities.set(nodeId, identity);
     if (identity.logId !== null && identity.logId === this.#pinned) this.#onlyAnnouncedSinceMs = null;
     // A leaderless node may be left over from before a recovery.

@@ -161,7 +161,11 @@ export class ClusterClient extends PortableClient {
     };
     const deadline = new Deadline(systemClock, connectTimeoutMs, undefined);
     const ping = (ids: readonly string[]): Promise<string>[] =>
-      ids.map((id) => messenger.ping(id, { timeoutMs: Math.max(1, deadline.leftMs) }).then(() => id));
+      ids.map(async (id) => {
+        await messenger.ping(id, { timeoutMs: Math.max(1, deadline.leftMs) });
+        await pin.checkRelease(id);
+        return id;
+      });
     const pingDiscovered = async (): Promise<string> => {
       await deadline.limit(discover(), 'MANAGER_CONNECT_FAILED');
       return Promise.any(ping(directory.nodes));

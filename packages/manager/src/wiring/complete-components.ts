@@ -28,6 +28,7 @@ export interface NodeComponents extends Required<
     Components,
     | 'catalogue'
     | 'datacenterOf'
+    | 'releaseProblemOf'
     | 'foundingProblem'
     | 'leftMembers'
     | 'markDraining'
@@ -217,6 +218,7 @@ export const completeComponents = (given: Components): NodeComponents => ({
   shardHost: given.shardHost ?? noShardHost,
   targets: given.targets ?? null,
   datacenterOf: given.datacenterOf ?? (() => ''),
+  releaseProblemOf: given.releaseProblemOf ?? (() => null),
   foundingProblem: () => given.foundingProblem?.() ?? null,
   raftChannel: (groupId) =>
     given.raftChannel?.(groupId) ??

@@ -49,6 +49,8 @@ export interface Components {
   readonly namesakes?: Namesakes | null;
   /** The datacenter of a node, by gossip. `''`: not known. */
   readonly datacenterOf?: (nodeId: string) => string;
+  /** Why a node is refused for its release; null if it is not. */
+  readonly releaseProblemOf?: (nodeId: string) => string | null;
   /** The channel of a Raft group that the application runs itself. */
   raftChannel?(groupId: number): RaftChannel;
   /** Absent: the cluster has no shards. @internal */

@@ -46,6 +46,7 @@ import { messageCodecHash } from '../network/messaging/codec.ts';
 import type { ReplicaMap } from '../base/types.ts';
 import { balancerComponent } from '../data/queries/balancer-adapter.ts';
 import { farFrom, MemberDirectory } from '../network/membership/directory.ts';
+import { PeerReleases } from '../network/membership/peer-releases-adapter.ts';
 import { Loopback } from '../network/messaging/loopback.ts';
 import { membershipComponent } from '../network/membership/swim-adapter.ts';
 import { messengerComponent } from '../network/messaging/transport-adapter.ts';
@@ -259,12 +260,15 @@ async function openNode(
   const isFar = farFrom(config.datacenter, datacenterOf);
   const plain = messengerComponent(transport, metrics, scopes.transport, new Loopback(nodeId, clock), isFar);
   const peerReplicas = new PeerReplicas(parts.placement?.replicas, logger);
+  const isOpen = (id: string): boolean => hasOpenConnection(plain, id);
+  const releases = new PeerReleases({ logger, isOpen });
   const namesakes = guardAdmission(transport, {
+    releases,
     extension: peerReplicas,
     nodeId,
     bootTag: bootId,
     stored: tombstones.initial,
-    isOpen: (id) => hasOpenConnection(plain, id),
+    isOpen,
     member: (id) => directory.member(id),
     onReplaced: onFailed,
   });
@@ -484,6 +488,7 @@ async function openNode(
     balancer: balancerComponent(balancer, paths, clock),
     paths,
     datacenterOf,
+    releaseProblemOf: releases.problemOf,
     raftChannel: applicationChannels({ transport, messenger: plain, isFar, clock: batchClock, logger }),
     catalogue,
     // The main log of a former member is outdated.

@@ -374,6 +374,7 @@ export class Runtime {
         replicas,
         onBug,
         isRemoved: (id, storage) => components.namesakes?.removedStorages(id).includes(storage.id) === true,
+        releaseProblemOf: components.releaseProblemOf,
         hasWritten: () => own.data.index > 0,
         onDiscard: () => this.events.noLeader(replicas.mainLog),
       }),

@@ -3,7 +3,6 @@
  * one frame instead of dozens. Its payload is a series of frames without sequence numbers, all of one type: one-way messages,
  * requests or responses.
  *
- * Only peers with the capability `batches-64k` get such frames.
  */
 import { flagBits, frameTypes, type FrameType, headerBytes, readU32, writeHeader } from '../wire/frame.ts';
 import { messageOverheadBytes, type Windows } from './flow-control.ts';

@@ -19,6 +19,7 @@ import { messageOverheadBytes, type ReceiveCredit } from './flow-control.ts';
 import type { HandlerLoad } from './handler-load.ts';
 import type { Line, PeerRole } from './lifecycle/identity.ts';
 import { empty, type Priority, priorityOf } from './outgoing.ts';
+import type { Probation } from './probation.ts';
 import type { PeerSession } from './session.ts';
 
 type Answer = Uint8Array | undefined;
@@ -95,7 +96,23 @@ function run(handler: EngineHandler, bytes: Uint8Array, message: InboundMessage)
   }
 }
 
+/** A separate function, because its closure would make `receive` allocate memory for every message. */
+function runAfter(
+  probation: Probation,
+  handler: EngineHandler,
+  bytes: Uint8Array,
+  message: InboundMessage,
+): void {
+  message.isFinished = false;
+  probation.hold((error) => {
+    if (error !== null) message.answer({ ok: false, error });
+    else run(handler, bytes, message);
+  });
+}
+
 export class InboundMessages {
+  /** Set until the peer has passed its probe. */
+  probation: Probation | null = null;
   /** How many requests the peer has sent, and how many of them succeeded or failed. */
   readonly counts = { received: 0, succeeded: 0, failed: 0 };
   readonly #local: LocalNode;
@@ -159,12 +176,14 @@ export class InboundMessages {
       message.traceparent = readTrace(body);
       body = body.subarray(traceBytes);
     }
-    run(taken.handler, body, message);
+    if (this.probation === null) run(taken.handler, body, message);
+    else runAfter(this.probation, taken.handler, new Uint8Array(body), message);
     if (taken.borrows) this.#local.payloads.give(payload);
     if (!message.isFinished) this.#trackRunning(message, cost);
     else {
       message.credit.consume(flags & flagBits.priority, cost);
-      if (message === this.#lastOneWay && taken.limit === null) this.#lastHandler = taken;
+      if (message === this.#lastOneWay && taken.limit === null && this.probation === null)
+        this.#lastHandler = taken;
     }
     return null;
   }

@@ -4,6 +4,7 @@
  * connection.
  */
 import type { ClusterError, Done, TimerHandle } from '@cluster/core';
+import type { Probe } from '../admission.ts';
 import type { ConnectedPeer, Connection } from '../connection.ts';
 import {
   lossReasons,
@@ -34,11 +35,19 @@ import { Call, type CallPlan } from './calls.ts';
 import { messageOverheadBytes } from './flow-control.ts';
 import type { HandlerLoad } from './handler-load.ts';
 import { InboundMessages } from './inbound.ts';
-import { batchCapability, bulkCapability } from './lifecycle/identity.ts';
+import { bulkCapability } from './lifecycle/identity.ts';
 import type { Attachment } from './lifecycle/protocol.ts';
-import { peerDraining, type Refusal, sessionOver, type Violation, violation } from './lifecycle/refusal.ts';
+import {
+  peerDraining,
+  type Refusal,
+  sessionOver,
+  shutDown,
+  type Violation,
+  violation,
+} from './lifecycle/refusal.ts';
 import type { SessionEnd } from './lifecycle/session.machine.ts';
 import { empty } from './outgoing.ts';
+import { type Held, Probation } from './probation.ts';
 import { PeerSession } from './session.ts';
 import { type NodeStreams, noTrace, PeerStreams } from './streams.ts';
 
@@ -235,7 +244,7 @@ export class Peer implements ConnectedPeer {
     session.peerLimits = limits;
     session.queue.compress = this.#local.compression.to(capabilities, () => session.inFlight.bytesPerMs);
     this.takesBulk = capabilities.includes(bulkCapability);
-    session.takesBatches = capabilities.includes(batchCapability);
+    session.knowsPeerLimits = true;
     if (!resumed) {
       this.sessionsBegun++;
       this.isLeaving = false;
@@ -248,11 +257,18 @@ export class Peer implements ConnectedPeer {
     this.connection = connection;
     this.connectionsOpened++;
     for (const call of this.calls.all()) if (call.plan.until === 'pong') connection.ping(call.stream);
-    this.streams.attached(limits, capabilities);
+    this.streams.attached(limits);
     return true;
   }
 
+  /** Follows `attach`. A resumed session continues its probation. */
+  probe(probe: Probe | null): void {
+    if (probe !== null) this.inbound.probation ??= new Probation(this.#local, this, probe);
+    this.inbound.probation?.send();
+  }
+
   detach(): void {
+    this.inbound.probation?.pause();
     this.connection = null;
     this.session.target = null;
     if (this.#ackTimer === null) return;
@@ -273,6 +289,8 @@ export class Peer implements ConnectedPeer {
     this.#local.metrics.dropped(dropped);
     this.inbound.cancelAll();
     for (const call of calls.all()) if (call.sent) call.fail(maybeDelivered(session.peer, why, refusal));
+    this.inbound.probation?.abandon();
+    this.inbound.probation = null;
     if (!keepQueued) dropped += this.#abandon(refusal ?? sessionOver);
     // An orderly shutdown of the peer is routine, and would log a warning for every heartbeat that was still queued.
     if (dropped > 0 && why !== 'the peer left') {
@@ -318,6 +336,7 @@ export class Peer implements ConnectedPeer {
   /** The transport closes: what this side waits for fails with `error`. */
   close(error: ClusterError): void {
     for (const call of this.calls.all()) call.close();
+    this.inbound.probation?.abandon(shutDown);
     this.#notifyWaiting(error);
     if (this.connection === null) this.session.abandonQueued();
     else this.acknowledge();
@@ -609,16 +628,30 @@ export class Peer implements ConnectedPeer {
     // There is no call when it was aborted or has timed out, which the peer could not know yet.
     const call = this.calls.get(stream);
     if (call?.plan.until !== 'answer') return;
+    const { probation } = this.inbound;
+    const isHeld = probation !== null && probation.call !== call;
     if (type === frameTypes.response) {
       this.#local.metrics.requestDuration.observe(nowMs - call.startedMs);
+      if (isHeld) return probation.hold(settling(call, new Uint8Array(payload)));
       if (call.plan.borrows) this.#local.ports.markShared?.(payload.buffer);
       call.succeed(call.plan.borrows ? payload : retain(payload));
     } else {
       const { code, message } = decodeRemoteError(payload);
-      call.fail(new RemoteHandlerError(this.session.peer, code, message));
+      const error = new RemoteHandlerError(this.session.peer, code, message);
+      // A starting peer may not pass its probe for a long time, and its callers should try another node meanwhile.
+      if (isHeld && code !== 'TRANSPORT_PEER_STARTING') probation.hold(settling(call, error));
+      else call.fail(error);
     }
   }
 }
+
+const settling =
+  (call: Call, response: Uint8Array | ClusterError): Held =>
+  (error) => {
+    const outcome = error ?? response;
+    if (outcome instanceof Uint8Array) call.succeed(outcome);
+    else call.fail(outcome);
+  };
 
 /** The lane in which a message's chunks are reassembled. Responses have separate lanes. */
 const laneOf = (flags: number, ofAnswer: boolean): number => (flags & flagBits.priority) + (ofAnswer ? 4 : 0);

@@ -79,8 +79,8 @@ export class PeerSession {
   isPaused = false;
   /** When the last session ended, frames were unacknowledged, and may still arrive. */
   hasLostFrames = false;
-  /** The peer understands frames with several messages. */
-  takesBatches = false;
+  /** The size of a batch depends on them. */
+  knowsPeerLimits = false;
   /** Set by the scheduler: with this much queued, it does not wait for the end of the event-loop turn. */
   earlyBytes = Infinity;
   /** How many messages have come in. */
@@ -228,7 +228,7 @@ export class PeerSession {
     listener: FrameListener | null,
   ): OutgoingFrame {
     const priority = flags & flagBits.priority;
-    const isSmall = this.takesBatches && isBatchable(type, flags, payload.length);
+    const isSmall = this.knowsPeerLimits && isBatchable(type, flags, payload.length);
     const frame = newFrame(type, flags, typeId, stream, listener);
     if (isSmall || payload.length > 0)
       this.#buffers.store(frame, payload, priority, isSmall ? headerBytes : 0);

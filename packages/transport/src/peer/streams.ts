@@ -17,7 +17,6 @@ import { readTrace, traceBytes, withTrace } from '../wire/trace-context.ts';
 import { ByteStream, type StreamHandlers, type StreamOpening, type StreamOwner } from './byte-stream.ts';
 import type { HandlerLoad } from './handler-load.ts';
 import type { PeerLimits } from '../wire/messages.ts';
-import { stopCapability } from './lifecycle/identity.ts';
 import { controlFlood, peerLeft, type Refusal, type Violation, violation } from './lifecycle/refusal.ts';
 import type { StreamEvent, streamMachine } from './lifecycle/stream.machine.ts';
 import { empty, type FrameListener, priorityIndex, priorityOf, type Priority } from './outgoing.ts';
@@ -66,8 +65,6 @@ export class PeerStreams implements StreamOwner {
   readonly #theirs = new Map<number, ByteStream>();
   /** The limits of the peer; null until they are known. */
   #limits: PeerLimits | null = null;
-  /** The peer understands STOP. */
-  #supportsStop = false;
   /**
    * The last stream that each side has opened, separately by priority, because a more urgent stream may be opened
    * before an earlier one.
@@ -126,10 +123,9 @@ export class PeerStreams implements StreamOwner {
     return stream;
   }
 
-  /** A connection carries the session, so the limits and capabilities of the peer are known. */
-  attached(limits: PeerLimits, capabilities: readonly string[]): void {
+  /** A connection carries the session, so the limits of the peer are known. */
+  attached(limits: PeerLimits): void {
     this.windows.newPath();
-    this.#supportsStop = capabilities.includes(stopCapability);
     if (this.#limits !== null) return;
     this.#limits = limits;
     for (const stream of this.#ours.values()) this.#begin(stream);
@@ -245,10 +241,9 @@ export class PeerStreams implements StreamOwner {
     for (const one of this.all()) if (one.window.unannounced > 0) this.#grant(one);
   }
 
-  /** An older peer is not notified: it keeps sending, and its data is dropped. */
   stoppedReading(stream: ByteStream): void {
     // Before the peer is known, `#begin` does this.
-    if (this.#limits === null || !this.#supportsStop || stream.peerEnded) return;
+    if (this.#limits === null || stream.peerEnded) return;
     if (this.#get(stream.ours, stream.id) === stream)
       this.#sendTriggeredFrame(stream, frameTypes.stop, empty);
   }

@@ -44,11 +44,10 @@ export const frameTypes = {
   reset: 26,
   /** How much has been read, and how much more may be sent (`grant.ts`). */
   window: 27,
-  /** The sender has stopped reading the stream. Only for peers with the capability `stop`. */
+  /** The sender has stopped reading the stream. */
   stop: 28,
   /**
-   * Small messages, each with a header without a number. Type id 0: MESSAGE, 1: RESPONSE, 2: REQUEST. Only for peers with the capability
-   * `batches-64k`.
+   * Small messages, each with a header without a number. Type id 0: MESSAGE, 1: RESPONSE, 2: REQUEST.
    */
   batch: 29,
 } as const;

@@ -95,7 +95,7 @@ class Listener {
       nodeId: this.id,
       expectedId: hello.nodeId,
       bootId: `${this.id}-${this.#boot}`,
-      capabilities: ['deflate'],
+      capabilities: ['release.0.11', 'deflate'],
       limits: hello.limits,
       codecHashes: {},
       sessionId: resumes ? hello.sessionId : hello.proposedId,

@@ -62,6 +62,7 @@ export interface MonitoredNode {
     readonly catalogue: CatalogueComponent;
     readonly shardHost: Pick<ShardHostComponent, 'guard'>;
     foundingProblem(): string | null;
+    readonly releaseProblemOf: (nodeId: string) => string | null;
   };
   readonly members: NodeMembership;
   readonly replicas: Replicas;
@@ -253,6 +254,7 @@ export class HealthReporter {
       },
       members,
       paths: components.paths.paths(),
+      releaseProblemOf: components.releaseProblemOf,
       isConnected: (id) => components.messenger.isConnected(id),
       log:
         data === null || status === undefined

@@ -295,12 +295,12 @@ export class BootstrapCore implements ProtocolCore<BootstrapInput, BootstrapEffe
 
   #pollReturned({ peer, status, response }: RequestResult, nowMs: number, out: Out): void {
     const { polled, situation } = this.#data;
-    if (status === 'failed' && reports.mustRespond(situation, peer)) {
+    if (status !== 'responded' && reports.mustRespond(situation, peer, status === 'outdated')) {
       polled.delete(peer);
       this.#inquiry.awaitHolder(peer);
       return observe(out);
     }
-    const report = response?.report ?? reports.reportFromGossip(situation, peer);
+    const report = response?.report ?? reports.assumedReport(situation, peer, status === 'outdated');
     if (report === null) return this.#pollEvaluated({ peer, status, response }, nowMs, out);
     // The peer stays a rival until the machine has its report. A survey without it could let this node bootstrap.
     observe(out, { type: 'REPORT_RECEIVED', report }, { type: 'POLL_EVALUATED', peer, status, response });
@@ -309,8 +309,7 @@ export class BootstrapCore implements ProtocolCore<BootstrapInput, BootstrapEffe
   #pollEvaluated({ peer, status, response }: RequestResult, nowMs: number, out: Out): void {
     const { isDiscovering, polled, situation, stored } = this.#data;
     polled.delete(peer);
-    // A restarting node of 0.4 does not know the request yet, like an older release.
-    if (status === 'responded' || (status === 'undetermined' && !this.#inquiry.objects(peer))) {
+    if (status === 'responded') {
       const lost = response !== null && isDiscovering ? this.#lostOf(response.report) : [];
       // After another restart, nothing else would show that this data directory is new.
       if (lost.includes(situation.nodeId)) this.#update(addHolders(stored, [situation.nodeId]), out);
@@ -363,11 +362,11 @@ export class BootstrapCore implements ProtocolCore<BootstrapInput, BootstrapEffe
     else out.emit({ type: 'propose', id, request: { report: reports.reportOf(this.#data), participants } });
   }
 
-  #proposalReturned(id: number, { peer, status, response }: RequestResult, nowMs: number, out: Out): void {
+  #proposalReturned(id: number, { peer, response }: RequestResult, nowMs: number, out: Out): void {
     const data = this.#data;
     if (data.proposal?.id !== id) return;
-    if (response?.isPromised ?? (status === 'undetermined' && reports.isOlderNodeWithoutLog(data, peer))) {
-      this.#update({ term: Math.max(data.stored.term, response?.report.term ?? 0) }, out);
+    if (response?.isPromised === true) {
+      this.#update({ term: Math.max(data.stored.term, response.report.term) }, out);
       data.proposal.pending.delete(peer);
       return this.#tally(id, nowMs, out);
     }

@@ -314,7 +314,7 @@ export class BootstrapEngine {
   #request(peer: string, request: BootstrapRequest, done: (result: RequestResult) => void): void {
     this.#ports.request(peer, request, (outcome) => {
       if (!outcome.ok) return done({ peer, status: 'failed', response: null });
-      done({ peer, status: outcome.value === null ? 'undetermined' : 'responded', response: outcome.value });
+      done({ peer, status: outcome.value === null ? 'outdated' : 'responded', response: outcome.value });
     });
   }
 

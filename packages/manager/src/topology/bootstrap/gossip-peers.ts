@@ -17,7 +17,7 @@ export interface GossipPeersOptions {
   readonly localLogs: LocalLogsComponent;
 }
 
-/** An old release discards its log when it joins a cluster, so it is asked again after this many surveys. */
+/** A node may discard its log when it joins a cluster, so it is asked again after this many surveys. */
 const surveysPerAnswer = 5;
 /** Until a node that has not responded is asked again. */
 const retryMs = 1000;
@@ -103,7 +103,7 @@ export class GossipPeers {
   }
 
   /**
-   * Infers the claim of a node that announces none: an old release, or a node whose metadata fills the gossip packet. It is asked for a
+   * Infers the claim of a node that announces none, because its metadata fills the gossip packet. It is asked for a
    * change feed, which only a node with a Raft log serves. Null until it has answered.
    */
   #inferClaim({ id, tags }: MemberView): LogClaim | null {
@@ -138,7 +138,10 @@ export class GossipPeers {
       // Such a node keeps its log, whether or not that is empty.
       return { type: 'kept', log: null, isStored: false };
     } catch (error) {
-      return asClusterError(error).code === 'TRANSPORT_REMOTE_ERROR' ? { type: 'none' } : null;
+      const { code } = asClusterError(error);
+      // An outdated node cannot say whether it has a log.
+      if (code === 'TRANSPORT_VERSION_MISMATCH') return { type: 'kept', log: null, isStored: true };
+      return code === 'TRANSPORT_REMOTE_ERROR' ? { type: 'none' } : null;
     }
   }
 }

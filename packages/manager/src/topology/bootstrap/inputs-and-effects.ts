@@ -17,10 +17,10 @@ export interface BootstrapResponse {
   readonly isPromised: boolean;
 }
 
-/** How a request to a peer has ended. `undetermined`: the peer has no handler, because it runs 0.3 or older, or 0.4 and is starting. */
+/** How a request to a peer has ended. `outdated`: the peer was refused for its release. */
 export interface RequestResult {
   readonly peer: string;
-  readonly status: 'responded' | 'undetermined' | 'failed';
+  readonly status: 'responded' | 'outdated' | 'failed';
   readonly response: BootstrapResponse | null;
 }
 

@@ -35,12 +35,8 @@ export class Inquiry {
     return [...this.#objections.keys(), ...this.#named, ...followers.slice(0, left)];
   }
 
-  objects(nodeId: string): boolean {
-    return this.#objections.has(nodeId);
-  }
-
   needsRetry(nodeId: string): boolean {
-    return this.objects(nodeId) || this.#failingSinceMs.has(nodeId);
+    return this.#objections.has(nodeId) || this.#failingSinceMs.has(nodeId);
   }
 
   add(nodeId: string): void {

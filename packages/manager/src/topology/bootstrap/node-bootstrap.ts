@@ -2,7 +2,7 @@
 import { describeError, type Done, formatAddress, toPromise, type TimerHandle } from '@cluster/core';
 import { complete } from '@cluster/core/support';
 import { Deadline } from '../../base/deadline.ts';
-import { managerError } from '../../base/errors.ts';
+import { codeOf, managerError } from '../../base/errors.ts';
 import { tagNames } from '../../network/membership/node-info.ts';
 import type { JoinRequest, NodeMembership } from '../../network/membership/node-membership.ts';
 import type { MemberView } from '../../network/membership/ports.ts';
@@ -46,6 +46,8 @@ export interface NodeBootstrapOptions
   readonly members: NodeMembership;
   readonly quorum: (QuorumComponent & Partial<ReplaceableQuorum>) | null;
   readonly isRemoved: IsRemoved;
+  /** Why a node is refused for its release; null if it is not. */
+  readonly releaseProblemOf: (nodeId: string) => string | null;
   /** The node is about to discard its empty Raft log. */
   readonly onDiscard: () => void;
   readonly onBug: (error: unknown) => void;
@@ -66,7 +68,7 @@ export interface BootstrapHealth {
 const requestTimeoutMs = 2000;
 /** A proposal needs a TLS handshake with every participant. */
 const proposalMsPerPeer = 100;
-/** Without `expect`, nothing says how many nodes to wait for, and nodes of 0.3 rely on this delay alone. */
+/** Without `expect`, nothing says how many nodes to wait for. */
 const settleMs = { unknownSize: 5000, expected: 250 };
 
 const encodeReport = (report: LogReport): EncodedLogReport => ({
@@ -338,9 +340,17 @@ export class NodeBootstrap {
     return {
       foreignMembers,
       hasForeignLog: isForeignLog,
-      obstacle,
+      obstacle: this.#releaseObstacle() ?? obstacle,
       fencedBy: situation.stored.fencedBy,
     };
+  }
+
+  /** Why a node without data cannot ask a peer for its cluster. */
+  #releaseObstacle(): string | null {
+    const { situation, survey } = this.#engine;
+    if (survey.log !== 'none' && survey.log !== 'unconfirmed') return null;
+    const asked = [...survey.holders, ...situation.awaitedElsewhere, ...(survey.participants ?? [])];
+    return asked.map(this.#options.releaseProblemOf).find((problem) => problem !== null) ?? null;
   }
 
   async join(request: JoinRequest): Promise<number> {
@@ -462,7 +472,7 @@ export class NodeBootstrap {
     const options = { timeoutMs, failFast: true, priority: 'High' } as const;
     const body = { ...request, report: encodeReport(request.report) };
     const reply = await tryControl(messenger, to, controlMessages.bootstrap, body, options);
-    if (reply.type === 'undetermined') return null;
+    if (reply.type === 'failed' && codeOf(reply.error) === 'TRANSPORT_VERSION_MISMATCH') return null;
     const response = orThrow(reply);
     const theirs = { ...decodeReport(response.report), nodeId: to };
     const report = theirs.missing.length === 0 ? theirs : await this.#withStorages(theirs);
@@ -537,7 +547,7 @@ export class NodeBootstrap {
     try {
       membership.setTag(name, value);
     } catch (error) {
-      // The application's metadata fills the packet. Peers then ask this node, as they ask an old release.
+      // The application's metadata fills the packet. Peers then ask this node.
       context.logger.log('warn', 'cannot announce the state of the Raft log in gossip', {
         error: describeError(error),
       });

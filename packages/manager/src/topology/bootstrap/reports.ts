@@ -76,25 +76,24 @@ export function reportTo(
   return hasLostLog ? { ...report, missing: [...new Set([...report.missing, nodeId])] } : report;
 }
 
-/** Gossip still shows a voter that has just failed. If wiped voters took that for a response, they would elect one of themselves. */
-export function mustRespond(situation: Situation, nodeId: string): boolean {
+/**
+ * Gossip still shows a voter that has just failed. If wiped voters took that for a response, they would elect one of themselves.
+ * @param isOutdated the peer was refused for its release, so it cannot say whether a cluster exists.
+ */
+export function mustRespond(situation: Situation, nodeId: string, isOutdated: boolean): boolean {
+  if (isOutdated) return kindOf(situation) === 'unconfirmed';
   const claim = peerOf(situation, nodeId)?.claim;
   const hasCluster = claim?.type === 'kept' && claim.log !== null;
   return hasCluster && kindOf(situation) === 'unconfirmed' && situation.log?.voters.length !== 1;
 }
 
-/** Stands in for a peer that does not respond. Only a node with an empty log acts on it. */
-export function reportFromGossip(situation: Situation, nodeId: string): LogReport | null {
-  const [claim, kind] = [peerOf(situation, nodeId)?.claim ?? null, kindOf(situation)];
+/** Stands in for a peer that does not respond. Only a node with an empty log acts on it. An outdated peer counts as a holder. */
+export function assumedReport(situation: Situation, nodeId: string, isOutdated: boolean): LogReport | null {
+  const held: LogClaim = { type: 'kept', log: null, isStored: true };
+  const [claim, kind] = [isOutdated ? held : (peerOf(situation, nodeId)?.claim ?? null), kindOf(situation)];
   if (claim === null || (kind !== 'provisional' && kind !== 'unconfirmed')) return null;
   const unknown = { voters: [], learners: [], missing: [], term: 0 };
   return { nodeId, claim, ...unknown, hasLeader: false, isDiscardable: false, hasJoined: false };
-}
-
-/** A node of 0.3 cannot promise, but it defers to the smallest ID too. A restarting holder of 0.4 also lacks the handler for a moment. */
-export function isOlderNodeWithoutLog({ situation, stored }: Knowledge, nodeId: string): boolean {
-  const { claim, expect = 0 } = peerOf(situation, nodeId) ?? {};
-  return expect === 0 && (claim?.type === 'waiting' || !stored.holders.includes(nodeId));
 }
 
 /** Of the holders that a peer waits for, those that are down or have lost their log. This node may be one of them. */

@@ -1,13 +1,15 @@
-/** Connects `namesakes.ts` to the transport's handshake. The IDs travel as capabilities, which releases before 0.8 ignore. */
+/** Connects `namesakes.ts` to the transport's handshake. The IDs travel as capabilities. */
 import type { ClusterError } from '@cluster/core';
 import type { Transport } from '@cluster/transport';
-import { engineOf, type PeerProcess, type Verdict } from '@cluster/transport/engine';
+import { type AdmissionPolicy, engineOf, type PeerProcess, type Verdict } from '@cluster/transport/engine';
 import { managerError } from '../../base/errors.ts';
+import type { PeerReleases } from '../../network/membership/peer-releases-adapter.ts';
 import { type Admission, type Namesake, Namesakes, type NamesakesOptions } from './namesakes.ts';
 
 export interface AdmissionOptions extends Omit<NamesakesOptions, 'renewConnections'> {
   readonly nodeId: string;
   readonly bootTag: string;
+  readonly releases: Pick<PeerReleases, 'guard'>;
   /** Another user of the handshake's capabilities. */
   readonly extension?: {
     readonly capabilities: readonly string[];
@@ -59,7 +61,7 @@ export function guardAdmission(transport: Transport, options: AdmissionOptions):
   const { bootTag, extension, nodeId, onReplaced } = options;
   const engine = engineOf(transport);
   const namesakes = new Namesakes({ ...options, renewConnections: () => engine.renew() });
-  engine.setAdmissionPolicy({
+  const policy: AdmissionPolicy = {
     capabilities: () => [
       ...encode(prefixes.boot, [bootTag]),
       ...encode(prefixes.storage, [namesakes.storageId]),
@@ -69,11 +71,14 @@ export function guardAdmission(transport: Transport, options: AdmissionOptions):
     validate: (peer) => verdictOf(namesakes.admissionOf(namesakeOf(peer)), peer.nodeId),
     admitted: (peer) => {
       extension?.admitted(peer.nodeId, peer.capabilities);
-      return namesakes.admitted(namesakeOf(peer));
+      namesakes.admitted(namesakeOf(peer));
+      return null;
     },
-    refused: ({ code }) => {
-      if (code === replacedCode) onReplaced(replaced(nodeId));
+    refused: (_peer, refusal) => {
+      if (refusal.code === replacedCode) onReplaced(replaced(nodeId));
+      return refusal;
     },
-  });
+  };
+  engine.setAdmissionPolicy(options.releases.guard(policy));
   return namesakes;
 }

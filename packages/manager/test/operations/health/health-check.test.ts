@@ -25,6 +25,7 @@ function assess(overrides: Overrides = {}): HealthReport {
     stopped: { 'the balancer': null, 'the path probes': null },
     members: [info('n1', 'Alive'), info('n2', 'Alive'), info('n3', 'Alive')],
     paths: [],
+    releaseProblemOf: () => null,
     isConnected: () => true,
     log,
     logFailure: null,

@@ -8,6 +8,7 @@
 import type { Hello, LocalParty } from '../../wire/messages.ts';
 import { bulkCapability, type Line, type PeerIdentity } from './identity.ts';
 import { duplicateCode, type Refusal } from './refusal.ts';
+import { isBeforeBatches, outdatedRelease } from './release.ts';
 import type { ConnectionState, PeerState } from './state.ts';
 
 /** The wire protocol versions that this build supports. */
@@ -62,6 +63,7 @@ function validateHello(hello: Hello, peer: PeerIdentity, local: LocalParty): Ref
     return hello.bootId === local.bootId
       ? { code: 'TRANSPORT_SELF_DIALLED', reason: `${nodeId} has dialled itself` }
       : { code: 'TRANSPORT_NAME_IN_USE', reason: `two processes use the node ID ${nodeId}` };
+  if (isBeforeBatches(hello.capabilities)) return outdatedRelease(peer.id);
   // A codec that only one side has is no conflict: a client need not have the codecs that nodes use among themselves.
   for (const [codec, hash] of Object.entries(local.codecHashes)) {
     const theirs = Object.hasOwn(hello.codecHashes, codec) ? hello.codecHashes[codec] : hash;

@@ -96,11 +96,6 @@ export const bulkCapability = 'bulk';
 /** A capability in HELLO: its sender accepts compressed messages. */
 export const deflateCapability = 'deflate';
 
-/** The peer accepts frames that hold several messages. */
-export const batchCapability = 'batches-64k';
-/** A capability in HELLO: its sender supports the signal that a stream's reader has stopped. */
-export const stopCapability = 'stop';
-
 /** A capability in HELLO: this connection goes through a relay. Only the node that has dialled knows that. */
 export const relayedCapability = 'relayed';
 

@@ -182,10 +182,10 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     }
   }
 
-  /** Whether the certificate of an open connection is that of a node of this cluster. */
-  isToNode(connection: number): boolean {
+  /** The node of this cluster whose certificate an open connection has. Null for any other connection. */
+  nodeAt(connection: number): string | null {
     const state = this.#state.connections.get(connection);
-    return state?.identity?.role === 'node' && state.refusal === null;
+    return state?.identity?.role === 'node' && state.refusal === null ? state.identity.id : null;
   }
 
   /** What the core knows of a peer. */
