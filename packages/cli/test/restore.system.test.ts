@@ -36,14 +36,14 @@ async function used() {
   await node.query('CREATE TABLE t (n)');
   await inShard(node, 'CREATE TABLE items (n)');
   for (let n = 0; n < 15; n++) await inShard(node, `INSERT INTO items VALUES (${n})`);
-  await node.leases.once('report', 'monday', () => undefined);
+  await node.locks.once('report', 'monday', () => undefined);
   await node.revoke('client/web');
   return node;
 }
 
 async function expectKept(node: ClusterNetworkManager) {
   expect((await node.read('SELECT count(*) FROM items', { group: 7 })).rows).toEqual([[15]]);
-  expect(await node.leases.once('report', 'monday', () => undefined)).toMatchObject({ ran: false });
+  expect(await node.locks.once('report', 'monday', () => undefined)).toMatchObject({ ran: false });
   await expect.poll(() => node.revoked(), { timeout: 60_000 }).toEqual(['client/web']);
 }
 
@@ -89,7 +89,7 @@ it('a position of a history whose clock was ahead is not waited for', async () =
 
 it('recover keeps the shards, once() keys and revocations, and names what it loses', async () => {
   const old = await used();
-  const { fence } = await old.leases.acquire('job');
+  const { fence } = await old.locks.acquire('job');
   await old.stop();
   const said = await cluster(
     'recover',
@@ -103,5 +103,5 @@ it('recover keeps the shards, once() keys and revocations, and names what it los
   expect(said).toContain('Not recovered: held or awaited locks (1).');
   const node = await start('new');
   await expectKept(node);
-  expect((await node.leases.acquire('job')).fence).toBeGreaterThan(fence);
+  expect((await node.locks.acquire('job')).fence).toBeGreaterThan(fence);
 });

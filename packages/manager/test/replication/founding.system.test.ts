@@ -23,7 +23,7 @@ const once = (cluster: SimulatedCluster, name: string, key: string) =>
   cluster.world.settle(
     cluster
       .at(name)
-      .leases.once('report', key, () => undefined, { timeoutMs: 20_000 })
+      .locks.once('report', key, () => undefined, { timeoutMs: 20_000 })
       .then(
         ({ ran }) => ran,
         ({ code }: { code: string }) => code,

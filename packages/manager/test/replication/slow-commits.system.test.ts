@@ -74,7 +74,7 @@ it('a lock is granted although each control store commit takes longer than half 
   const cluster = await start();
   const acquire = (name: string) =>
     cluster.outcome(
-      Promise.all(['n1', 'gateway'].map((id) => cluster.at(id).leases.acquire(`${name}-${id}`, patient))),
+      Promise.all(['n1', 'gateway'].map((id) => cluster.at(id).locks.acquire(`${name}-${id}`, patient))),
     );
   await acquire('first');
   cluster.flushMs = () => 3000;
@@ -111,11 +111,11 @@ it('a write passes a frozen leader after attemptTimeoutMs, and is applied once',
 it.each(voters)('locks and writes resume while the disk of %s hangs', async (hung) => {
   const cluster = await start();
   const other = cluster.at(voters.find((id) => id !== hung) as string);
-  await cluster.outcome(other.leases.acquire('first', patient));
+  await cluster.outcome(other.locks.acquire('first', patient));
   await cluster.world.pass(5000);
   cluster.flushMs = (node) => (node === hung ? 3_600_000 : 0);
   const limit = { timeoutMs: 25_000 };
-  const calls = Promise.all([other.leases.acquire('second', limit), other.query('ADD a 1', limit)]);
+  const calls = Promise.all([other.locks.acquire('second', limit), other.query('ADD a 1', limit)]);
   expect(await cluster.outcome(calls)).toMatchObject({ code: 'ok' });
   expect(Number(await cluster.query(cluster.leader, 'GET a'))).toBe(1);
 });

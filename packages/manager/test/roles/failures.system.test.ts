@@ -29,12 +29,12 @@ describe('with a broken link to the leader of the control store', () => {
     const cluster = await clusterWithEveryRole();
     const { world } = cluster;
     const holder = role === 'follower' ? followerOf(cluster, controlStore) : role;
-    const lock = await world.settle(cluster.at(holder).leases.acquire('job'));
+    const lock = await world.settle(cluster.at(holder).locks.acquire('job'));
     cut(cluster, holder, leaderOf(cluster, controlStore));
     const [, taken] = await world.settle(
-      Promise.all([lock.release(), cluster.at('gateway').leases.acquire('job', { timeoutMs })]),
+      Promise.all([lock.release(), cluster.at('gateway').locks.acquire('job', { timeoutMs })]),
     );
-    const again = cluster.at(holder).leases.acquire('job', { timeoutMs });
+    const again = cluster.at(holder).locks.acquire('job', { timeoutMs });
     await world.pass(500);
     await world.settle(taken.release());
     expect((await world.settle(again)).fence).toBeGreaterThan(taken.fence);
@@ -120,7 +120,7 @@ it('calls at a node that is removed and added again all succeed, each exactly on
       repeat(() => addToBoth(manager, 'both').then(() => cluster.world.wait(100))),
       repeat(() => manager.read('GET write', { group: 3 })),
       repeat(() => manager.query('GET write', { consistency: 'linearizable' })),
-      repeat(async () => (await manager.leases.acquire('job', { timeoutMs })).release()),
+      repeat(async () => (await manager.locks.acquire('job', { timeoutMs })).release()),
       changeRole(),
     ]),
   );

@@ -31,7 +31,7 @@ async function firstCalls(orders: readonly FirstCallsOrder[]): Promise<readonly 
       await manager.start();
       manager.sessions.serve(openCounter);
       await manager.query(`ADD ${nodeId} 1`, call);
-      await (await manager.leases.acquire(`job of ${nodeId}`, call)).release();
+      await (await manager.locks.acquire(`job of ${nodeId}`, call)).release();
       await manager.sessions.call(`cart of ${nodeId}`, new Uint8Array(1), call);
       await manager.transactions.run(
         (transaction) => transaction.query(`ADD ${nodeId} 1`, { participant: 'stock' }),

@@ -95,11 +95,11 @@ test('a manager with SQL and jobs', async () => {
       params: { name: 'a', body: Buffer.of(7) },
       ...wait,
     });
-  expect(await manager.leases.once('insert', new Date(0), insert)).toMatchObject({ ran: true });
+  expect(await manager.locks.once('insert', new Date(0), insert)).toMatchObject({ ran: true });
   await expect(insert()).rejects.toThrow('UNIQUE');
   const { rows } = await manager.query('SELECT * FROM files', { rows: 'objects', ...wait });
   expect(rows.map(({ name, body }) => [name, body[0]])).toEqual([['a', 7]]);
-  await new Promise((resolve) => void manager.leases.singleton('job', resolve));
+  await new Promise((resolve) => void manager.locks.singleton('job', resolve));
   await manager.leave();
   await manager.stop();
 });

@@ -40,7 +40,7 @@ await node.query('CREATE TABLE IF NOT EXISTS orders (id, fence)', { timeoutMs })
 
 async function take(order) {
   const count = decode(await node.sessions.call(`shelf-${order % 3}`, encode(order), { timeoutMs }));
-  const lock = await node.leases.acquire('ledger', { timeoutMs });
+  const lock = await node.locks.acquire('ledger', { timeoutMs });
   try {
     // It fails with EEXIST if another holder is at work.
     mkdirSync('ledger');

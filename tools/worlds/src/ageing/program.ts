@@ -128,7 +128,7 @@ class Ageing {
     const { nodes, services, world } = this;
     const [old, name, isGraceful] = [`node-${number - 1}`, `node-${number}`, number % 2 === 1];
     world.spawn(name, this.#bootNode);
-    await this.#retry(this.#node(name), (manager) => manager.leases.acquire(`never-released-${name}`));
+    await this.#retry(this.#node(name), (manager) => manager.locks.acquire(`never-released-${name}`));
     if (isGraceful) await this.#node(old).call((manager) => manager.leave(), 90_000);
     this.#kill(old);
     await this.#untilStable(name);

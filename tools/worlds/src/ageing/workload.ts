@@ -44,7 +44,7 @@ export async function useAsClient(api: ClientApi, name: string): Promise<void> {
 }
 
 export async function useAsNode(manager: Manager, name: string): Promise<void> {
-  const { leases, metadata, transactions } = manager;
+  const { locks, metadata, transactions } = manager;
   await useAsClient(manager, name);
   await transactions.run(async (transaction) => {
     for (const participant of ['main', shard.name]) await transaction.query(write(name), { participant });
@@ -52,11 +52,11 @@ export async function useAsNode(manager: Manager, name: string): Promise<void> {
   const interactive = await libsqlClient(manager).transaction('write');
   await interactive.execute(write(name));
   await interactive.commit();
-  await (await leases.acquire(name)).release();
-  await first(leases.watch(name));
-  await leases.once(name, name, () => undefined);
+  await (await locks.acquire(name)).release();
+  await first(locks.watch(name));
+  await locks.once(name, name, () => undefined);
   const campaign = new AbortController();
-  await leases.singleton(name, () => campaign.abort(), { signal: campaign.signal });
+  await locks.singleton(name, () => campaign.abort(), { signal: campaign.signal });
   await manager.forClient(name, () => manager.query(write(name)));
   metadata.set(name, name);
   metadata.delete(name);

@@ -11,7 +11,7 @@ import { createTable } from './workloads/sql.ts';
 /** A call that succeeds only once a Raft group is founded. */
 type GroupUse = (manager: Manager) => Promise<unknown>;
 
-const readControlStore: GroupUse = (manager) => manager.leases.holder('job');
+const readControlStore: GroupUse = (manager) => manager.locks.holder('job');
 
 /** Starts machines in any order. Often one of them meets the others only later. */
 async function startApart(operator: Operator, machines: readonly Machine[]): Promise<void> {

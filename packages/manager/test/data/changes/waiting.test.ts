@@ -45,7 +45,7 @@ it.each(['voter', 'other'] as const)('no node polls while the %s waits for chang
 
 it.each([
   ['changes', nextChange],
-  ['news of the records', (manager: Manager) => manager.leases.acquire('job')],
+  ['news of the records', (manager: Manager) => manager.locks.acquire('job')],
 ])('a node stops immediately while another node waits on it for %s', async (_, wait) => {
   // The long poll is renewed every few seconds, so it may happen to end just then.
   for (const waitMs of [3000, 3700]) {

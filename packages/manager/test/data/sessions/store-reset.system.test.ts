@@ -18,7 +18,7 @@ it('a node that stays up while the control store is reset finds the new owners o
   await cluster.untilReady(...voters);
   // So that the revisions of the slots are higher than those of the new store.
   for (let key = 0; key < 100; key++)
-    await cluster.world.settle(cluster.at('n1').leases.once('job', key, () => undefined));
+    await cluster.world.settle(cluster.at('n1').locks.once('job', key, () => undefined));
   await cluster.start('n1');
   serveCounters(cluster.at('n1'));
   await cluster.world.pass(10_000);

@@ -11,7 +11,7 @@ async function formed(config: ManagerConfigInput = automatic): Promise<Simulated
   const cluster = new SimulatedCluster(...names, 'n4', 'n5');
   await cluster.startAll(names, config);
   expect(await cluster.query('n1', 'SET key 1')).toBe('ok');
-  await cluster.world.settle(cluster.at('n1').leases.acquire('first'));
+  await cluster.world.settle(cluster.at('n1').locks.acquire('first'));
   await cluster.world.pass(3000);
   return cluster;
 }
@@ -72,7 +72,7 @@ it.each([
   for (const name of names) expect(cluster.at(name).survives().advice).toMatch(advice);
   expect((await cluster.failing('n3'))['records']).toMatch(advice);
   await restartWithout(cluster, directory, names);
-  expect((await cluster.outcome(cluster.at('n1').leases.acquire('job', { timeoutMs: 30_000 }))).code).toBe(
+  expect((await cluster.outcome(cluster.at('n1').locks.acquire('job', { timeoutMs: 30_000 }))).code).toBe(
     'ok',
   );
   await untilTolerant(cluster);
@@ -93,7 +93,7 @@ it.each([[[]], [['n1']], [names]])(
     const cluster = await formed();
     cluster.setLinks(40);
     await restartWithout(cluster, 'records', on);
-    const lock = cluster.at('n2').leases.acquire('job', { timeoutMs: 30_000 });
+    const lock = cluster.at('n2').locks.acquire('job', { timeoutMs: 30_000 });
     for (
       const endMs = cluster.world.nowMs + 12_000;
       cluster.world.nowMs < endMs;

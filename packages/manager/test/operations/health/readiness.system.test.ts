@@ -19,7 +19,7 @@ it.each([
 ])('with %s, the next voter may be wiped the moment that the last one is ready', async (_, voters) => {
   const cluster = await formed(voters);
   const { world } = cluster;
-  await world.settle(cluster.at('n1').leases.tryAcquire('first'));
+  await world.settle(cluster.at('n1').locks.tryAcquire('first'));
   cluster.setLinks(40);
   for (const name of ['n2', 'n3']) {
     cluster.wipe(name);
@@ -30,7 +30,7 @@ it.each([
   world.crash('n1');
   expect(await cluster.query('n3', 'GET key')).toBe(1);
   expect((await world.settle(cluster.at('n3').read('GET bolts', { group: 3 }))).rows).toEqual([[null]]);
-  expect((await world.settle(cluster.at('n3').leases.acquire('job'))).isHeld()).toBe(true);
+  expect((await world.settle(cluster.at('n3').locks.acquire('job'))).isHeld()).toBe(true);
 });
 
 it.each(names)('locks and shards survive the loss of the founder as soon as %s says so', async (asked) => {
@@ -38,13 +38,13 @@ it.each(names)('locks and shards survive the loss of the founder as soon as %s s
   const { world } = cluster;
   cluster.setLinks(10);
   await cluster.start('n1', { voters: automatic, bootstrap: 'alone' });
-  await world.settle(cluster.at('n1').leases.acquire('job'));
+  await world.settle(cluster.at('n1').locks.acquire('job'));
   for (const name of ['n2', 'n3'])
     await cluster.start(name, { voters: automatic, join: cluster.seeds('n1') });
   for (const endMs = world.nowMs + 60_000; cluster.at(asked).survives().nodes < 1; await world.pass(2))
     expect(world.nowMs).toBeLessThan(endMs);
   world.crash('n1');
-  expect((await world.settle(cluster.at('n2').leases.acquire('job', { timeoutMs: 30_000 }))).isHeld()).toBe(
+  expect((await world.settle(cluster.at('n2').locks.acquire('job', { timeoutMs: 30_000 }))).isHeld()).toBe(
     true,
   );
   expect((await world.settle(cluster.at('n2').read('GET bolts', { group: 3 }))).rows).toEqual([[null]]);
@@ -125,10 +125,10 @@ it('every node says that only `cluster recover` helps once a majority has lost i
 it('a voter whose control store has failed is not ready and does not count, although its main log works', async () => {
   const cluster = await formed();
   const { world } = cluster;
-  await world.settle(cluster.at('n1').leases.acquire('first'));
+  await world.settle(cluster.at('n1').locks.acquire('first'));
   await world.pass(3000);
   world.perform({ type: 'diskFailing', node: 'n3', rate: 1 });
-  await world.settle(cluster.at('n1').leases.acquire('second'));
+  await world.settle(cluster.at('n1').locks.acquire('second'));
   await world.pass(500);
   world.perform({ type: 'diskFailing', node: 'n3', rate: 0 });
   expect((await cluster.at('n3').healthCheck()).reasons).toEqual([

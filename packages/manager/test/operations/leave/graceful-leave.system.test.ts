@@ -104,12 +104,12 @@ it('stop() ends a leave that is waiting for a permit', async () => {
 });
 
 it('a handler that hangs delays the leave only until leaveTimeoutMs, and then the lock is free', async () => {
-  await world.settle(node('n2').leases.acquire('job'));
+  await world.settle(node('n2').locks.acquire('job'));
   await occupy('n2', 500_000);
   const left = leave('n2');
   await world.pass(leaveTimeoutMs + 2000);
   expect(left.tookMs).not.toBeNull();
-  expect(await world.settle(node('n1').leases.holder('job'))).toBeNull();
+  expect(await world.settle(node('n1').locks.holder('job'))).toBeNull();
 });
 
 it('leadership goes to the voter that has caught up, so writes hardly pause', async () => {
@@ -155,13 +155,13 @@ it('a node that crashed while it was being added can be removed', async () => {
 });
 
 it('a lock passes on only after its holder has finished the current step', async () => {
-  const lock = await world.settle(node('n2').leases.acquire('job'));
+  const lock = await world.settle(node('n2').locks.acquire('job'));
   const steps: string[] = [];
   const localWaiter = node('n2')
-    .leases.acquire('job')
+    .locks.acquire('job')
     .catch((error: unknown) => error);
   void node('n3')
-    .leases.acquire('job')
+    .locks.acquire('job')
     .then(() => steps.push('next holder'));
   leave('n2');
   await world.pass(2000);
@@ -174,17 +174,17 @@ it('a lock passes on only after its holder has finished the current step', async
 });
 
 it('without a quorum, release() ends when the lease lapses, and tryAcquire when its signal aborts', async () => {
-  const lock = await world.settle(node('n1').leases.acquire('job'));
+  const lock = await world.settle(node('n1').locks.acquire('job'));
   for (const name of ['n2', 'n3']) world.pause(name);
   const cancel = new AbortController();
-  const attempt = node('n1').leases.tryAcquire('other', { signal: cancel.signal });
+  const attempt = node('n1').locks.tryAcquire('other', { signal: cancel.signal });
   cancel.abort();
   await expect(attempt).rejects.toMatchObject({ code: 'MANAGER_ABORTED' });
   const startMs = world.nowMs;
   await world.settle(lock.release());
   expect(world.nowMs - startMs).toBeLessThan(5000);
   for (const name of ['n2', 'n3']) world.resume(name);
-  expect((await world.settle(node('n3').leases.acquire('job'))).fence).toBeGreaterThan(lock.fence);
+  expect((await world.settle(node('n3').locks.acquire('job'))).fence).toBeGreaterThan(lock.fence);
 });
 
 it('a leave waits for the async close() of its sessions', async () => {

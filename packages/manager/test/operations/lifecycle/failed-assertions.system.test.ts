@@ -51,10 +51,10 @@ it.each([
   const { world } = cluster;
   const [n1, n2] = [cluster.at('n1'), cluster.at('n2')];
   for (const id of voters) serveCounters(cluster.at(id));
-  const held = await world.settle(n2.leases.acquire('report'));
-  const next = n1.leases.acquire('report');
+  const held = await world.settle(n2.locks.acquire('report'));
+  const next = n1.locks.acquire('report');
   plant(cluster, ClaimsCore.prototype, bug);
-  void n2.leases.acquire('other').catch(() => undefined);
+  void n2.locks.acquire('other').catch(() => undefined);
   await world.pass(100);
   expect([held.isHeld(), held.signal.aborted, n2.state]).toEqual([false, true, 'failed']);
   expect((await n2.healthCheck()).reasons.join()).toContain('planted');

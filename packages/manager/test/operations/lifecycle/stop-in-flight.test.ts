@@ -11,7 +11,7 @@ const calls: Record<string, (manager: Manager) => Promise<unknown>> = {
   addNode: (manager) => manager.addNode({ id: 'd' }),
   removeNode: (manager) => manager.removeNode('b'),
   revoke: (manager) => manager.revoke('client/app'),
-  lock: (manager) => manager.leases.acquire('lock'),
+  lock: (manager) => manager.locks.acquire('lock'),
 };
 
 /** Starts every call, and stops the node. @returns the error code of each call a second later, or `in flight`. */

@@ -102,6 +102,6 @@ test('a single node gets a lease even when it first needs one after a restart', 
   cluster.world.stop('a');
   cluster.world.restart('a');
   await cluster.start('a');
-  const lease = await cluster.world.settle(cluster.manager('a').leases.acquire('nightly'));
+  const lease = await cluster.world.settle(cluster.manager('a').locks.acquire('nightly'));
   expect(lease.name).toBe('nightly');
 });

@@ -21,8 +21,8 @@ async function held(
 }
 
 test('a lock passes to the next manager within the failover time when its holder dies', async () => {
-  const first = await held(cluster.manager('b').leases.acquire('report'));
-  const next = cluster.manager('c').leases.acquire('report');
+  const first = await held(cluster.manager('b').locks.acquire('report'));
+  const next = cluster.manager('c').locks.acquire('report');
   await cluster.clock.advance(100);
   await cluster.crash('b');
   const { lease, tookMs } = await held(next);
@@ -34,12 +34,12 @@ test.each([
   { holder: 'releases it when its signal aborts', releases: true, minMs: 0 },
   { holder: 'ignores its signal', releases: false, minMs: 5000 },
 ])('a lock passes on when its node leaves and the holder $holder', async ({ releases, minMs }) => {
-  const first = await held(cluster.manager('b').leases.acquire('report'));
+  const first = await held(cluster.manager('b').locks.acquire('report'));
   if (releases) first.lease.signal.addEventListener('abort', () => void first.lease.release());
-  const next = cluster.manager('c').leases.acquire('report');
+  const next = cluster.manager('c').locks.acquire('report');
   const waiting = cluster
     .manager('b')
-    .leases.acquire('report')
+    .locks.acquire('report')
     .catch(({ code }) => code);
   await cluster.clock.advance(100);
   const left = cluster.manager('b').leave();

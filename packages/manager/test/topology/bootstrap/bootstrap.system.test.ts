@@ -132,7 +132,7 @@ it.each(['the old node', 'the new node'])(
     const old = await start('old', withShard());
     await old.query('SET key 1');
     await old.transactions.run((transaction) => transaction.query('SET order 1', { participant: 'orders' }));
-    const { fence } = await old.leases.acquire('job');
+    const { fence } = await old.locks.acquire('job');
     const next = await start('next', { voters: [], ...withShard() });
     await next.joinCluster(at(old));
     await old.addNode({ id: 'next' });
@@ -141,7 +141,7 @@ it.each(['the old node', 'the new node'])(
     expect(await read(next, 'key')).toBe(1);
     expect((await next.read('GET order', { group: 3 })).rows).toEqual([[1]]);
     // The control store has moved as well: the new fencing token is higher than the old one.
-    expect((await next.leases.acquire('other', { timeoutMs: 20_000 })).fence).toBeGreaterThan(fence);
+    expect((await next.locks.acquire('other', { timeoutMs: 20_000 })).fence).toBeGreaterThan(fence);
   },
 );
 
@@ -183,6 +183,6 @@ it('voters that were restored from a backup grant locks with `voters: { expect }
     );
   }
   const last = nodes.at(-1) as ClusterNetworkManager;
-  expect((await last.leases.acquire('job', { timeoutMs: 40_000 })).isHeld()).toBe(true);
+  expect((await last.locks.acquire('job', { timeoutMs: 40_000 })).isHeld()).toBe(true);
   expect(await read(last, 'key')).toBe(1);
 });

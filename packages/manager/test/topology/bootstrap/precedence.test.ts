@@ -21,7 +21,7 @@ it.each(['write', 'lock'])(
   async (use) => {
     const cluster = await oneBesideThree();
     const { world } = cluster;
-    const lock = use === 'lock' ? await world.settle(cluster.at('a').leases.acquire('job')) : null;
+    const lock = use === 'lock' ? await world.settle(cluster.at('a').locks.acquire('job')) : null;
     if (lock === null) await cluster.query('a', 'SET key 1');
     await expect(cluster.join('m1', 'a')).rejects.toMatchObject({ code: 'MANAGER_VOTERS_REQUIRED' });
     await world.pass(8000);

@@ -62,21 +62,21 @@ describe('an unused cluster whose majority restarts', () => {
       await untilWhole(cluster);
       expect(startedOver(cluster)).toContain(survivor);
     }
-    const lock = await cluster.world.settle(cluster.at('a').leases.acquire('job'));
-    expect(await cluster.world.settle(cluster.at('b').leases.tryAcquire('job'))).toBeNull();
+    const lock = await cluster.world.settle(cluster.at('a').locks.acquire('job'));
+    expect(await cluster.world.settle(cluster.at('b').locks.tryAcquire('job'))).toBeNull();
     expect(lock.isHeld()).toBe(true);
   });
 
   it('starts over with higher fencing tokens than those that only the restarted nodes have seen', async () => {
     const cluster = await formed();
     cluster.world.partition([['a'], ['b', 'c']]);
-    const { fence } = await cluster.world.settle(cluster.at('b').leases.acquire('job'));
+    const { fence } = await cluster.world.settle(cluster.at('b').locks.acquire('job'));
     for (const name of ['b', 'c']) cluster.world.crash(name);
     cluster.world.heal();
     await restart(cluster, 'b', 'c');
     await cluster.until('a starts over', () => startedOver(cluster).includes('a'));
     await untilWhole(cluster);
-    expect((await cluster.world.settle(cluster.at('a').leases.acquire('job'))).fence).toBeGreaterThan(fence);
+    expect((await cluster.world.settle(cluster.at('a').locks.acquire('job'))).fence).toBeGreaterThan(fence);
   });
 
   it('starts over with a database, whose node leases are no use', async () => {
@@ -141,7 +141,7 @@ describe('a used cluster whose majority restarts', () => {
       const cluster = await formed();
       const b = cluster.at('b');
       if (use === 'a write') await cluster.world.settle(b.propose(Uint8Array.of(1)));
-      else await cluster.world.settle((await cluster.world.settle(b.leases.acquire('job'))).release());
+      else await cluster.world.settle((await cluster.world.settle(b.locks.acquire('job'))).release());
       await cluster.world.pass(500);
       await restart(cluster, 'b', 'c');
       await expectProtected(cluster, 'a');
@@ -187,13 +187,13 @@ describe('a redeployed seed without seeds of its own', () => {
     'is back within five seconds with `bootstrap: "%s"`, and a lock stays held',
     async (bootstrap) => {
       const cluster = await joined();
-      const lock = await cluster.world.settle(cluster.at('b').leases.acquire('job'));
+      const lock = await cluster.world.settle(cluster.at('b').locks.acquire('job'));
       await cluster.leave('a');
       await cluster.world.pass(3000);
       await cluster.start('a', { ...alone, bootstrap });
       await cluster.until('a is back', () => knowsOthers(cluster), 5000);
       await untilWhole(cluster);
-      expect([await cluster.world.settle(cluster.at('a').leases.tryAcquire('job')), lock.isHeld()]).toEqual([
+      expect([await cluster.world.settle(cluster.at('a').locks.tryAcquire('job')), lock.isHeld()]).toEqual([
         null,
         true,
       ]);
@@ -202,7 +202,7 @@ describe('a redeployed seed without seeds of its own', () => {
 
   it('raises the fencing tokens above those that it granted while it was alone', async () => {
     const cluster = await joined();
-    const acquire = (name: string) => cluster.world.settle(cluster.at(name).leases.acquire('job'));
+    const acquire = (name: string) => cluster.world.settle(cluster.at(name).locks.acquire('job'));
     await cluster.world.settle((await acquire('b')).release());
     await cluster.leave('a');
     await cluster.world.pass(3000);

@@ -36,12 +36,12 @@ describe('the first voter of a grown cluster that has lost its disk', () => {
       const { world } = cluster;
       expect(cluster.warnings.filter((line) => line.includes('second cluster'))).toEqual([warning]);
       cluster.wipe('n1');
-      const lock = await world.settle(cluster.at('n2').leases.acquire('job'));
+      const lock = await world.settle(cluster.at('n2').locks.acquire('job'));
       await cluster.start('n1');
       const leaders: unknown[] = [];
       cluster.at('n1').onEvent((event) => event.type === 'LeaderChanged' && leaders.push(event.leaderId));
       expect(cluster.at('n1').leadership.isLeader).toBe(false);
-      const second = cluster.at('n1').leases.tryAcquire('job');
+      const second = cluster.at('n1').locks.tryAcquire('job');
       second.catch(() => undefined);
       expect(await cluster.query('n1', 'GET key')).toBe(1);
       expect([await world.settle(second.catch(() => null)), lock.isHeld()]).toEqual([null, true]);
@@ -105,7 +105,7 @@ describe('the loser of a split brain', () => {
       await cluster.start(name, {});
       await cluster.query(name, `SET key ${i}`);
     }
-    const lock = await cluster.world.settle(cluster.at('b').leases.acquire('job'));
+    const lock = await cluster.world.settle(cluster.at('b').locks.acquire('job'));
     await expect(cluster.join('b', 'a')).rejects.toMatchObject({ code: 'MANAGER_VOTERS_REQUIRED' });
     return { cluster, lock };
   }
@@ -190,7 +190,7 @@ describe('nodes with default settings', () => {
     const cluster = new SimulatedCluster('a', 'b');
     for (const name of ['a', 'b']) await cluster.start(name, {});
     const locks = await cluster.world.settle(
-      Promise.all(['a', 'b'].map((name) => cluster.at(name).leases.acquire('job'))),
+      Promise.all(['a', 'b'].map((name) => cluster.at(name).locks.acquire('job'))),
     );
     await cluster.join('b', 'a');
     expect(locks.map((lock) => lock.isHeld())).toEqual([true, false]);

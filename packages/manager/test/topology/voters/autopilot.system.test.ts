@@ -52,7 +52,7 @@ it('spares replace two voters in turn, in the main group, the shard and the cont
   await world.settle(
     cluster.at('n2').transactions.run((tx) => tx.query('SET bolts 7', { participant: 'stock' })),
   );
-  const { fence } = await world.settle(cluster.at('n1').leases.acquire('job'));
+  const { fence } = await world.settle(cluster.at('n1').locks.acquire('job'));
   expect(await world.settle(cluster.at('n5').leadership.waitForLeader())).toBe('n1');
   for (const [victim, after] of [
     ['n1', 'n2,n3,n4'],
@@ -65,7 +65,7 @@ it('spares replace two voters in turn, in the main group, the shard and the cont
   world.crash('n3');
   expect(await cluster.query('n5', 'GET key')).toBe(1);
   expect((await world.settle(cluster.at('n5').read('GET bolts', { group: 3 }))).rows).toEqual([[7]]);
-  expect((await world.settle(cluster.at('n5').leases.acquire('job'))).fence).toBeGreaterThan(fence);
+  expect((await world.settle(cluster.at('n5').locks.acquire('job'))).fence).toBeGreaterThan(fence);
 
   // A replaced voter returns as a spare, although no voter that it knows is left to tell it.
   await cluster.start('n1');
@@ -128,5 +128,5 @@ it('a node that bootstraps alone accepts writes immediately, stays the only vote
   expect(cluster.voters('n3')).toBe('n1,n2,n3');
   cluster.world.crash('n1');
   expect(await cluster.query('n3', 'GET key')).toBe(1);
-  expect((await cluster.world.settle(cluster.at('n3').leases.acquire('job'))).isHeld()).toBe(true);
+  expect((await cluster.world.settle(cluster.at('n3').locks.acquire('job'))).isHeld()).toBe(true);
 });

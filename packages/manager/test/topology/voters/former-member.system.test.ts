@@ -10,7 +10,7 @@ const raft = { appendBytesMax: 1024, inflightMessagesMax: 1 };
 const [controlStore, shard] = [2, 3];
 
 const once = (cluster: SimulatedCluster, name: string, key: string) =>
-  cluster.outcome(cluster.at(name).leases.once('job', key, () => undefined, { timeoutMs: 10_000 }));
+  cluster.outcome(cluster.at(name).locks.once('job', key, () => undefined, { timeoutMs: 10_000 }));
 
 const setInShard = (cluster: SimulatedCluster, name: string, value: string) =>
   cluster.outcome(

@@ -227,7 +227,7 @@ it('a voter can be moved while another is down', async () => {
     code: 'ok',
   });
   await cluster.leave('n3');
-  expect(await cluster.outcome(cluster.at('s1').leases.acquire('job'))).toMatchObject({ code: 'ok' });
+  expect(await cluster.outcome(cluster.at('s1').locks.acquire('job'))).toMatchObject({ code: 'ok' });
   await cluster.start('n2');
   await cluster.until('one failure is tolerated', () => cluster.at('n1').survives().nodes === 1);
 });
@@ -247,7 +247,7 @@ it('the only voter is not replaced before its control store has opened and moved
   expect(cluster.warnings.join()).toContain('the control store failed to open');
   await world.settle(cluster.at('n1').removeNode('n1'));
   world.crash('n1');
-  expect(await cluster.outcome(cluster.at('n2').leases.acquire('job', { timeoutMs: 20_000 }))).toMatchObject({
+  expect(await cluster.outcome(cluster.at('n2').locks.acquire('job', { timeoutMs: 20_000 }))).toMatchObject({
     code: 'ok',
   });
 });

@@ -35,8 +35,8 @@ export class Locks {
 
   async lock({ api: { leases }, prng, process }: NodeOperation): Promise<void> {
     const lease =
-      (prng.chance(0.3) ? await leases.tryAcquire('job') : null) ??
-      (await leases.acquire('job', { timeoutMs: 10_000 }));
+      (prng.chance(0.3) ? await locks.tryAcquire('job') : null) ??
+      (await locks.acquire('job', { timeoutMs: 10_000 }));
     this.#granted('job', lease, process);
     await process.sleep(prng.exponential(200));
     lease.release().catch(() => undefined);
@@ -44,13 +44,13 @@ export class Locks {
 
   /** Takes the lock for a long job. */
   async hold(process: NodeProcess, durationMs: number): Promise<void> {
-    const lease = await process.api.leases.acquire('job', { timeoutMs: 10_000 });
+    const lease = await process.api.locks.acquire('job', { timeoutMs: 10_000 });
     this.#granted('job', lease, process);
     process.clock.setTimer(durationMs, () => void lease.release().catch(() => undefined));
   }
 
   campaign(process: NodeProcess): void {
-    process.api.leases
+    process.api.locks
       .singleton('poller', (run) => this.#granted('poller', run, process))
       .catch(() => undefined);
   }
@@ -58,8 +58,8 @@ export class Locks {
   /** Succeeds if the singleton runs, and this node knows where. */
   async singleton(operation: NodeOperation): Promise<void> {
     const { api, prng } = operation;
-    const watch = prng.chance(0.5) ? api.leases.watch('poller') : null;
-    const reported = await (watch === null ? api.leases.holder('poller') : nextOf(operation, watch));
+    const watch = prng.chance(0.5) ? api.locks.watch('poller') : null;
+    const reported = await (watch === null ? api.locks.holder('poller') : nextOf(operation, watch));
     await watch?.return?.();
     const runner = this.holderOf('poller');
     if (runner === undefined || reported?.nodeId !== runner)
@@ -82,7 +82,7 @@ export class Locks {
         void this.#deployment.fail(invariants.runsOnce, `${caller} runs key ${key} again`);
       this.usedKeys.add(key);
     };
-    await leases.once('report', key, job, { timeoutMs: 10_000 });
+    await locks.once('report', key, job, { timeoutMs: 10_000 });
   }
 
   #granted(name: string, grant: Grant, process: Process<unknown>): void {
