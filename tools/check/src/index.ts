@@ -1,5 +1,4 @@
 export { apiReport } from './api-report/api-report.ts';
-export { releasedMembers } from './api-report/required-members.ts';
 export { type CheckOptions, runCheck, type StepReport } from './check.ts';
 export { chartsFile, machineCharts } from './charts.ts';
 export { countLine, type Counts } from './counts.ts';

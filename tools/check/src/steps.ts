@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { apiReport } from './api-report/api-report.ts';
-import { unannouncedMembers } from './api-report/required-members.ts';
 import { chartsFile } from './charts.ts';
 import { diagramIndex } from './diagram-index.ts';
 import { diagrams } from './diagrams.ts';
@@ -120,10 +119,7 @@ export const checkSteps: readonly CheckStep[] = [
     name: 'api',
     isSlow: true,
     what: `the public API matches the reports in ${apiReport.folder}/`,
-    fix: 'pnpm diagrams, then review the changed reports: a removed or changed line can break released programs',
-    async run(root) {
-      const compared = await compareAll(root, apiReport);
-      return compared.ok ? lines(unannouncedMembers(root)) : compared;
-    },
+    fix: 'pnpm diagrams, then review the changed reports: a removed or changed line can break programs that follow the manual',
+    run: (root) => compareAll(root, apiReport),
   },
 ];

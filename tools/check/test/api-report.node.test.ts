@@ -2,8 +2,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { apiReport } from '../src/api-report/api-report.ts';
-import { newRequiredMembers, releasedMembers } from '../src/api-report/required-members.ts';
-import { runCheck } from '../src/check.ts';
 import { compareGenerated, writeGenerated } from '../src/generated.ts';
 import { workspaceRoot } from '../src/workspace.ts';
 import { plantedWorkspace } from './planted-workspace.ts';
@@ -52,7 +50,6 @@ it('reads defaults from the code, whatever the comments say', async () => {
   plant(
     'packages/swim/src/index.ts',
     `import { bellDefaults } from './defaults.ts';
-/** @deprecated Use ring. */
 export { bellDefaults as old } from './defaults.ts';
 const minuteMs = 60 * 1000;
 const defaults = { echo: true };
@@ -65,42 +62,7 @@ export const ring = ({ tone = bellDefaults.tone, times: count = 3, ...rest }: Op
   const report = readFileSync(join(root, 'api/swim.txt'), 'utf8');
   expect(report).toContain('## Defaults\n\nbellDefaults.tone = "low"\nbellDefaults.volume = 8\n');
   expect(report).toContain(`code\n\necho = true\nforMs = 60 * 1000\ntimes = 3\ntone = 'low'\n`);
-  expect(report).toContain('\nold = bellDefaults // @deprecated\n');
-});
-
-it('fails on a new required member even after regeneration, until the upgrade guide names it', async () => {
-  const { root, plant } = plantedWorkspace();
-  plant('packages/swim/src/index.ts', 'export interface Bell { ring(): void }');
-  for (const folder of [apiReport, releasedMembers]) await writeGenerated(root, folder);
-  plant('packages/swim/src/index.ts', 'export interface Bell { ring(): void; mute(): void }');
-  await writeGenerated(root, apiReport);
-  expect(readFileSync(join(root, 'api/swim.txt'), 'utf8')).toContain('released interfaces\n\nBell.mute\n');
-  const check = () => runCheck({ root, only: ['api'], print: () => {} });
-  expect(await check()).toMatchObject([{ ok: false, output: expect.stringContaining('Bell.mute') }]);
-  plant('docs/guides/upgrade.md', 'Add `Bell.mute` to your mocks.');
-  expect(await check()).toMatchObject([{ ok: true }]);
-});
-
-it.each([
-  ['a member that was optional', 'interface A { a?: 1 }', 'interface A { a: 1 }', ['A.a']],
-  ['a nested member', 'interface A { a?: { b: 1 }[] }', 'interface A { a?: { b: 1; c: 1 }[] }', ['A.a.c']],
-  ['an inherited member', 'interface A {}', 'interface A extends B {}\n\ninterface B { b: 1 }', ['A.b']],
-  ['a base from elsewhere', 'interface A {}', 'interface A extends Clock {}', ['A.(Clock)']],
-  ['a member of an alias', 'type A = { a: 1 };', 'type A = { a: 1 } & { b: 1 };', ['A.b']],
-  ['a member of an alternative', `type A = { t: 'x' } | 1;`, `type A = { t: 'x'; b: 1 } | 1;`, ['A<x>.b']],
-  ['a new alternative', `type A = { t: 'x' } | 1;`, `type A = { t: 'x' } | { t: 'y'; b: 1 };`, []],
-  ['an optional member', 'interface A {}', 'interface A { a?: { b: 1 } }', []],
-  [
-    'a member moved to a base',
-    'interface A { a: 1 }',
-    'interface A extends B {}\n\ninterface B { a: 1 }',
-    [],
-  ],
-])('new required members after %s', async (_what, released, now, expected) => {
-  const { root, plant } = plantedWorkspace();
-  plant('api/swim.txt', released);
-  await writeGenerated(root, releasedMembers);
-  expect(newRequiredMembers(root, 'swim', now)).toEqual(expected);
+  expect(report).toContain('\nold = bellDefaults\n');
 });
 
 it('reports flags, metrics, machines, and the defaults of the database and the manager', () => {

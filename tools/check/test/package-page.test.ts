@@ -5,9 +5,9 @@ import { workspacePackages } from '../src/workspace.ts';
 import { plantedWorkspace } from './planted-workspace.ts';
 
 const index = `
-export { Bell, type Tone, /** @deprecated Internal. */ Gong as Bong } from './bell.ts';
+export { Bell, type Tone, /** @internal */ Gong as Bong } from './bell.ts';
 export type { Clock } from '@cluster/core';
-/** @deprecated Use Bell. */
+/** @internal */
 export { Gong } from './bell.ts';
 /** How loud: from 0 to 1. */
 export const loudness = (of: Bell): number => of.tone.length;
@@ -43,14 +43,12 @@ export class Bell extends Thing implements Loud {
   hum(_seconds?: number): void {}
   /** @internal */
   swing(): void {}
-  /** @deprecated Use ring. */
-  clang(): void {}
 }
 export type Tone = 'high' | 'low';
 export class Gong {}
 `;
 
-it('lists main names and their types on one page, other exports and deprecated names on another, and nothing private', () => {
+it('lists main names and their types on one page, other exports on another, and nothing private', () => {
   const { root, plant } = plantedWorkspace();
   plant('packages/sim/src/index.ts', index);
   plant('packages/sim/src/bell.ts', bell);
@@ -92,10 +90,5 @@ How loud: from 0 to 1.
 ## Re-exported
 
 - \`Clock\` of \`@cluster/core\`
-
-## Deprecated
-
-- \`Bong\` Internal.
-- \`Gong\` Use Bell.
 `);
 });

@@ -25,10 +25,9 @@ export function declarationsPart(folder: string, entries: readonly EntryPoint[])
   const lists = entries.map(({ specifier, source }) => {
     const names = [...modules.exportsOf(source)].map(([name, found]) => {
       visit(found);
-      const mark = found.via?.some((comment) => comment.includes('@deprecated')) ? ' // @deprecated' : '';
-      if (found.type === 'borrowed') return `${name} from ${found.specifier}${mark}`;
+      if (found.type === 'borrowed') return `${name} from ${found.specifier}`;
       const declared = namesOf(found.node);
-      return `${declared.includes(name) ? name : `${name} = ${declared.join()}`}${mark}`;
+      return declared.includes(name) ? name : `${name} = ${declared.join()}`;
     });
     return `## ${specifier}\n\n${names.toSorted().join('\n')}`;
   });
@@ -61,6 +60,6 @@ function textOf({ module, node }: Declared): string {
 }
 
 const factsIn = (comment: string): string =>
-  (comment.replaceAll(/\s+/g, ' ').match(/@deprecated|\b[Dd]efaults?\b:? .+?(?=[.;](?: |$)|$)/g) ?? [])
+  (comment.replaceAll(/\s+/g, ' ').match(/\b[Dd]efaults?\b:? .+?(?=[.;](?: |$)|$)/g) ?? [])
     .map((fact) => fact.trim())
     .join('; ');

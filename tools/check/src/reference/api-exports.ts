@@ -37,7 +37,6 @@ export interface ApiEntry {
   readonly exports: readonly ApiExport[];
   /** Names that come from another package. */
   readonly borrowed: readonly { readonly name: string; readonly from: string }[];
-  readonly deprecated: readonly { readonly name: string; readonly advice: string }[];
 }
 
 /** Machines have their diagrams, and threads their programs. The others are not public. */
@@ -54,10 +53,6 @@ export function apiEntries(member: WorkspacePackage, withAll = false): readonly 
       {
         specifier,
         exports: found.flatMap(([as, one]) => (one.type === 'declared' ? [described.describe(as, one)] : [])),
-        deprecated: all.flatMap(([name, one]) => {
-          const [, advice] = /@deprecated\b(.*)/.exec(commentsOn(one)) ?? [];
-          return advice === undefined ? [] : [{ name, advice }];
-        }),
         borrowed: found.flatMap(([as, one]) =>
           one.type === 'borrowed' ? [{ name: as, from: one.specifier }] : [],
         ),
@@ -144,7 +139,7 @@ class PackageExports {
 }
 
 /** Excluded from the page. */
-const isHidden = (comment: string): boolean => /@(deprecated|internal)\b/.test(comment);
+const isHidden = (comment: string): boolean => /@internal\b/.test(comment);
 
 /** One line for each comment on the way from an entry to the declaration. */
 const commentsOn = (found: Found): string =>

@@ -39,10 +39,6 @@ export function packagePages(
   const blockSections: readonly Section[] = [
     ['Exports', itemsOf(blocks)],
     ['Re-exported', lines(({ borrowed }) => borrowed.map((one) => `${code(one.name)} of ${code(one.from)}`))],
-    [
-      'Deprecated',
-      lines(({ deprecated }) => deprecated.map((one) => `${code(one.name)} ${textOf(one.advice)}`.trimEnd())),
-    ],
   ];
   const body = bodyOf([
     ['Start here', itemsOf(first)],

@@ -7,7 +7,6 @@ import { chosenFrom, type MakeCommand, usageError } from '@cluster/cli/internal'
 interface Options {
   readonly format?: MachineFormat;
   readonly out: string;
-  readonly released?: boolean;
   readonly json?: boolean;
 }
 
@@ -26,12 +25,11 @@ export const diagramsCommand: MakeCommand = ({ out }, done) =>
       ]),
     )
     .option('--out <directory>', 'directory for exported machines', '.cluster/diagrams')
-    .option('--released', 'for a release: record the current interfaces as the released ones')
     .option('--json', 'print what was written as one line of JSON')
-    .action(async (machines: string[], { format, out: folder, released = false, json }: Options) => {
+    .action(async (machines: string[], { format, out: folder, json }: Options) => {
       if (format === undefined) {
         if (machines.length > 0) throw usageError('Naming machines requires --format', 'diagrams');
-        const written = await writeDocs(released);
+        const written = await writeDocs();
         if (json) out(`${JSON.stringify({ written })}\n`);
         else {
           for (const { file, problem } of written) out(`${file} (was ${problem})\n`);
@@ -44,7 +42,7 @@ export const diagramsCommand: MakeCommand = ({ out }, done) =>
       done(0);
     });
 
-async function writeDocs(isRelease: boolean): Promise<readonly GeneratedDifference[]> {
+async function writeDocs(): Promise<readonly GeneratedDifference[]> {
   const {
     apiReport,
     chartsFile,
@@ -53,7 +51,6 @@ async function writeDocs(isRelease: boolean): Promise<readonly GeneratedDifferen
     errorTypes,
     optionTypes,
     reference,
-    releasedMembers,
     workspaceRoot,
     writeGenerated,
   } = await import('@cluster/check');
@@ -63,8 +60,7 @@ async function writeDocs(isRelease: boolean): Promise<readonly GeneratedDifferen
   const folders = [diagrams, diagramIndex, errorTypes, ...optionTypes(root), reference];
   const written = await Promise.all(folders.map((folder) => writeGenerated(root, folder)));
   // Last, because it compiles the packages with their generated sources.
-  for (const last of isRelease ? [apiReport, releasedMembers, apiReport] : [apiReport])
-    written.push(await writeGenerated(root, last));
+  written.push(await writeGenerated(root, apiReport));
   return [charts, ...written].flat();
 }
 
