@@ -22,4 +22,3 @@ export type { HedgeOptions } from './hedging.ts';
 export type { BalancerPorts, ReplicaMap } from './ports.ts';
 export { type Outcome, Route } from './route.ts';
 export type { Attempt, RunOptions } from './run.ts';
-export * from './deprecated.ts';

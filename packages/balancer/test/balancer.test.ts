@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { ListRecorder, MetricsRegistry, plainEqual, replay, Tracer, unpackPlain } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
-import { Balancer, BalancerCore, parseBalancerConfig, type Route, strategyNames } from '../src/index.ts';
-import { hedgingOf } from '../src/internal.ts';
+import { Balancer, parseBalancerConfig, type Route, strategyNames } from '../src/index.ts';
+import { BalancerCore, hedgingOf } from '../src/internal.ts';
 import { workbench } from './support/bench.ts';
 import { VirtualClock } from '@cluster/sim';
 

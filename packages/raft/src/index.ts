@@ -87,4 +87,3 @@ export {
   raftLabelCodecHash,
   raftRestCodecHash,
 } from './wire.ts';
-export * from './deprecated.ts';

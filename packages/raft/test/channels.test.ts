@@ -1,15 +1,8 @@
 /** What groups of one process share: the connection, and the heartbeats on it. */
 import { memoryDisk } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
-import {
-  decodeMessage,
-  encodeMessage,
-  groupChannels,
-  type RaftChannel,
-  type RaftMessage,
-  RaftReplica,
-  WriteAheadLog,
-} from '../src/index.ts';
+import { groupChannels, type RaftChannel, WriteAheadLog } from '../src/index.ts';
+import { decodeMessage, encodeMessage, type RaftMessage, RaftReplica } from '../src/internal.ts';
 import { encodeTogether } from '../src/wire.ts';
 import { ManualClock } from './support/clock.ts';
 import { Ledger } from './support/ledger.ts';

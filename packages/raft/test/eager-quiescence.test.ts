@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { CoreConfig } from '../src/index.ts';
+import type { CoreConfig } from '../src/internal.ts';
 import { Bench, BenchCluster, log } from './support/bench.ts';
 import { snapshotOf } from './support/snapshots.ts';
 

@@ -2,7 +2,8 @@
 import { type Disk, memoryDisk, replay, type TraceRecord, Tracer } from '@cluster/core';
 import { describe, expect, it, vi } from 'vitest';
 import { logDamaged } from '../src/errors.ts';
-import { type Entry, LogCache, type LogStorage, MemoryLogStorage, RaftCore } from '../src/index.ts';
+import { type Entry, LogCache, type LogStorage, MemoryLogStorage } from '../src/index.ts';
+import { RaftCore } from '../src/internal.ts';
 import {
   changeAndWait,
   type GroupOptions,

@@ -1,7 +1,7 @@
 /** A follower's read request counts as its confirmation of the leader: one test for each step of the proof in `read-rounds.ts`. */
 import { describe, expect, it } from 'vitest';
 import type { Label } from '../src/core/label.ts';
-import type { CoreConfig, RaftMessage } from '../src/index.ts';
+import type { CoreConfig, RaftMessage } from '../src/internal.ts';
 import { Bench, BenchCluster, log, type Past } from './support/bench.ts';
 
 type Keep = NonNullable<Parameters<BenchCluster['pass']>[1]>;

@@ -1,14 +1,8 @@
 /** Several engines together over fake ports, in virtual time. */
 import { memoryDisk, type Outcome, replay, type TraceEvent, Tracer } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
-import {
-  encodeMessage,
-  groupChannels,
-  type LogStorage,
-  RaftCore,
-  RaftReplica,
-  WriteAheadLog,
-} from '../src/index.ts';
+import { groupChannels, type LogStorage, WriteAheadLog } from '../src/index.ts';
+import { encodeMessage, RaftCore, RaftReplica } from '../src/internal.ts';
 import { ManualClock } from './support/clock.ts';
 import { changeAndWait, errorOf, proposeAndWait, TestGroup, valueOf } from './support/group.ts';
 import { Ledger, text, words } from './support/ledger.ts';

@@ -6,7 +6,7 @@ import {
   jointVoteResult,
   majorityOf,
   voteResult,
-} from '../src/index.ts';
+} from '../src/internal.ts';
 import { vectorFolder } from './support/vectors.ts';
 
 describe('a majority', () => {

@@ -1,13 +1,8 @@
 /** One engine over fake ports, in virtual time. */
 import { type Disk, diskError, memoryDisk, MetricsRegistry } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
-import {
-  encodeMessage,
-  type LogStorage,
-  MemoryLogStorage,
-  RaftReplica,
-  WriteAheadLog,
-} from '../src/index.ts';
+import { type LogStorage, MemoryLogStorage, WriteAheadLog } from '../src/index.ts';
+import { encodeMessage, RaftReplica } from '../src/internal.ts';
 import { votersOnly } from '../src/core/configuration.ts';
 import { ManualClock } from './support/clock.ts';
 import { errorOf, proposeAndWait, TestGroup, valueOf } from './support/group.ts';

@@ -1,6 +1,7 @@
 /** Every transition of `raft.sending`, seen from what a leader reads and sends. */
 import { describe, expect, it } from 'vitest';
-import type { RaftMessage, SnapshotId } from '../src/index.ts';
+import type { SnapshotId } from '../src/index.ts';
+import type { RaftMessage } from '../src/internal.ts';
 import { Bench, log } from './support/bench.ts';
 import { snapshotOf } from './support/snapshots.ts';
 

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { type Disk, type DiskFile, type Done, memoryDisk, Prng, toPromise } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
-import { type FlushPurpose, SnapshotFiles, type SnapshotId, type StoredSnapshot } from '../src/index.ts';
+import { SnapshotFiles, type SnapshotId, type StoredSnapshot } from '../src/index.ts';
+import type { FlushPurpose } from '../src/internal.ts';
 import { piecesOf } from './support/ledger.ts';
 import { SimulatedMachine } from './support/simulated-machine.ts';
 import {

@@ -1,6 +1,7 @@
 /** `snapshotBytesPerSecondTotalMax`, with six groups whose leaders share a limiter. */
 import { describe, expect, it } from 'vitest';
-import { decodeMessage, type RaftConfigInput, SnapshotRateLimiter } from '../src/index.ts';
+import { type RaftConfigInput, SnapshotRateLimiter } from '../src/index.ts';
+import { decodeMessage } from '../src/internal.ts';
 import { ManualClock } from './support/clock.ts';
 import { StoredGroup } from './support/stored-group.ts';
 

@@ -3,16 +3,13 @@ import { Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { votersOnly } from '../src/core/configuration.ts';
 import {
-  decodeMessage,
-  encodeConfiguration,
-  encodeMessage,
-  encodeStorages,
   type LogStorage,
   MemoryLogStorage,
   raftConfigSchema,
   type RaftEvent,
   type RecoveredLog,
 } from '../src/index.ts';
+import { decodeMessage, encodeConfiguration, encodeMessage, encodeStorages } from '../src/internal.ts';
 import { openStorage } from '../src/storage-validation.ts';
 import {
   type Call,

@@ -1,7 +1,7 @@
 import { type Disk, type DiskFile, memoryDisk, toPromise, runTask, type Task } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '../src/bytes.ts';
-import { cutWal, inspectWal } from '../src/index.ts';
+import { cutWal, inspectWal } from '../src/internal.ts';
 import { writeFrame, writeSegmentHeader } from '../src/wal/format.ts';
 import { entry, openWal, put, recovered, recoveryError } from './support/wal.ts';
 

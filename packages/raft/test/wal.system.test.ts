@@ -3,13 +3,8 @@ import { diskError, memoryDisk, Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { votersOnly } from '../src/core/configuration.ts';
 import { encodeConfiguration } from '../src/core/membership.ts';
-import {
-  type FlushPurpose,
-  type LogLoss,
-  type LogWrite,
-  type RecoveredLog,
-  WriteAheadLog,
-} from '../src/index.ts';
+import { type LogLoss, type LogWrite, type RecoveredLog, WriteAheadLog } from '../src/index.ts';
+import type { FlushPurpose } from '../src/internal.ts';
 import { TornDisk } from './support/torn-disk.ts';
 import { entry, openWal, put, recovered, recoveryError, small, write } from './support/wal.ts';
 

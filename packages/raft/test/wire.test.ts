@@ -1,15 +1,7 @@
 import { Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
-import {
-  crc32c,
-  decodeMessage,
-  encodeMessage,
-  type Envelope,
-  raftCodecHash,
-  raftLabelCodecHash,
-  raftRestCodecHash,
-  type RaftMessage,
-} from '../src/index.ts';
+import { raftCodecHash, raftLabelCodecHash, raftRestCodecHash } from '../src/index.ts';
+import { crc32c, decodeMessage, encodeMessage, type Envelope, type RaftMessage } from '../src/internal.ts';
 import { encodeConfiguration } from '../src/core/membership.ts';
 import type { Entry } from '../src/core/types.ts';
 import { encodeStorages } from '../src/storages-codec.ts';

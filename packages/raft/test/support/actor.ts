@@ -1,14 +1,6 @@
 /** One node of a story: its core, and a disk that outlives it. */
-import type {
-  CoreConfig,
-  Entry,
-  HardState,
-  LogBase,
-  RaftEffect,
-  RaftInput,
-  SnapshotId,
-  SnapshotMeta,
-} from '../../src/index.ts';
+import type { Entry, HardState, LogBase, SnapshotId, SnapshotMeta } from '../../src/index.ts';
+import type { CoreConfig, RaftEffect, RaftInput } from '../../src/internal.ts';
 import type { PersistEffect } from '../../src/core/inputs-and-effects.ts';
 import { entriesBehind } from '../../src/memory-storage.ts';
 import { Bench } from './bench.ts';

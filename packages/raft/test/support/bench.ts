@@ -1,19 +1,21 @@
 import { Prng, type Sink, type TimerEffect } from '@cluster/core';
 import {
   type Configuration,
-  type CoreConfig,
   type Entry,
   type HardState,
   type LogBase,
   type MemberKind,
-  RaftCore,
-  type RaftEffect,
-  type RaftInput,
-  type RaftMessage,
   type SessionRecord,
   type SnapshotId,
   type Transition,
 } from '../../src/index.ts';
+import {
+  type CoreConfig,
+  RaftCore,
+  type RaftEffect,
+  type RaftInput,
+  type RaftMessage,
+} from '../../src/internal.ts';
 import type { StorageRecord } from '../../src/core/storages.ts';
 
 type Effect<T extends RaftEffect['type']> = Extract<RaftEffect, { type: T }>;

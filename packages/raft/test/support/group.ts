@@ -15,10 +15,10 @@ import {
   type ProposeOptions,
   type RaftConfigInput,
   type RaftEvent,
-  RaftReplica,
   SnapshotFiles,
   type SnapshotRateLimiter,
 } from '../../src/index.ts';
+import { RaftReplica } from '../../src/internal.ts';
 import { ManualClock } from './clock.ts';
 import { Ledger, text } from './ledger.ts';
 import { TestNetwork } from './network.ts';

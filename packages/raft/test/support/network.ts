@@ -1,5 +1,6 @@
 import type { Clock } from '@cluster/core';
-import { decodeMessage, encodeMessage, type RaftChannel, type RaftMessage } from '../../src/index.ts';
+import { type RaftChannel } from '../../src/index.ts';
+import { decodeMessage, encodeMessage, type RaftMessage } from '../../src/internal.ts';
 
 type Tamper = (from: string, to: string, message: RaftMessage) => readonly RaftMessage[];
 

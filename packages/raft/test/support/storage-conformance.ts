@@ -1,6 +1,7 @@
 import { type Disk, type DiskFile, runTask, toPromise } from '@cluster/core';
 import { expect } from 'vitest';
-import { cutWal, type Entry, type LogStorage, type LogWrite, type RecoveredLog } from '../../src/index.ts';
+import { type Entry, type LogStorage, type LogWrite, type RecoveredLog } from '../../src/index.ts';
+import { cutWal } from '../../src/internal.ts';
 import { entry, write } from './wal.ts';
 
 /** A storage and the way to open it again on the same medium, as after a restart. */

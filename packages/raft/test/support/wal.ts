@@ -1,12 +1,12 @@
 import type { ClusterError, Disk, Outcome } from '@cluster/core';
 import {
   type Entry,
-  type FlushPurpose,
   type LogStorage,
   type LogWrite,
   type RecoveredLog,
   WriteAheadLog,
 } from '../../src/index.ts';
+import type { FlushPurpose } from '../../src/internal.ts';
 
 /** Small segments, so that a few entries fill one. */
 export const small = { segmentBytes: 4096, growthBytes: 4096 } as const;

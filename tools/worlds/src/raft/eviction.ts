@@ -1,6 +1,7 @@
 /** Makes replicas evict their applied commands or their backlog, and checks what they read back. */
 import { type Done, Prng } from '@cluster/core';
-import { type Entry, type LogStorage, type RaftReplica, WriteAheadLog } from '@cluster/raft';
+import { type Entry, type LogStorage, WriteAheadLog } from '@cluster/raft';
+import type { RaftReplica } from '@cluster/raft/internal';
 import type { World } from '@cluster/sim';
 import { atIndex } from '../subjects.ts';
 import type { DurableView } from './views.ts';

@@ -1,7 +1,7 @@
 /** A bug stops its component and fails the node's readiness. It never throws into the host process, which would fail the world. */
 import { assert } from '@cluster/core';
 import { ClaimsCore } from '@cluster/leases';
-import { RaftCore } from '@cluster/raft';
+import { RaftCore } from '@cluster/raft/internal';
 import { encode } from '@cluster/sim/testing';
 import { afterEach, expect, it, vi } from 'vitest';
 import { serveCounters } from '../../roles/every-role.ts';

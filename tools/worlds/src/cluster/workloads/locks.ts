@@ -33,7 +33,7 @@ export class Locks {
     this.#tokens.clear();
   }
 
-  async lock({ api: { leases }, prng, process }: NodeOperation): Promise<void> {
+  async lock({ api: { locks }, prng, process }: NodeOperation): Promise<void> {
     const lease =
       (prng.chance(0.3) ? await locks.tryAcquire('job') : null) ??
       (await locks.acquire('job', { timeoutMs: 10_000 }));
@@ -76,7 +76,7 @@ export class Locks {
     await this.runOnce(api, id, key);
   }
 
-  async runOnce({ leases }: NodeOperation['api'], caller: string, key: number): Promise<void> {
+  async runOnce({ locks }: NodeOperation['api'], caller: string, key: number): Promise<void> {
     const job = (): void => {
       if (this.usedKeys.has(key))
         void this.#deployment.fail(invariants.runsOnce, `${caller} runs key ${key} again`);
