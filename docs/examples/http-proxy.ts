@@ -58,7 +58,7 @@ function route(
   const gone = new AbortController();
   client.once('close', () => gone.abort());
   return balancer.run(send, {
-    attempts: method === 'GET' || method === 'HEAD' ? 3 : 1, // only idempotent requests are retried
+    idempotent: method === 'GET' || method === 'HEAD', // others are retried only if they were not sent
     attemptTimeoutMs: 10_000, // until the response headers
     sessionId: headers['x-user'] as string | undefined,
     signal: gone.signal,

@@ -26,7 +26,7 @@ export async function startNode(nodeId: string, upstream: string, seeds: string[
   return { seed: `127.0.0.1:${swim.self.address.port}`, transport, balancer, advertise, stop };
 }
 
-// A missing product or an invalid argument is not the node's fault, so it must not eject the node.
+// A missing product or an invalid argument is not the node's fault, so a retry would not help.
 export function isEndpointError(error: unknown) {
   const { retry, fault, remoteCode } = error as RemoteHandlerError;
   return retry === 'safe' || (fault !== 'caller' && remoteCode !== 'NOT_FOUND');

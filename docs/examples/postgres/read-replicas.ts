@@ -69,7 +69,11 @@ function read(after: bigint) {
       const { rows } = await server(nodeId).pool.query('SELECT count(*)::int AS count FROM visits');
       return { server: nodeId, count: rows[0].count };
     },
-    { candidates, isEndpointError: (error) => !isStatementError(error as pg.DatabaseError) },
+    {
+      candidates,
+      idempotent: true,
+      isEndpointError: (error) => !isStatementError(error as pg.DatabaseError),
+    },
   );
 }
 

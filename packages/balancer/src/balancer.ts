@@ -48,6 +48,7 @@ import { HotKeys } from './hot-keys.ts';
 import { type HotKeyRelief, type HotspotEvent, Hotspots } from './hotspots.ts';
 import { BalancerMetrics, type TotalName, totalNames } from './metrics.ts';
 import type { BalancerPorts } from './ports.ts';
+import { errorKindOf } from './request-errors.ts';
 import { type BeginStream, type Close, Route } from './route.ts';
 import { type Attempt, Runner, type RunOptions } from './run.ts';
 
@@ -271,9 +272,8 @@ export class Balancer {
   }
 
   /**
-   * Sends one request: picks an endpoint, calls `send`, and records the latency and outcome. If `send` throws, it is retried on another
-   * endpoint, so it must be idempotent unless `attempts` is 1. A `ClusterError` with `retry: 'unsafe'` is retried only with
-   * `idempotent: true`.
+   * Sends one request: picks an endpoint, calls `send`, and records the latency and outcome. A request that was not sent is retried on
+   * another endpoint; with `idempotent: true`, so is one that failed in any other way.
    * @returns what `send` returns.
    * @throws the error of the last attempt; ClusterError `BALANCER_NO_ENDPOINT`, `BALANCER_ABORTED` or `BALANCER_STOPPED`; or what `pick`
    * throws.
@@ -624,10 +624,12 @@ export class Balancer {
       if (!isUsable) this.#ignored('report');
       return;
     }
+    const errorKind = ok === false ? errorKindOf(outcome.error) : undefined;
     this.#dispatch({
       type: 'OUTCOME',
       route: routeId(route, uses),
       ok,
+      ...(errorKind === undefined ? {} : { errorKind }),
       ...(latencyMs === undefined ? {} : { latencyMs }),
       ...(load === undefined ? {} : { load: { ...load } }),
       ...(ok === null && (abortedBy === 'timeout' || abortedBy === 'caller') ? { abortedBy } : {}),

@@ -34,7 +34,7 @@ const ejection = z
   .strictObject({
     consecutiveErrors: z.int().min(1).max(1000).default(5).meta({
       description: 'Consecutive errors that eject an endpoint.',
-      advice: 'Raise it if individual callers send bad requests.',
+      advice: 'Raise it if connections break now and then.',
     }),
     baseMs: z.number().min(1).max(3_600_000).default(5000).meta({
       unit: 'ms',

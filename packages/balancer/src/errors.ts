@@ -57,13 +57,17 @@ export const attemptTimedOut = (nodeId: string, timeoutMs: number): ClusterError
     fault: 'environment',
     message: `Endpoint ${JSON.stringify(withoutCredentials(nodeId))} did not respond within ${formatDuration(timeoutMs)}.`,
     advice: 'It may still execute the request. Check the endpoint, or raise attemptTimeoutMs.',
+    retry: 'unsafe',
+    stateChanged: true,
   });
 
-export const aborted = (signal: AbortSignal | undefined): ClusterError =>
+/** @param isSent an attempt was in flight. */
+export const aborted = (signal: AbortSignal | undefined, isSent = false): ClusterError =>
   new ClusterError({
     code: 'BALANCER_ABORTED',
     fault: 'caller',
     message: 'The call was aborted.',
     advice: 'A request that was already sent may still be executed.',
+    ...(isSent && { retry: 'unsafe', stateChanged: true }),
     cause: signal?.reason as unknown,
   });

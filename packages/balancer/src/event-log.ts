@@ -3,7 +3,7 @@ import type { Logger } from '@cluster/core';
 
 const messages: Readonly<Record<string, string>> = {
   Ejected: 'endpoint ejected',
-  EjectionRefused: 'failing endpoint not ejected: the others cannot carry its load',
+  EjectionRefused: 'failing endpoint not ejected: the others fail too, or cannot carry its load',
   Probing: 'probing endpoint',
   Restored: 'endpoint restored',
   Draining: 'draining endpoint',

@@ -9,6 +9,11 @@ export interface Outcome {
    */
   readonly ok: boolean | null;
   /**
+   * With `ok: false`: what the request threw. If it is the endpoint's response, the endpoint is ejected only once its requests have
+   * succeeded elsewhere.
+   */
+  readonly error?: unknown;
+  /**
    * Default, also for an invalid value: the time since the pick. If `ok` is null, the request was cancelled after this time, and counts as
    * slow.
    */

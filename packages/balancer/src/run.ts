@@ -4,6 +4,7 @@ import { onAbort } from '@cluster/core/support';
 import type { LoadReport } from './core/endpoint.ts';
 import type { PickRequest } from './pick-request.ts';
 import { aborted, attemptTimedOut, noEndpoint } from './errors.ts';
+import { wasNotSent } from './request-errors.ts';
 import type { Route } from './route.ts';
 
 /** One attempt of {@link Balancer.run}. */
@@ -25,17 +26,17 @@ export interface Attempt {
 
 /** How {@link Balancer.run} routes and retries a request. */
 export interface RunOptions extends PickRequest {
-  /** The maximum number of attempts, each on another endpoint. Use 1 for a request that is not idempotent. Default: 3. */
+  /** The maximum number of attempts, each on another endpoint. Default: 3. */
   readonly attempts?: number | undefined;
-  /** An attempt that takes longer fails with `BALANCER_ATTEMPT_TIMEOUT`, and is retried. Default: no timeout. */
+  /** An attempt that takes longer fails with `BALANCER_ATTEMPT_TIMEOUT`, and is retried if `idempotent`. Default: no timeout. */
   readonly attemptTimeoutMs?: number | undefined;
   /**
-   * Declares that the request may be applied twice, so a `ClusterError` with `retry: 'unsafe'` is retried too, such as that of a server
-   * that died before it responded. Default: false.
+   * Declares that the request may be executed twice, so that it is retried after any error of an endpoint. Default false: it is retried
+   * only after a refused connection, a failed DNS lookup, a connect timeout, or a `ClusterError` with `retry: 'safe'`.
    */
   readonly idempotent?: boolean | undefined;
   /**
-   * Whether an error is the endpoint's fault. If not, it is rethrown without a retry and does not count towards ejection.
+   * Whether an error may be the endpoint's fault. If not, it is rethrown without a retry and does not count towards ejection.
    * Default: every error except a `ClusterError` with `fault: 'caller'`.
    */
   readonly isEndpointError?: ((error: unknown) => boolean | Promise<boolean>) | undefined;
@@ -79,8 +80,8 @@ export class Runner {
       if (result.ok) return result.value;
       const { error } = result;
       if (number > 1) this.#budget = Math.max(0, this.#budget - 1);
-      const isUnsafe = !idempotent && ClusterError.is(error) && error.retry === 'unsafe';
-      if (number >= attempts || isUnsafe || this.#budget < 1) throw error;
+      if (number >= attempts || this.#budget < 1 || !(idempotent || wasNotSent(error, route.nodeId)))
+        throw error;
       exclude.push(route.nodeId);
       route = this.#pick({ ...options, exclude });
       if (route === null) throw error;
@@ -104,7 +105,7 @@ export class Runner {
         controller.abort(error);
       };
     });
-    const removeListener = onAbort(signal, () => interrupt(aborted(signal)));
+    const removeListener = onAbort(signal, () => interrupt(aborted(signal, true)));
     const timer =
       attemptTimeoutMs === undefined || attemptTimeoutMs === Infinity
         ? undefined
@@ -126,10 +127,11 @@ export class Runner {
       if (signal?.aborted) {
         const isTimeout = (signal.reason as Partial<Error> | null)?.name === 'TimeoutError';
         route.done({ ok: null, load, abortedBy: isTimeout ? 'timeout' : 'caller' });
-        throw aborted(signal);
+        throw aborted(signal, true);
       }
       const hasFailed = controller.signal.aborted || (await isEndpointError(error));
-      route.done({ ok: !hasFailed, load });
+      // A stream that is cut has no error response.
+      route.done({ ok: !hasFailed, load, error: isStreaming ? undefined : error });
       if (hasFailed && !isStreaming) return { ok: false, error };
       throw error;
     } finally {

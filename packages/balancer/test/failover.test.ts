@@ -21,7 +21,7 @@ async function send(
   sessionId?: string,
 ): Promise<{ readonly failed: number; readonly tried: readonly string[] }> {
   const tried: string[] = [];
-  const refused = new Error('refused');
+  const refused = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
   let failed = 0;
   for (let i = 0; i < count; i++) {
     await balancer

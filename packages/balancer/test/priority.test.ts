@@ -153,7 +153,7 @@ it('run() keeps the priority in its retries', async () => {
     tried.push(nodeId);
     throw new Error('refused');
   };
-  await expect(balancer.run(send, { ...critical, attempts: 2 })).rejects.toThrow('refused');
+  await expect(balancer.run(send, { ...critical, attempts: 2, idempotent: true })).rejects.toThrow('refused');
   expect(tried.toSorted()).toEqual(['b', 'c']);
 });
 

@@ -8,10 +8,13 @@ import { workbench } from './support/bench.ts';
 const nodes = ['a', 'b', 'c', 'd'];
 const never = (): Promise<never> => new Promise(() => undefined);
 
+const refused = (nodeId: string): Error =>
+  Object.assign(new Error(`${nodeId} is down`), { code: 'ECONNREFUSED' });
+
 function failOn(tried: string[], ...failing: readonly string[]): (attempt: Attempt) => Promise<string> {
   return async ({ nodeId }) => {
     tried.push(nodeId);
-    if (failing.includes(nodeId)) throw new Error(`${nodeId} is down`);
+    if (failing.includes(nodeId)) throw refused(nodeId);
     return nodeId;
   };
 }
@@ -39,7 +42,7 @@ describe('run', () => {
     const tried: string[] = [];
     const error = await rejection(balancer.run(failOn(tried, ...nodes), { attempts }));
     expect([tried.length, new Set(tried).size]).toEqual([count, count]);
-    expect(error).toEqual(new Error(`${tried.at(-1)} is down`));
+    expect(error).toEqual(refused(tried.at(-1) ?? ''));
     expect(balancer.endpoints().filter(({ errorStreak }) => errorStreak === 1)).toHaveLength(count);
   });
 
@@ -90,6 +93,51 @@ describe('run', () => {
     expect(balancer.endpoints().filter(({ errorStreak }) => errorStreak > 0)).toHaveLength(blamed);
   });
 
+  const wrapped = (cause: unknown): Error => new Error('failed', { cause });
+  const reset = Object.assign(new Error('reset'), { code: 'ECONNRESET', syscall: 'read' });
+  const system = (code: string, syscall?: string): Error => Object.assign(new Error(code), { code, syscall });
+  const cyclic = new Error('cyclic');
+  cyclic.cause = cyclic;
+  it.each([
+    ['a refused connection', wrapped(wrapped(refused('a'))), 3],
+    ['a failed lookup', wrapped(system('EAI_AGAIN', 'getaddrinfo')), 3],
+    ['a connect timeout', system('ETIMEDOUT', 'connect'), 3],
+    ['a connect timeout of fetch', wrapped(system('UND_ERR_CONNECT_TIMEOUT')), 3],
+    ['a safe error as a cause', wrapped(failure('BUSY', 'safe')), 3],
+    [
+      'refusals at all addresses',
+      wrapped(new AggregateError([refused('a'), system('ENETUNREACH', 'connect')])),
+      3,
+    ],
+    ['a read timeout', system('ETIMEDOUT', 'read'), 1],
+    [
+      'a refusal and a reset',
+      Object.assign(new AggregateError([refused('a'), reset]), { code: 'ECONNREFUSED' }),
+      1,
+    ],
+    ['an empty AggregateError', new AggregateError([]), 1],
+    ['a refused reconnect', Object.assign(failure('MAYBE_DELIVERED', 'unsafe'), { cause: refused('a') }), 1],
+    ['an unknown error', new Error('500'), 1],
+    ['a cyclic cause', cyclic, 1],
+    ['null', null, 1],
+  ])('without idempotent, after %s, makes the attempts that are safe', async (_name, error, attempts) => {
+    const { balancer } = workbench(nodes);
+    await expect(balancer.run(() => Promise.reject(error))).rejects.toBe(error);
+    expect(balancer.totals().queries_routed).toBe(attempts);
+  });
+
+  it('does not retry after attemptTimeoutMs without idempotent', async () => {
+    const { balancer, clock } = workbench(nodes);
+    const error = rejection(balancer.run(never, { attemptTimeoutMs: 100 }));
+    clock.advance(100);
+    expect(await error).toMatchObject({
+      code: 'BALANCER_ATTEMPT_TIMEOUT',
+      retry: 'unsafe',
+      stateChanged: true,
+    });
+    expect(balancer.totals().queries_routed).toBe(1);
+  });
+
   it('retries an idempotent request whose outcome is unknown, within the same limits', async () => {
     const error = failure('OUTCOME_UNKNOWN', 'unsafe');
     const attemptsOf = async (options: RunOptions, isStreaming = false): Promise<number> => {
@@ -115,7 +163,7 @@ describe('run', () => {
       signals.push(signal);
       return number === 1 ? never() : Promise.resolve('second');
     };
-    const result = balancer.run(send, { attemptTimeoutMs: 100 });
+    const result = balancer.run(send, { attemptTimeoutMs: 100, idempotent: true });
     clock.advance(100);
     expect(await result).toBe('second');
     clock.advance(1000);
@@ -134,8 +182,8 @@ describe('run', () => {
     const pending = rejection(balancer.run(never, { signal }));
     controller.abort('shutdown');
     const error = { name: 'AbortError', code: 'BALANCER_ABORTED', cause: 'shutdown' };
-    expect(await pending).toMatchObject(error);
-    expect(await rejection(balancer.run(never, { signal }))).toMatchObject(error);
+    expect(await pending).toMatchObject({ ...error, stateChanged: true });
+    expect(await rejection(balancer.run(never, { signal }))).toMatchObject({ ...error, stateChanged: false });
     expect(balancer.endpoints()).toMatchObject([{ inFlight: 0, errorStreak: 0 }]);
   });
 

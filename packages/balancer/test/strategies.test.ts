@@ -231,7 +231,7 @@ describe('adaptive', () => {
     expect(idle(bench, 60).a).toBeGreaterThan(2);
   });
 
-  it('finds the recovered endpoint after a long outage of all endpoints', () => {
+  it.each(['a', 'b'])('finds %s when it recovers from a long outage of all endpoints', (recovered) => {
     const bench = over(named('a', 'b'), {});
     const failures = (count: number, up: string): number => {
       let failed = 0;
@@ -244,8 +244,7 @@ describe('adaptive', () => {
       return failed;
     };
     expect(failures(600, 'none')).toBe(600);
-    const out = bench.balancer.endpoints().find(({ state }) => state !== 'healthy');
-    expect(failures(50, out?.nodeId ?? '')).toBeLessThan(10);
+    expect(failures(50, recovered)).toBeLessThan(10);
   });
 
   it('retries a node within seconds if its first two requests failed', () => {

@@ -22,13 +22,14 @@ import type { EndpointInput, EndpointMode, EndpointStatus, LoadReport } from './
 import { type EjectionCause, type EndpointEvent, endpointMachine } from './endpoint.machine.ts';
 import { drainingMode, EndpointTable, healthyMode, isDrained, probingMode } from './endpoint-table.ts';
 import { canSpare, nextEjection, remainingPool } from './ejection.ts';
+import { divertedMin, ErrorAttribution } from './error-attribution.ts';
 import { type Explanation, explanationLine } from './explanation.ts';
 import type { RouteReason } from './explanation.ts';
 import { Failover } from './failover.ts';
 import { type Arm, Learning, type LearningCheckpoint, learnedArm, untraced } from './learning.ts';
 import type { BalancerEffect, BalancerInput, Restrictions } from './messages.ts';
 import { hangingShare, isLatency, observeLateness, observeLatency, observeLoad } from './observations.ts';
-import { takeOutliers } from './outliers.ts';
+import { compareEndpoints, type Finding } from './outliers.ts';
 import { OpenRoutes, slotIn, routeId, usesIn } from './open-routes.ts';
 import { PickReasons } from './pick-reason.ts';
 import { ProbeDeferral } from './probe-deferral.ts';
@@ -65,6 +66,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   readonly #machines: MachineTable<typeof endpointMachine, BalancerEffect>;
   readonly #table = new EndpointTable();
   readonly #failover: Failover;
+  readonly #attribution: ErrorAttribution;
   readonly #deferral: ProbeDeferral;
   readonly #routes = new OpenRoutes();
   readonly #costs = new StatementCosts();
@@ -109,6 +111,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   constructor(config: BalancerConfig, seed: number) {
     this.#config = config;
     this.#failover = new Failover(this.#table, config.ejection);
+    this.#attribution = new ErrorAttribution(this.#table, config.ejection);
     this.#deferral = new ProbeDeferral(this.#table, config.ejection);
     this.#strategy = config.strategy;
     this.#subsetSize = config.subsetSize;
@@ -225,9 +228,15 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     if (this.#reason === 'probe') probe[slot] = route + 1;
     if (this.#deferral.isActive) this.#deferral.commit(this.#reason === 'probe' ? slot : -1, nowMs);
     if (this.#retried !== -1) this.#failover.countRetry(this.#retried);
-    if (this.#failing > 0)
-      this.#failover.countPick(this.#failingCandidates, this.#reason === 'probe' ? slot : -1, nowMs);
+    if (this.#failing > 0) this.#countFailover(route, slot, restrictions.newSession !== undefined, nowMs);
     return route;
+  }
+
+  #countFailover(route: number, slot: number, hasSession: boolean, nowMs: number): void {
+    const isProbe = this.#reason === 'probe';
+    this.#failover.countPick(this.#failingCandidates, isProbe ? slot : -1, nowMs);
+    const hasSkipped = this.#failingCandidates.count > 0 && !isProbe && !this.#failover.isFailing(slot);
+    if (hasSkipped && (!hasSession || this.#isDetour)) this.#routes.markAsDiverted(route);
   }
 
   /** How often the route's slot has been used. Slot and use count together identify a route. */
@@ -284,6 +293,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   ): boolean {
     const tookMs = isLatency(latencyMs) ? latencyMs : nowMs - this.#routes.openedAtMs(route);
     const usualMs = this.#learn(route, slot, tookMs, nowMs, out, load?.queueDepth);
+    if (this.#failing > 0 && this.#routes.isDiverted(route)) this.#attribution.observeDiverted(true);
     this.#close(route, slot);
     this.#countResponse(slot, usualMs);
     const isUsable = load === undefined || observeLoad(this.#table, slot, load, nowMs, this.#config, true);
@@ -693,7 +703,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   }
 
   #handleOutcome(
-    { route: id, ok, latencyMs, load, abortedBy }: Input<'OUTCOME'>,
+    { route: id, ok, errorKind, latencyMs, load, abortedBy }: Input<'OUTCOME'>,
     nowMs: number,
     out: Out,
   ): void {
@@ -715,6 +725,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       if (wasProbe) this.#table.forgetLatency(slot);
       isUsable = this.succeed(route, slot, latencyMs, load, nowMs, out);
     } else {
+      if (ok === false && this.#routes.isDiverted(route)) this.#attribution.observeDiverted(false);
       this.#close(route, slot);
       if (load !== undefined) isUsable = observeLoad(this.#table, slot, load, nowMs, this.#config, true);
       const averageMs = this.#table.columns.latencyMs[slot] as number;
@@ -728,7 +739,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     out.emit({ type: 'closed', nodeId, inFlight: this.inFlightAt(slot) });
     if (!isUsable) out.emit({ type: 'ignored', what: 'report' });
     if (ok === true && wasProbe) this.#raise(nodeId, { type: 'PROBE_SUCCEEDED' }, nowMs, out);
-    if (ok === false) this.#fail(slot, tookMs, wasProbe, nowMs, out);
+    if (ok === false) this.#fail(slot, tookMs, wasProbe, errorKind, nowMs, out);
     if (
       wasAborted &&
       abortedBy === 'timeout' &&
@@ -740,10 +751,15 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #skipFrozen(slot: number, wasProbe: boolean, nowMs: number, out: Out): void {
     // A half-open endpoint would otherwise get one probe after another.
     if (wasProbe && this.#table.columns.mode[slot] !== healthyMode) return this.#failProbe(slot, nowMs, out);
-    if (this.#failover.isFailing(slot) || !canSpare(remainingPool(this.#table, slot, nowMs, this.#config)))
-      return;
+    if (!this.#failover.isFailing(slot)) this.#divert(slot, false, nowMs);
+  }
+
+  /** Marks an endpoint as failing without ejecting it, unless that would overload the others. */
+  #divert(slot: number, isOutlier: boolean, nowMs: number): void {
+    if (!canSpare(remainingPool(this.#table, slot, nowMs, this.#config))) return;
     this.#failover.detectOutage(slot, nowMs);
-    this.#failover.mark(slot, false, nowMs);
+    if (!isOutlier || !this.#attribution.wasOutlier(slot)) this.#attribution.reset(slot);
+    this.#failover.mark(slot, isOutlier, nowMs);
     this.#refreshModes();
   }
 
@@ -752,7 +768,15 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#raise(this.#table.nameOf(slot), { type: 'PROBE_FAILED', ...next }, nowMs, out);
   }
 
-  #fail(slot: number, tookMs: number, wasProbe: boolean, nowMs: number, out: Out): void {
+  /** @param kind of the error, if the endpoint has responded. */
+  #fail(
+    slot: number,
+    tookMs: number,
+    wasProbe: boolean,
+    kind: number | undefined,
+    nowMs: number,
+    out: Out,
+  ): void {
     const { ejection, errorLatencyMs } = this.#config;
     const { errorStreak, errors, mode } = this.#table.columns;
     this.#countResponse(slot, tookMs);
@@ -760,7 +784,18 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#failover.observeError(slot, nowMs);
     this.#observeLatency(slot, Math.max(tookMs, errorLatencyMs), nowMs, true);
     if (wasProbe && mode[slot] !== healthyMode) return this.#failProbe(slot, nowMs, out);
-    if ((errorStreak[slot] as number) >= ejection.consecutiveErrors) this.#eject(slot, 'errors', nowMs, out);
+    const isRepeated = (errorStreak[slot] as number) >= ejection.consecutiveErrors;
+    // The requests of a draining endpoint cannot be diverted without moving its sessions.
+    if (kind === undefined || mode[slot] !== healthyMode) {
+      if (isRepeated) this.#eject(slot, 'errors', nowMs, out);
+      return;
+    }
+    this.#attribution.observeError(slot, kind);
+    if (!isRepeated) return;
+    if (!this.#failover.isFailing(slot)) {
+      this.#divert(slot, false, nowMs);
+      this.#failover.probeAfter(slot, divertedMin);
+    } else if (wasProbe && this.#attribution.failsAlone(slot, kind)) this.#eject(slot, 'errors', nowMs, out);
   }
 
   #eject(slot: number, cause: EjectionCause, nowMs: number, out: Out): void {
@@ -769,7 +804,13 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#failover.detectOutage(slot, nowMs);
     // The mark lasts only if the ejection is refused. An endpoint keeps its traffic if that would overload the others.
     if (cause !== 'latency' && canSpare(remaining)) this.#failover.mark(slot, cause === 'errorShare', nowMs);
-    this.#raise(this.#table.nameOf(slot), { type: 'ERRORS_REPEATED', ...next, ...remaining }, nowMs, out);
+    const othersFailToo = cause === 'errors' && this.#attribution.othersFailToo(slot);
+    this.#raise(
+      this.#table.nameOf(slot),
+      { type: 'ERRORS_REPEATED', othersFailToo, ...next, ...remaining },
+      nowMs,
+      out,
+    );
   }
 
   #countResponse(slot: number, tookMs: number): void {
@@ -781,9 +822,17 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   /** Compares the endpoints, for as long as there is traffic. */
   #compareEndpoints(nowMs: number, out: Out): void {
     this.#comparisonArmed = false;
-    for (const { slot, cause } of takeOutliers(this.#table, this.#config))
-      this.#eject(slot, cause, nowMs, out);
+    for (const finding of compareEndpoints(this.#table, this.#config)) this.#actOn(finding, nowMs, out);
     if (this.#routes.size > 0) this.#armComparison(out);
+  }
+
+  #actOn({ slot, outlierBy, errorShare }: Finding, nowMs: number, out: Out): void {
+    const isFailing = this.#failover.isFailing(slot);
+    if (outlierBy === null) return isFailing ? undefined : this.#attribution.reset(slot);
+    if (outlierBy !== 'errorResponses') return this.#eject(slot, outlierBy, nowMs, out);
+    const fault = this.#attribution.faultOfOutlier(slot, errorShare);
+    if (fault === 'endpoint') this.#eject(slot, 'errorShare', nowMs, out);
+    else if (fault === 'unknown' && !isFailing) this.#divert(slot, true, nowMs);
   }
 
   #armComparison(out: Out): void {
@@ -846,6 +895,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     switch (action.type) {
       case 'startEjection':
         columns.ejections[slot] = action.params.ejection;
+        this.#attribution.forgetKinds(slot);
         return out.emit({ type: 'notify', event: { type: 'Ejected', nodeId, ...action.params } });
       case 'reportRefusal':
         return out.emit({ type: 'notify', event: { type: 'EjectionRefused', nodeId } });

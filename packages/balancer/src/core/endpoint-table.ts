@@ -49,7 +49,13 @@ const columnNames = [
   /** Fraction of its recent responses that were late (see `Hedging`), and when it was updated. */
   'lateShare',
   'lateAtMs',
+  /** Consecutive errors, and when the first of them arrived. */
   'errorStreak',
+  'errorStreakAtMs',
+  /** A bit for each kind of error that it has returned, and the outcomes of the requests diverted from it (see `ErrorAttribution`). */
+  'errorKinds',
+  'divertedSuccesses',
+  'divertedErrors',
   /** Fraction of its recent responses that were errors, the time of the last error, and the recent errors that no pick has retried. */
   'errorRate',
   'errorAtMs',
@@ -68,9 +74,10 @@ const columnNames = [
   /** After an outage of the pool: until when an ejection leaves it its sessions, and its first success since (0 = none yet). */
   'keepsSessionsUntilMs',
   'recoveredAtMs',
-  /** Since the last comparison of the endpoints: responses, errors among them, and the sum of their latencies. */
+  /** Since the last comparison of the endpoints: outcomes, errors among them, errors that it returned, and the sum of the latencies. */
   'answers',
   'errors',
+  'errorResponses',
   'latencySumMs',
   /** Factor on the cost of the endpoint because of its path; 1 = none. */
   'pathCost',

@@ -30,7 +30,8 @@ export interface RemainingPool {
 }
 
 export type EndpointEvent =
-  | ({ readonly type: 'ERRORS_REPEATED' } & Ejection & RemainingPool)
+  /** `othersFailToo`: during its consecutive errors, other endpoints have failed and none has succeeded. */
+  | ({ readonly type: 'ERRORS_REPEATED'; readonly othersFailToo: boolean } & Ejection & RemainingPool)
   | { readonly type: 'PROBE_SUCCEEDED' }
   | ({ readonly type: 'PROBE_FAILED' } & Ejection)
   | { readonly type: 'DRAIN' }
@@ -48,11 +49,14 @@ export const endpointMachine = setup({
   guards: {
     restCanCarryTheLoad: ({ event }) =>
       event.type === 'ERRORS_REPEATED' &&
+      !event.othersFailToo &&
       event.healthyOthers >= 1 &&
       event.ejectedOthers < event.ejectedMax &&
       (event.projectedUtilization ?? 0) <= event.utilizationMax,
     sessionsCanMove: ({ event }) =>
-      event.type === 'ERRORS_REPEATED' && event.healthyOthers + event.ejectedOthers >= 1,
+      event.type === 'ERRORS_REPEATED' &&
+      !event.othersFailToo &&
+      event.healthyOthers + event.ejectedOthers >= 1,
   },
   delays: {
     ejectionTime: ({ event }) => ('ejectionMs' in event ? event.ejectionMs : 0),

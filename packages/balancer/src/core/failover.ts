@@ -114,8 +114,14 @@ export class Failover {
     this.#backOff(slot, nowMs);
   }
 
+  /** Sets the number of picks until the endpoint's next probe. */
+  probeAfter(slot: number, picks: number): void {
+    this.#table.columns.probeInPicks[slot] = picks;
+  }
+
   observeError(slot: number, nowMs: number): void {
-    const { errorStreak, unretried } = this.#table.columns;
+    const { errorStreak, errorStreakAtMs, unretried } = this.#table.columns;
+    if (errorStreak[slot] === 0) errorStreakAtMs[slot] = nowMs;
     errorStreak[slot] = (errorStreak[slot] as number) + 1;
     this.#raiseErrorRate(slot, nowMs);
     unretried[slot] = (unretried[slot] as number) + 1;

@@ -43,6 +43,8 @@ export type BalancerInput =
       readonly route: number;
       /** null = unknown. */
       readonly ok: boolean | null;
+      /** If the endpoint responded with an error: a bit for its kind. */
+      readonly errorKind?: number;
       /** Absent: the time since the pick. */
       readonly latencyMs?: number;
       readonly load?: LoadReport;

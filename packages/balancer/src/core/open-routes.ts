@@ -32,6 +32,8 @@ const makeColumns = (size: number) => ({
   expectedMs: new Float64Array(size),
   /** The use of this slot that was last marked as a stream. */
   streamedUse: new Int32Array(size),
+  /** The last use of this slot that was diverted from a failing endpoint. */
+  divertedUse: new Int32Array(size),
 });
 
 export class OpenRoutes {
@@ -97,6 +99,14 @@ export class OpenRoutes {
 
   isStream(slot: number): boolean {
     return this.#columns.streamedUse[slot] === this.usesOf(slot);
+  }
+
+  markAsDiverted(slot: number): void {
+    this.#columns.divertedUse[slot] = this.usesOf(slot);
+  }
+
+  isDiverted(slot: number): boolean {
+    return this.#columns.divertedUse[slot] === this.usesOf(slot);
   }
 
   /** Makes an open route the youngest, as if it were opened now. */

@@ -20,17 +20,25 @@ interface Figures {
   readonly slot: number;
   readonly tier: number;
   readonly errorShare: number;
+  /** The share of requests that failed without a response. */
+  readonly noResponseShare: number;
   readonly latencyMs: number;
 }
 
-export interface Outlier {
+/** What a comparison has found about an endpoint. `errorResponses`: it is an outlier only by errors that its requests may have caused. */
+export interface Finding {
   readonly slot: number;
-  readonly cause: EjectionCause;
+  readonly outlierBy: Extract<EjectionCause, 'errorShare' | 'latency'> | 'errorResponses' | null;
+  readonly errorShare: number;
 }
 
+/** The highest error rate that is not an outlier's, if `usual` is that of the others. */
+export const errorShareMax = (usual: number, { errorShare }: BalancerConfig['ejection']): number =>
+  errorShare + 3 * usual;
+
 /** Evaluates the responses since the last call, and resets their counts. */
-export function takeOutliers(table: EndpointTable, { ejection }: BalancerConfig): readonly Outlier[] {
-  const { answers, errors, latencySumMs, mode, tier } = table.columns;
+export function compareEndpoints(table: EndpointTable, { ejection }: BalancerConfig): readonly Finding[] {
+  const { answers, errors, errorResponses, latencySumMs, mode, tier } = table.columns;
   const judged: Figures[] = [];
   for (const slot of table.slots()) {
     const count = answers[slot] as number;
@@ -39,19 +47,27 @@ export function takeOutliers(table: EndpointTable, { ejection }: BalancerConfig)
         slot,
         tier: tier[slot] as number,
         errorShare: (errors[slot] as number) / count,
+        noResponseShare: ((errors[slot] as number) - (errorResponses[slot] as number)) / count,
         latencyMs: (latencySumMs[slot] as number) / count,
       });
-    answers[slot] = errors[slot] = latencySumMs[slot] = 0;
+    answers[slot] = errors[slot] = errorResponses[slot] = latencySumMs[slot] = 0;
   }
   if (judged.length < endpointsMin) return [];
-  const errorsMax = ejection.errorShare + 3 * median(judged.map(({ errorShare }) => errorShare));
-  return judged.flatMap(({ slot, tier: ownTier, errorShare, latencyMs }): Outlier[] => {
-    if (errorShare > errorsMax) return [{ slot, cause: 'errorShare' }];
+  const errorsMax = errorShareMax(median(judged.map(({ errorShare }) => errorShare)), ejection);
+  const outlierBy = ({
+    tier: ownTier,
+    errorShare,
+    noResponseShare,
+    latencyMs,
+  }: Figures): Finding['outlierBy'] => {
+    if (noResponseShare > errorsMax) return 'errorShare';
     const near = judged.filter((one) => one.tier === ownTier).map((one) => one.latencyMs);
     const usualMs = median(near);
     const isSlow = latencyMs > ejection.latencyTimes * usualMs && latencyMs > usualMs + slowerByMinMs;
-    return isSlow && near.length >= endpointsMin ? [{ slot, cause: 'latency' }] : [];
-  });
+    if (isSlow && near.length >= endpointsMin) return 'latency';
+    return errorShare > errorsMax ? 'errorResponses' : null;
+  };
+  return judged.map((one) => ({ slot: one.slot, outlierBy: outlierBy(one), errorShare: one.errorShare }));
 }
 
 const median = (values: readonly number[]): number =>

@@ -8,6 +8,8 @@ export interface Route extends Disposable {
   /** `ok` is null for a cancelled query. */
   done(outcome: {
     readonly ok: boolean | null;
+    /** The error that the node has returned. It may be the fault of the query. */
+    readonly error?: unknown;
     readonly latencyMs?: number;
     readonly load?: LoadReport | undefined;
     /** Set if the caller's deadline or signal has ended the query. */

@@ -205,8 +205,8 @@ export class ReadRouter {
     const { choice, clock, local, onUnreachable, send } = this.#options;
     const { nodeId } = route;
     const startMs = clock.nowMs();
-    const done = (ok: boolean | null, load: LoadReport | null): void =>
-      route.done({ ok, latencyMs: clock.nowMs() - startMs, load: load ?? undefined });
+    const done = (ok: boolean | null, load: LoadReport | null, error?: unknown): void =>
+      route.done({ ok, error, latencyMs: clock.nowMs() - startMs, load: load ?? undefined });
     // The caller chooses its deadline, so reaching it is neither a success nor an error of the node.
     const abandon = (abortedBy: 'timeout' | 'caller'): void => route.done({ ok: null, abortedBy });
     const either = deadline.signal && new LazySignal();
@@ -242,7 +242,7 @@ export class ReadRouter {
       if (failure?.code === 'MANAGER_SESSION_REQUIRED') done(null, load);
       else if (failure?.code === 'MANAGER_QUERY_TIMEOUT' && deadline.leftMs <= 0) abandon('timeout');
       else if (failure?.code !== 'MANAGER_REPLICA_BEHIND')
-        done(failure === null || failure.fault === 'caller', load);
+        done(failure === null || failure.fault === 'caller', load, failure);
       if (failure !== null) throw new ClusterError(failure);
       if (index !== null) choice.answered(nodeId, index);
       const seen = consistency === 'stale' && minIndex === 0 ? null : index;
@@ -266,7 +266,7 @@ export class ReadRouter {
         );
       else if (deadline.leftMs <= 0) abandon('timeout');
       else {
-        done(error.fault === 'caller', null);
+        done(error.fault === 'caller', null, isUnreachable(error) ? undefined : error);
         if (error.fault !== 'caller' && isUnreachable(error)) onUnreachable?.(nodeId);
       }
       throw error;
