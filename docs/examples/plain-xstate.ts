@@ -82,12 +82,12 @@ member.send({
 });
 // → LEFT_HEARD: "left" [acceptLeave]
 
-// Another address claims its name. The effect `askOldPlace` pings the old address, and the result comes back as an event.
+// Another address claims its name. The effect `pingOldAddress` pings the old address, and the result comes back as an event.
 const moved = alive(4, '10.0.0.9');
 member.send({ type: 'ALIVE_HEARD', claim: moved, known: 3, ...sameAddress, elsewhere: true });
-// → ALIVE_HEARD: "left" [askOldPlace]
-member.send({ type: 'OLD_PLACE_ANSWERED', claim: moved }); // → OLD_PLACE_ANSWERED: "left" [reportConflict]
-member.send({ type: 'OLD_PLACE_SILENT', claim: moved }); // → OLD_PLACE_SILENT: "alive" [acceptAlive]
+// → ALIVE_HEARD: "left" [pingOldAddress]
+member.send({ type: 'OLD_ADDRESS_ACKED', claim: moved }); // → OLD_ADDRESS_ACKED: "left" [reportConflict]
+member.send({ type: 'OLD_ADDRESS_TIMEOUT', claim: moved }); // → OLD_ADDRESS_TIMEOUT: "alive" [acceptAlive]
 
 // n3 declares it dead, and it is removed from the member table.
 member.send({
@@ -109,49 +109,49 @@ reporter.send(suspected(1, 'n3', 6000)); // → n3 suspects n2
 const input: InputFrom<typeof roleMachine> = {
   electionTimeoutMinMs: 250,
   electionTimeoutMaxMs: 500,
-  turnMs: 50, // the delay between the campaigns of two voters that have lost the same leader
+  staggerMs: 50, // the delay between the campaigns of two voters that have lost the same leader
   preVote: true,
   checkQuorum: true,
   prng: Prng.fromSeed(1).state, // draws the election timeouts, so one seed always gives the same ones
 };
-const role = start(roleMachine, input); // → raft.role: "follower" [follow, timer 492 ms]
+const role = start(roleMachine, input); // → raft.role: "follower" [becomeFollower, timer 492 ms]
 
 // The election timer asks how long the leader has been silent, and ELECTION_DUE is the response. `rank` is the number of voters that
 // campaign before this one, or null if no leader is known. After a recent heartbeat, the follower waits for the rest of its timeout.
 role.wait(492); // → 492 ms later: "follower" [measureSilence]
-role.send({ type: 'ELECTION_DUE', silentMs: 100, rank: 0 }); // → ELECTION_DUE: "follower" [follow, timer 175 ms]
+role.send({ type: 'ELECTION_DUE', silentMs: 100, rank: 0 }); // → ELECTION_DUE: "follower" [becomeFollower, timer 175 ms]
 role.wait(175); // → 175 ms later: "follower" [measureSilence]
-role.send({ type: 'ELECTION_DUE', silentMs: 275, rank: 0 }); // → ELECTION_DUE: "preCandidate" [askForPreVotes, timer 496 ms]
+role.send({ type: 'ELECTION_DUE', silentMs: 275, rank: 0 }); // → ELECTION_DUE: "preCandidate" [requestPreVotes, timer 496 ms]
 
 // It wins the pre-vote and the election, and then checks periodically that it still reaches a majority.
-role.send({ type: 'PRE_VOTE_WON' }); // → PRE_VOTE_WON: "candidate" [callElection, timer 382 ms]
-role.send({ type: 'VOTE_WON' }); // → VOTE_WON: {"leader":"steady"} [takeLead, timer 250 ms]
-role.wait(250); // → 250 ms later: {"leader":"steady"} [countContacts]
+role.send({ type: 'PRE_VOTE_WON' }); // → PRE_VOTE_WON: "candidate" [startElection, timer 382 ms]
+role.send({ type: 'VOTE_WON' }); // → VOTE_WON: {"leader":"steady"} [becomeLeader, timer 250 ms]
+role.wait(250); // → 250 ms later: {"leader":"steady"} [checkQuorum]
 role.send({ type: 'QUORUM_COUNTED', isInContact: true }); // → QUORUM_COUNTED: {"leader":"steady"} [timer 250 ms]
 
 // The idle group quiesces, and resumes. A leadership transfer times out, and a second one succeeds.
-role.send({ type: 'REST_BEGAN' }); // → REST_BEGAN: {"leader":"resting"} []
-role.send({ type: 'REST_ENDED' }); // → REST_ENDED: {"leader":"steady"} [timer 250 ms]
-role.send({ type: 'TRANSFER_ASKED' }); // → TRANSFER_ASKED: {"leader":"transferring"} [holdProposals, timer 250 ms]
-role.wait(250); // → 250 ms later: {"leader":"steady"} [releaseProposals, giveUpTransfer, timer 250 ms]
-role.send({ type: 'TRANSFER_ASKED' }); // → TRANSFER_ASKED: {"leader":"transferring"} [holdProposals, timer 250 ms]
-role.send({ type: 'HIGHER_TERM' }); // → HIGHER_TERM: "follower" [releaseProposals, layDownLead, follow, timer 476 ms]
+role.send({ type: 'QUIESCED' }); // → QUIESCED: {"leader":"quiescent"} []
+role.send({ type: 'UNQUIESCED' }); // → UNQUIESCED: {"leader":"steady"} [timer 250 ms]
+role.send({ type: 'TRANSFER_LEADER' }); // → TRANSFER_LEADER: {"leader":"transferring"} [holdProposals, timer 250 ms]
+role.wait(250); // → 250 ms later: {"leader":"steady"} [releaseProposals, abortTransfer, timer 250 ms]
+role.send({ type: 'TRANSFER_LEADER' }); // → TRANSFER_LEADER: {"leader":"transferring"} [holdProposals, timer 250 ms]
+role.send({ type: 'HIGHER_TERM' }); // → HIGHER_TERM: "follower" [releaseProposals, stepDown, becomeFollower, timer 476 ms]
 
 // The connection to the new leader breaks, which counts as a whole timeout of silence. The other voters refuse the pre-vote.
-role.send({ type: 'LEADER_LOST', rank: 1 }); // → LEADER_LOST: "follower" [follow, timer 55 ms]
+role.send({ type: 'LEADER_LOST', rank: 1 }); // → LEADER_LOST: "follower" [becomeFollower, timer 55 ms]
 role.wait(55); // → 55 ms later: "follower" [measureSilence]
-role.send({ type: 'ELECTION_DUE', silentMs: 555, rank: 1 }); // → ELECTION_DUE: "preCandidate" [askForPreVotes, timer 343 ms]
-role.send({ type: 'PRE_VOTE_LOST' }); // → PRE_VOTE_LOST: "follower" [follow, timer 376 ms]
+role.send({ type: 'ELECTION_DUE', silentMs: 555, rank: 1 }); // → ELECTION_DUE: "preCandidate" [requestPreVotes, timer 343 ms]
+role.send({ type: 'PRE_VOTE_LOST' }); // → PRE_VOTE_LOST: "follower" [becomeFollower, timer 376 ms]
 
 // A leader that transfers its leadership sends TimeoutNow, which skips the pre-vote. This node loses both elections.
-role.send({ type: 'TIMEOUT_NOW' }); // → TIMEOUT_NOW: "candidate" [callElection, timer 410 ms]
-role.send({ type: 'VOTE_LOST' }); // → VOTE_LOST: "follower" [follow, timer 408 ms]
-role.send({ type: 'TIMEOUT_NOW' }); // → TIMEOUT_NOW: "candidate" [callElection, timer 399 ms]
-role.send({ type: 'LEADER_HEARD' }); // → LEADER_HEARD: "follower" [follow, timer 330 ms]
+role.send({ type: 'TIMEOUT_NOW' }); // → TIMEOUT_NOW: "candidate" [startElection, timer 410 ms]
+role.send({ type: 'VOTE_LOST' }); // → VOTE_LOST: "follower" [becomeFollower, timer 408 ms]
+role.send({ type: 'TIMEOUT_NOW' }); // → TIMEOUT_NOW: "candidate" [startElection, timer 399 ms]
+role.send({ type: 'LEADER_HEARD' }); // → LEADER_HEARD: "follower" [becomeFollower, timer 330 ms]
 
 // The node is demoted, adapts its timeouts to a slow link, and is promoted again. Then its disk fails.
-const timeouts = { electionTimeoutMinMs: 1000, electionTimeoutMaxMs: 2000, turnMs: 200 };
-role.send({ type: 'BECAME_LEARNER' }); // → BECAME_LEARNER: "learner" [learn]
+const timeouts = { electionTimeoutMinMs: 1000, electionTimeoutMaxMs: 2000, staggerMs: 200 };
+role.send({ type: 'BECAME_LEARNER' }); // → BECAME_LEARNER: "learner" [becomeLearner]
 role.send({ type: 'TIMEOUTS_CHANGED', timeouts }); // → TIMEOUTS_CHANGED: "learner" []
-role.send({ type: 'BECAME_VOTER' }); // → BECAME_VOTER: "follower" [follow, timer 1206 ms]
+role.send({ type: 'BECAME_VOTER' }); // → BECAME_VOTER: "follower" [becomeFollower, timer 1206 ms]
 role.send({ type: 'FAILED' }); // → FAILED: "failed" [stopServing]

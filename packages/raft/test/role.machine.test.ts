@@ -99,17 +99,17 @@ describe('a follower', () => {
   );
 
   it.each([
-    { self: 'a', priorities: {}, turnMs: 5 },
-    { self: 'c', priorities: {}, turnMs: 55 },
-    { self: 'a', priorities: { c: 1 }, turnMs: 55 },
-    { self: 'c', priorities: { c: 1 }, turnMs: 5 },
+    { self: 'a', priorities: {}, staggerMs: 5 },
+    { self: 'c', priorities: {}, staggerMs: 55 },
+    { self: 'a', priorities: { c: 1 }, staggerMs: 55 },
+    { self: 'c', priorities: { c: 1 }, staggerMs: 5 },
   ])(
     'requests pre-votes in candidate order when the connection to its leader breaks: $self, $priorities',
-    ({ self, priorities, turnMs }) => {
+    ({ self, priorities, staggerMs }) => {
       const node = new Bench({ nodeId: self, priorities });
       node.receive('b', heartbeat(1));
       node.lose('b');
-      node.pass(turnMs - 1);
+      node.pass(staggerMs - 1);
       expect(node.core.role).toBe('follower');
       node.pass(1);
       expect(node.core.role).toBe('preCandidate');

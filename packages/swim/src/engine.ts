@@ -475,7 +475,7 @@ export class SwimEngine {
       this.#serf?.start(this.#self);
       this.metadata?.start(incarnation);
       this.#dispatch({
-        type: 'REMEMBERED',
+        type: 'MEMBERS_RESTORED',
         peers: peers.filter(({ address }) => this.#isOther(address)),
         hasLeft: isAfterLeave && !this.#config.rejoinAfterLeave,
       });

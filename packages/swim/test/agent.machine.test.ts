@@ -21,7 +21,7 @@ const leaving = (): Agent => {
 };
 const quoted = (incarnation: number, sameRecord: boolean, elsewhere = false) =>
   ({
-    type: 'QUOTED',
+    type: 'OWN_ALIVE_HEARD',
     incarnation,
     known: 5,
     sameRecord,
@@ -127,7 +127,7 @@ describe('leaving', () => {
 
   it('completes when the leave has been gossiped', () => {
     const rig = leaving();
-    expect(rig.send({ type: 'LEAVE_SPREAD' })).toEqual(['stopSchedule', 'closeLeave']);
+    expect(rig.send({ type: 'LEAVE_GOSSIPED' })).toEqual(['stopSchedule', 'closeLeave']);
     expect(rig.state).toBe('left');
     expect(rig.timers).toEqual([]);
   });
@@ -153,7 +153,7 @@ describe('leaving', () => {
       leaving,
       (): Agent => {
         const rig = leaving();
-        rig.send({ type: 'LEAVE_SPREAD' });
+        rig.send({ type: 'LEAVE_GOSSIPED' });
         return rig;
       },
     ]) {

@@ -987,7 +987,7 @@ describe('a peer’s upper-layer state', () => {
   it('counts as our join until we have rejoined, whichever side initiates', () => {
     const rig = CoreRig.with([], { verifyJoiners: false, pushPullPeriodMs: 1000 });
     const peers = [{ name: 'a', address: addressOf('a'), alive: true }];
-    rig.input({ type: 'REMEMBERED', peers });
+    rig.input({ type: 'MEMBERS_RESTORED', peers });
     ask(rig);
     answerLast(rig);
     rig.take();
@@ -996,7 +996,7 @@ describe('a peer’s upper-layer state', () => {
     answerLast(rig);
     expect(ours(rig)).toEqual([false, false]);
     const back = CoreRig.with([], { verifyJoiners: false });
-    back.input({ type: 'REMEMBERED', peers });
+    back.input({ type: 'MEMBERS_RESTORED', peers });
     ask(back);
     answerLast(back);
     expect(ours(back)).toEqual([true, true]);

@@ -233,13 +233,13 @@ describe('a member that left', () => {
 
   it('is accepted at another address once the old one does not respond', () => {
     const rig = inState('left');
-    expect(rig.send(heard(9, true))).toEqual(['askOldPlace']);
+    expect(rig.send(heard(9, true))).toEqual(['pingOldAddress']);
     expect(rig.acts[0]?.params).toEqual({ claim: alive(9) });
     expect(rig.state).toBe('left');
-    expect(rig.send({ type: 'OLD_PLACE_ANSWERED', claim: alive(9) })).toEqual(['reportConflict']);
+    expect(rig.send({ type: 'OLD_ADDRESS_ACKED', claim: alive(9) })).toEqual(['reportConflict']);
     expect(rig.acts[0]?.params).toEqual({ claim: alive(9) });
     expect(rig.state).toBe('left');
-    expect(rig.send({ type: 'OLD_PLACE_SILENT', claim: alive(9) })).toEqual(['acceptAlive']);
+    expect(rig.send({ type: 'OLD_ADDRESS_TIMEOUT', claim: alive(9) })).toEqual(['acceptAlive']);
     expect(rig.acts[0]?.params).toEqual({ claim: alive(9), notice: 'Joined' });
     expect(rig.state).toBe('alive');
   });
@@ -248,8 +248,8 @@ describe('a member that left', () => {
     'and has since become %s ignores the result of the address check',
     (state) => {
       const rig = inState(state);
-      expect(rig.send({ type: 'OLD_PLACE_SILENT', claim: alive(9) })).toEqual([]);
-      expect(rig.send({ type: 'OLD_PLACE_ANSWERED', claim: alive(9) })).toEqual([]);
+      expect(rig.send({ type: 'OLD_ADDRESS_TIMEOUT', claim: alive(9) })).toEqual([]);
+      expect(rig.send({ type: 'OLD_ADDRESS_ACKED', claim: alive(9) })).toEqual([]);
       expect(rig.state).toBe(state);
     },
   );

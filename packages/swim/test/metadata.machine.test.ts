@@ -18,9 +18,9 @@ describe('anti-entropy', () => {
 
   it('introduces itself to the first peer immediately, both before and after its first comparison', () => {
     const rig = begun();
-    expect(rig.send({ type: 'ACQUAINTED' })).toEqual(['introduce']);
+    expect(rig.send({ type: 'PEER_JOINED' })).toEqual(['introduce']);
     expect(rig.timers).toEqual([periodMs]);
-    expect(rig.send({ type: 'ACQUAINTED' })).toEqual(['introduce']);
+    expect(rig.send({ type: 'PEER_JOINED' })).toEqual(['introduce']);
     expect(rig.timers).toEqual([periodMs]);
     expect(rig.elapseAfter(periodMs)).toEqual(['compare']);
   });
@@ -29,24 +29,24 @@ describe('anti-entropy', () => {
 describe('rumours', () => {
   it('offer an update immediately and in every gossip period, until it has spread', () => {
     const rig = begun();
-    expect(rig.send({ type: 'NEWS' })).toEqual(['offerNews']);
-    expect(rig.elapseAfter(gossipPeriodMs)).toEqual(['offerNews']);
-    expect(rig.elapseAfter(gossipPeriodMs)).toEqual(['offerNews']);
-    expect(rig.send({ type: 'NEWS_SPREAD' })).toEqual([]);
+    expect(rig.send({ type: 'UPDATE_QUEUED' })).toEqual(['gossipUpdates']);
+    expect(rig.elapseAfter(gossipPeriodMs)).toEqual(['gossipUpdates']);
+    expect(rig.elapseAfter(gossipPeriodMs)).toEqual(['gossipUpdates']);
+    expect(rig.send({ type: 'UPDATES_GOSSIPED' })).toEqual([]);
     expect(rig.timers).toEqual([firstMs]);
-    expect(rig.send({ type: 'NEWS' })).toEqual(['offerNews']);
+    expect(rig.send({ type: 'UPDATE_QUEUED' })).toEqual(['gossipUpdates']);
   });
 
   it('send further updates with the next round, not immediately', () => {
     const rig = begun();
-    rig.send({ type: 'NEWS' });
-    expect(rig.send({ type: 'NEWS' })).toEqual([]);
+    rig.send({ type: 'UPDATE_QUEUED' });
+    expect(rig.send({ type: 'UPDATE_QUEUED' })).toEqual([]);
     expect(rig.timers).toEqual([firstMs, gossipPeriodMs]);
   });
 
   it('do not delay anti-entropy', () => {
     const rig = begun();
-    rig.send({ type: 'NEWS' });
+    rig.send({ type: 'UPDATE_QUEUED' });
     expect(rig.elapseAfter(firstMs)).toEqual(['compare']);
     expect(rig.timers).toEqual([gossipPeriodMs, periodMs]);
   });

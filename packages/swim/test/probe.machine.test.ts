@@ -37,7 +37,7 @@ describe('the start of probing', () => {
 
   it('waits a full period when there is no member to probe', () => {
     const rig = choosing();
-    rig.send({ type: 'NOBODY_TO_PROBE', periodMs: 1000 });
+    rig.send({ type: 'NO_TARGET', periodMs: 1000 });
     expect(rig.state).toBe('waiting');
     expect(rig.timers).toEqual([1000]);
   });
@@ -55,7 +55,7 @@ describe('a probe round', () => {
   it('ends with the ack, and idles for the rest of the period', () => {
     const rig = direct();
     rig.send({ type: 'ACK_RECEIVED', seqNo: 7, atMs: 5020 });
-    expect(rig.acts).toContainEqual({ type: 'reportAnswer', params: { target: 'x', roundTripMs: 20 } });
+    expect(rig.acts).toContainEqual({ type: 'reportAck', params: { target: 'x', roundTripMs: 20 } });
     expect(rig.state).toBe('waiting');
     expect(rig.timers).toEqual([980]);
   });
@@ -68,7 +68,7 @@ describe('a probe round', () => {
 
   it('requests indirect probes when the ping times out', () => {
     const rig = direct();
-    expect(rig.elapse()).toEqual(['askOthers']);
+    expect(rig.elapse()).toEqual(['sendPingReq']);
     expect(rig.acts[0]?.params).toEqual({ target: 'x', seqNo: 7 });
     expect(rig.state).toBe('indirect');
     expect(rig.timers).toEqual([700]);
@@ -79,7 +79,7 @@ describe('a probe round', () => {
     expect(rig.send({ type: 'ACK_RECEIVED', seqNo: 6, atMs: 5400 })).toEqual([]);
     expect(rig.state).toBe('indirect');
     rig.send({ type: 'ACK_RECEIVED', seqNo: 7, atMs: 5600 });
-    expect(rig.acts).toContainEqual({ type: 'reportAnswer', params: { target: 'x', roundTripMs: 600 } });
+    expect(rig.acts).toContainEqual({ type: 'reportAck', params: { target: 'x', roundTripMs: 600 } });
     expect(rig.state).toBe('waiting');
     expect(rig.timers).toEqual([400]);
   });
@@ -102,17 +102,17 @@ describe('a probe round', () => {
 
   it('does not fail a target that responded over TCP', () => {
     const rig = indirect();
-    expect(rig.send({ type: 'STREAM_ANSWERED', seqNo: 6 })).toEqual([]);
-    rig.send({ type: 'STREAM_ANSWERED', seqNo: 7 });
+    expect(rig.send({ type: 'TCP_ACK_RECEIVED', seqNo: 6 })).toEqual([]);
+    rig.send({ type: 'TCP_ACK_RECEIVED', seqNo: 7 });
     expect(rig.state).toBe('indirect');
-    expect(rig.elapse()).toEqual(['reportOnlyStream', 'chooseTarget']);
+    expect(rig.elapse()).toEqual(['reportTcpOnly', 'chooseTarget']);
     expect(rig.state).toBe('choosing');
   });
 
   it('discards nacks and TCP acks from the previous round', () => {
     const rig = indirect();
     rig.send({ type: 'NACK_RECEIVED', seqNo: 7 });
-    rig.send({ type: 'STREAM_ANSWERED', seqNo: 7 });
+    rig.send({ type: 'TCP_ACK_RECEIVED', seqNo: 7 });
     rig.elapse();
     rig.send({ type: 'TARGET_CHOSEN', round: { ...round, seqNo: 8 } });
     rig.elapse();
@@ -134,7 +134,7 @@ describe('the end of probing', () => {
       'waiting',
       (): Probe => {
         const rig = choosing();
-        rig.send({ type: 'NOBODY_TO_PROBE', periodMs: 1 });
+        rig.send({ type: 'NO_TARGET', periodMs: 1 });
         return rig;
       },
     ],

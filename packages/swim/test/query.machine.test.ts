@@ -5,8 +5,8 @@ import { Rig } from './machine-rig.ts';
 const asked = (): Rig<typeof queryMachine> => {
   const rig = Rig.entity(queryMachine);
   expect(rig.state).toBe('new');
-  expect(rig.send({ type: 'ANSWERED', isNew: true })).toEqual([]);
-  rig.send({ type: 'ASKED', timeoutMs: 700 });
+  expect(rig.send({ type: 'RESPONSE_RECEIVED', isNew: true })).toEqual([]);
+  rig.send({ type: 'SENT', timeoutMs: 700 });
   expect(rig.state).toBe('open');
   return rig;
 };
@@ -14,8 +14,8 @@ const asked = (): Rig<typeof queryMachine> => {
 describe('a query', () => {
   it('delivers every response once while it is open', () => {
     const rig = asked();
-    expect(rig.send({ type: 'ANSWERED', isNew: true })).toEqual(['deliverAnswer']);
-    expect(rig.send({ type: 'ANSWERED', isNew: false })).toEqual([]);
+    expect(rig.send({ type: 'RESPONSE_RECEIVED', isNew: true })).toEqual(['deliverResponse']);
+    expect(rig.send({ type: 'RESPONSE_RECEIVED', isNew: false })).toEqual([]);
     expect(rig.state).toBe('open');
   });
 

@@ -268,14 +268,14 @@ describe('outgoing queries', () => {
     const rig = new SerfRig();
     const asked = ask(rig);
     expect(asked).toMatchObject({ sourceNode: 'me', address: at(254), timeoutMs: 500, acks: true });
-    expect(rig.said('deliverAnswer')).toMatchObject([{ query: '1', from: 'me', ack: true }]);
+    expect(rig.said('deliverResponse')).toMatchObject([{ query: '1', from: 'me', ack: true }]);
     expect(rig.said('deliverQuery')).toHaveLength(1);
     const [timer] = rig.said('setTimer');
     expect(timer?.delayMs).toBe(500);
     expect(rig.hear(answer(asked, 'a', true))).toMatchObject([
-      { type: 'deliverAnswer', from: 'a', ack: true },
+      { type: 'deliverResponse', from: 'a', ack: true },
     ]);
-    expect(rig.hear(answer(asked, 'a'))).toMatchObject([{ type: 'deliverAnswer', from: 'a', ack: false }]);
+    expect(rig.hear(answer(asked, 'a'))).toMatchObject([{ type: 'deliverResponse', from: 'a', ack: false }]);
     expect(rig.hear(answer(asked, 'a'))).toEqual([]);
     expect(rig.hear(answer({ ...asked, id: asked.id + 1 }, 'b'))).toEqual([
       { type: 'countRefused', reason: 'late' },

@@ -6,17 +6,17 @@ import { Rig } from './machine-rig.ts';
 describe('an address check', () => {
   it('succeeds with the first ack', () => {
     const rig = Rig.entity(checkMachine);
-    expect(rig.state).toBe('asking');
-    expect(rig.send({ type: 'ANSWERED' })).toEqual(['confirm']);
-    expect(rig.state).toBe('there');
+    expect(rig.state).toBe('pinging');
+    expect(rig.send({ type: 'ACK_RECEIVED' })).toEqual(['confirm']);
+    expect(rig.state).toBe('reachable');
   });
 
   it('retries while attempts are left, and reports silence after the last', () => {
     const rig = Rig.entity(checkMachine);
-    expect(rig.send({ type: 'UNANSWERED', attemptsLeft: 1 })).toEqual(['ask']);
-    expect(rig.state).toBe('asking');
-    expect(rig.send({ type: 'UNANSWERED', attemptsLeft: 0 })).toEqual(['giveUp']);
-    expect(rig.state).toBe('silent');
+    expect(rig.send({ type: 'PING_TIMEOUT', attemptsLeft: 1 })).toEqual(['sendPing']);
+    expect(rig.state).toBe('pinging');
+    expect(rig.send({ type: 'PING_TIMEOUT', attemptsLeft: 0 })).toEqual(['reportUnreachable']);
+    expect(rig.state).toBe('unreachable');
   });
 });
 
@@ -24,7 +24,7 @@ describe('rejoining through remembered peers', () => {
   const searching = (): Rig<typeof rejoinMachine> => {
     const rig = Rig.instance(rejoinMachine);
     expect(rig.state).toBe('settled');
-    expect(rig.send({ type: 'REMEMBERED', periodMs: 700 })).toContain('contactSome');
+    expect(rig.send({ type: 'MEMBERS_RESTORED', periodMs: 700 })).toContain('contactKnownMembers');
     expect(rig.state).toBe('searching');
     return rig;
   };
@@ -33,14 +33,14 @@ describe('rejoining through remembered peers', () => {
     const rig = searching();
     for (let i = 0; i < 3; i++) {
       expect(rig.timers).toEqual([700]);
-      expect(rig.elapse()).toEqual(['contactSome']);
+      expect(rig.elapse()).toEqual(['contactKnownMembers']);
       expect(rig.state).toBe('searching');
     }
   });
 
   it.each([
     ['FOUND', ['keepMissing']],
-    ['GIVEN_UP', []],
+    ['CANCELLED', []],
   ] as const)('ends with %s, and no timer is left', (type, acts) => {
     const rig = searching();
     expect(rig.send({ type })).toEqual(acts);
@@ -52,8 +52,8 @@ describe('rejoining through remembered peers', () => {
 describe('rejoining when all other members are gone', () => {
   const deserted = (): Rig<typeof rejoinMachine> => {
     const rig = Rig.instance(rejoinMachine);
-    expect(rig.send({ type: 'DESERTED', periodMs: 500 })).not.toContain('contactLost');
-    expect(rig.state).toBe('deserted');
+    expect(rig.send({ type: 'ISOLATED', periodMs: 500 })).not.toContain('contactLost');
+    expect(rig.state).toBe('isolated');
     return rig;
   };
 
@@ -62,11 +62,11 @@ describe('rejoining when all other members are gone', () => {
     for (const waitMs of [500, 1000, 2000, 4000, 6000, 6000]) {
       expect(rig.timers).toEqual([waitMs]);
       expect(rig.elapse()).toContain('contactLost');
-      expect(rig.state).toBe('deserted');
+      expect(rig.state).toBe('isolated');
     }
   });
 
-  it.each(['FOUND', 'GIVEN_UP'] as const)('ends with %s, and no timer is left', (type) => {
+  it.each(['FOUND', 'CANCELLED'] as const)('ends with %s, and no timer is left', (type) => {
     const rig = deserted();
     expect(rig.send({ type })).toEqual([]);
     expect([rig.state, rig.timers]).toEqual(['settled', []]);
@@ -76,7 +76,7 @@ describe('rejoining when all other members are gone', () => {
 describe('a name conflict', () => {
   const voting = (): Rig<typeof conflictMachine> => {
     const rig = Rig.instance(conflictMachine);
-    expect(rig.send({ type: 'RIVAL_ANSWERED', resolve: true })).toEqual(['askPool']);
+    expect(rig.send({ type: 'CONFLICT_DETECTED', resolve: true })).toEqual(['queryMembers']);
     expect(rig.state).toBe('voting');
     return rig;
   };
@@ -85,9 +85,9 @@ describe('a name conflict', () => {
 
   it('is put to a vote only if so configured, and one at a time', () => {
     const rig = Rig.instance(conflictMachine);
-    expect(rig.send({ type: 'RIVAL_ANSWERED', resolve: false })).toEqual([]);
+    expect(rig.send({ type: 'CONFLICT_DETECTED', resolve: false })).toEqual([]);
     expect(rig.state).toBe('undisputed');
-    expect(voting().send({ type: 'RIVAL_ANSWERED', resolve: true })).toEqual([]);
+    expect(voting().send({ type: 'CONFLICT_DETECTED', resolve: true })).toEqual([]);
   });
 
   it.each([
@@ -99,7 +99,7 @@ describe('a name conflict', () => {
     const rig = voting();
     expect(rig.send(votes)).toEqual([]);
     expect(rig.state).toBe('undisputed');
-    expect(rig.send({ type: 'RIVAL_ANSWERED', resolve: true })).toEqual(['askPool']);
+    expect(rig.send({ type: 'CONFLICT_DETECTED', resolve: true })).toEqual(['queryMembers']);
   });
 
   it.each([
@@ -108,7 +108,7 @@ describe('a name conflict', () => {
     ['most have answered, all against us', count(4, 3, 0)],
   ])('loses our name when %s', (_name, votes) => {
     const rig = voting();
-    expect(rig.send(votes)).toEqual(['giveUpName']);
+    expect(rig.send(votes)).toEqual(['shutDown']);
     expect(rig.state).toBe('lost');
   });
 });

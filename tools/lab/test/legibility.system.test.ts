@@ -216,7 +216,7 @@ describe.skipIf(executablePath === undefined)('the page at 1280×720 (skipped wi
     expect(await page.getByLabel('Why not').innerText()).toContain('Last taken');
     expect(await violations('why-not')).toEqual([]);
     await page.getByRole('button', { name: 'preVoteEnabled', exact: true }).click();
-    expect(await page.innerText('dialog.source mark')).toContain('asksBeforeStanding:');
+    expect(await page.innerText('dialog.source mark')).toContain('preVoteEnabled:');
     expect(await violations('source')).toEqual([]);
     await page.keyboard.press('Escape');
   });

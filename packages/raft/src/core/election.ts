@@ -33,7 +33,7 @@ export class Election {
   }
 
   /** @returns whether this node's own vote is a majority. */
-  askForPreVotes(nowMs: number, out: RaftOut): boolean {
+  requestPreVotes(nowMs: number, out: RaftOut): boolean {
     this.#preVoteRequestedMs = nowMs;
     const { config, membership, term, log } = this.#shared;
     this.#votes = new Map([[config.nodeId, true]]);
@@ -46,7 +46,7 @@ export class Election {
   }
 
   /** Begins a new term with a vote for this node. Both are durable before any message is sent (thesis 3.8). */
-  callElection(out: RaftOut): void {
+  startElection(out: RaftOut): void {
     const shared = this.#shared;
     shared.setHardState(shared.term + 1, shared.config.nodeId);
     this.started++;

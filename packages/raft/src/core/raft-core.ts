@@ -286,7 +286,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       else if (input.type === 'MESSAGE') this.#parts.quiescence.renewIfAcknowledged(nowMs, out);
       this.#parts.quiescence.wakeIfUnsettled(nowMs, out);
       if (this.#parts.quiescence.suspendsHeartbeats !== wasQuiescent)
-        this.#raise({ type: wasQuiescent ? 'REST_ENDED' : 'REST_BEGAN' }, nowMs, out);
+        this.#raise({ type: wasQuiescent ? 'UNQUIESCED' : 'QUIESCED' }, nowMs, out);
     }
     this.#parts.shared.identity.committed(this.commitIndex);
     this.#parts.shared.identity.evaluate(out);
@@ -349,7 +349,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
         return this.#parts.registration.annotate(input.annotations, nowMs, out);
       case 'TRANSFER':
         if (!this.#parts.transfers.ask(input.ref, input.to, input.timeoutMs, out)) return;
-        return this.#raise({ type: 'TRANSFER_ASKED' }, nowMs, out);
+        return this.#raise({ type: 'TRANSFER_LEADER' }, nowMs, out);
       case 'CHANGE':
         return this.#parts.changes.ask(input, nowMs, out);
       case 'ABANDON':
@@ -450,8 +450,14 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     this.#parts.proposals.start(incarnation, hardState.term, log.termAt(appliedIndex) ?? 0);
     this.#parts.reads.start(incarnation);
     this.#parts.messageHandler.start(nowMs);
-    const { electionTimeoutMinMs, electionTimeoutMaxMs, preVote, checkQuorum, heartbeatMs: turnMs } = config;
-    const limits = { electionTimeoutMinMs, electionTimeoutMaxMs, preVote, checkQuorum, turnMs };
+    const {
+      electionTimeoutMinMs,
+      electionTimeoutMaxMs,
+      preVote,
+      checkQuorum,
+      heartbeatMs: staggerMs,
+    } = config;
+    const limits = { electionTimeoutMinMs, electionTimeoutMaxMs, preVote, checkQuorum, staggerMs };
     const prng = Prng.fromSeed(this.#seed, `election ${config.nodeId}`).state;
     this.#parts.changes.start(nowMs, out);
     this.#parts.quiescence.start(nowMs, out);
@@ -500,30 +506,30 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   #perform(action: ActionOf<typeof roleMachine>['type'], nowMs: number, out: Out): void {
     const shared = this.#parts.shared;
     switch (action) {
-      case 'follow':
+      case 'becomeFollower':
         shared.role = 'follower';
         return;
-      case 'learn':
+      case 'becomeLearner':
         shared.role = 'learner';
         return;
       case 'measureSilence':
         return this.#measureSilence(nowMs, out);
-      case 'askForPreVotes':
+      case 'requestPreVotes':
         shared.role = 'preCandidate';
         shared.leaderId = null;
-        if (this.#parts.election.askForPreVotes(nowMs, out))
+        if (this.#parts.election.requestPreVotes(nowMs, out))
           this.#raise({ type: 'PRE_VOTE_WON' }, nowMs, out);
         return;
-      case 'callElection':
+      case 'startElection':
         shared.role = 'candidate';
         shared.leaderId = null;
         this.#parts.following.reset();
-        return this.#parts.election.callElection(out);
-      case 'takeLead':
+        return this.#parts.election.startElection(out);
+      case 'becomeLeader':
         return this.#parts.leading.begin(nowMs, out);
-      case 'countContacts':
+      case 'checkQuorum':
         return this.#raise(
-          { type: 'QUORUM_COUNTED', isInContact: this.#parts.replication.quorumIsInContact(nowMs) },
+          { type: 'QUORUM_COUNTED', isInContact: this.#parts.replication.quorumIsActive(nowMs) },
           nowMs,
           out,
         );
@@ -533,9 +539,9 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       case 'releaseProposals':
         shared.isTransferring = false;
         return;
-      case 'giveUpTransfer':
+      case 'abortTransfer':
         return this.#parts.transfers.giveUp(out);
-      case 'layDownLead':
+      case 'stepDown':
         return this.#parts.leading.end(nowMs, out);
       case 'stopServing':
         this.#hasFailed = true;
@@ -543,10 +549,10 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
         shared.leaderId = null;
         out.emit({ type: 'stopped', ...this.#failure });
         return this.#announceChanges(nowMs, out);
-      case 'drawElectionTimeout':
+      case 'randomizeElectionTimeout':
       case 'adoptTimeouts':
-      case 'waitForTheRest':
-      case 'waitForItsTurn':
+      case 'awaitRemainingTimeout':
+      case 'staggerElection':
         // The machine performs its own assignments.
         return;
       default:

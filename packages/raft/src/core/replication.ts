@@ -385,7 +385,7 @@ export class Replication {
   }
 
   /** Whether a majority of the voters, this node included, was heard from within an election timeout. */
-  quorumIsInContact(nowMs: number): boolean {
+  quorumIsActive(nowMs: number): boolean {
     const { config, membership } = this.#shared;
     const isInContact = (voter: string): boolean => {
       const peer = this.#peers.get(voter);

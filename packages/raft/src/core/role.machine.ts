@@ -11,7 +11,7 @@ export interface RoleTimeouts {
   readonly electionTimeoutMinMs: number;
   readonly electionTimeoutMaxMs: number;
   /** The delay between two voters in the candidate order, after a leader has fallen silent. */
-  readonly turnMs: number;
+  readonly staggerMs: number;
 }
 
 export interface RoleInput extends RoleTimeouts {
@@ -44,15 +44,15 @@ export type RoleEvent =
   /** The leader of this term has sent a message. */
   | { readonly type: 'LEADER_HEARD' }
   /** This node has to transfer its leadership. */
-  | { readonly type: 'TRANSFER_ASKED' }
+  | { readonly type: 'TRANSFER_LEADER' }
   /** The leader asks this node to campaign immediately. */
   | { readonly type: 'TIMEOUT_NOW' }
   /** Whether a majority of the voters was heard from within an election timeout. */
   | { readonly type: 'QUORUM_COUNTED'; readonly isInContact: boolean }
   /** The members have agreed to expect no heartbeats. */
-  | { readonly type: 'REST_BEGAN' }
+  | { readonly type: 'QUIESCED' }
   /** There is work, or a member has not acknowledged the renewal. */
-  | { readonly type: 'REST_ENDED' }
+  | { readonly type: 'UNQUIESCED' }
   /** The membership changed, and this node is a voter now. */
   | { readonly type: 'BECAME_VOTER' }
   /**
@@ -71,9 +71,9 @@ const draw = (limits: RoleInput): Pick<RoleContext, 'prng' | 'electionTimeoutMs'
   return { prng: prng.state, electionTimeoutMs, waitMs: electionTimeoutMs };
 };
 
-/** The fraction of `turnMs` that the first voter waits, so that the other voters notice the loss as well. */
+/** The fraction of `staggerMs` that the first voter waits, so that the other voters notice the loss as well. */
 const headStart = 0.1;
-/** The fraction of `turnMs` that is random. */
+/** The fraction of `staggerMs` that is random. */
 const jitter = 0.4;
 
 /**
@@ -84,52 +84,54 @@ const jitter = 0.4;
  * 3.4). Deviation: the thesis draws from the whole range each time. Nothing relies on the order: any voter may campaign at any time.
  */
 const campaignDelayMs = (context: RoleContext, rank: number | null): number => {
-  const { electionTimeoutMs, electionTimeoutMinMs: min, electionTimeoutMaxMs: max, turnMs } = context;
+  const { electionTimeoutMs, electionTimeoutMinMs: min, electionTimeoutMaxMs: max, staggerMs } = context;
   if (rank === null) return electionTimeoutMs;
   const chance = max === min ? 0 : (electionTimeoutMs - min) / (max - min);
-  return Math.min(max, min + turnMs * (rank + headStart + jitter * chance));
+  return Math.min(max, min + staggerMs * (rank + headStart + jitter * chance));
 };
 
-const backToFollower = { target: 'follower', actions: 'drawElectionTimeout' } as const;
+const backToFollower = { target: 'follower', actions: 'randomizeElectionTimeout' } as const;
 
 /** The role of a replica: follower, learner, pre-candidate, candidate or leader. */
 export const roleMachine = setup({
   types: { context: {} as RoleContext, events: {} as RoleEvent, input: {} as RoleInput },
   actions: {
-    drawElectionTimeout: assign(({ context }) => draw(context)),
+    randomizeElectionTimeout: assign(({ context }) => draw(context)),
     adoptTimeouts: assign(({ context, event }) =>
       event.type === 'TIMEOUTS_CHANGED'
         ? { ...event.timeouts, ...draw({ ...context, ...event.timeouts }) }
         : {},
     ),
-    waitForTheRest: assign(({ context, event }) =>
+    awaitRemainingTimeout: assign(({ context, event }) =>
       event.type === 'ELECTION_DUE'
         ? { waitMs: Math.ceil(campaignDelayMs(context, event.rank) - event.silentMs) }
         : {},
     ),
-    waitForItsTurn: assign(({ context, event }) =>
-      event.type === 'LEADER_LOST' ? { waitMs: Math.round(context.turnMs * (event.rank + headStart)) } : {},
+    staggerElection: assign(({ context, event }) =>
+      event.type === 'LEADER_LOST'
+        ? { waitMs: Math.round(context.staggerMs * (event.rank + headStart)) }
+        : {},
     ),
-    follow: effect(),
-    learn: effect(),
+    becomeFollower: effect(),
+    becomeLearner: effect(),
     /** Answered by ELECTION_DUE. */
     measureSilence: effect(),
-    askForPreVotes: effect(),
-    callElection: effect(),
-    takeLead: effect(),
+    requestPreVotes: effect(),
+    startElection: effect(),
+    becomeLeader: effect(),
     /** Answered by QUORUM_COUNTED. */
-    countContacts: effect(),
+    checkQuorum: effect(),
     holdProposals: effect(),
     releaseProposals: effect(),
-    giveUpTransfer: effect(),
-    layDownLead: effect(),
+    abortTransfer: effect(),
+    stepDown: effect(),
     stopServing: effect(),
   },
   guards: {
     heardFromLeaderRecently: ({ context, event }) =>
       event.type === 'ELECTION_DUE' && event.silentMs < campaignDelayMs(context, event.rank),
-    asksBeforeStanding: ({ context }) => context.preVote,
-    quorumIsInContact: ({ context, event }) =>
+    preVoteEnabled: ({ context }) => context.preVote,
+    quorumIsActive: ({ context, event }) =>
       !context.checkQuorum || (event.type === 'QUORUM_COUNTED' && event.isInContact),
   },
   delays: {
@@ -146,20 +148,25 @@ export const roleMachine = setup({
     follower: {
       description:
         'Responds to leaders and candidates, and waits for its election timeout (thesis 3.3). It adopts a higher term without a state change, so HIGHER_TERM and LEADER_HEARD are ignored.',
-      entry: 'follow',
+      entry: 'becomeFollower',
       after: { electionTimeout: { actions: 'measureSilence' } },
       on: {
         ELECTION_DUE: [
-          { guard: 'heardFromLeaderRecently', target: 'follower', reenter: true, actions: 'waitForTheRest' },
-          { guard: 'asksBeforeStanding', target: 'preCandidate' },
+          {
+            guard: 'heardFromLeaderRecently',
+            target: 'follower',
+            reenter: true,
+            actions: 'awaitRemainingTimeout',
+          },
+          { guard: 'preVoteEnabled', target: 'preCandidate' },
           { target: 'candidate' },
         ],
         // A false alarm is harmless only if the node asks for pre-votes first.
         LEADER_LOST: {
-          guard: 'asksBeforeStanding',
+          guard: 'preVoteEnabled',
           target: 'follower',
           reenter: true,
-          actions: 'waitForItsTurn',
+          actions: 'staggerElection',
         },
         // The node asks for no pre-votes: the leader has chosen it (thesis 3.10).
         TIMEOUT_NOW: 'candidate',
@@ -169,13 +176,13 @@ export const roleMachine = setup({
     learner: {
       description:
         'A non-voting replica, a node that waits to be added, or a removed node. It never campaigns. It still responds to vote requests, because the candidate may have a newer configuration (thesis 4.2.1).',
-      entry: 'learn',
+      entry: 'becomeLearner',
       on: { BECAME_VOTER: backToFollower },
     },
     preCandidate: {
       description:
         'Runs a pre-vote without incrementing its term, so that a partitioned node cannot depose a healthy leader (thesis 9.6).',
-      entry: ['drawElectionTimeout', 'askForPreVotes'],
+      entry: ['randomizeElectionTimeout', 'requestPreVotes'],
       after: { electionTimeout: { target: 'preCandidate', reenter: true } },
       on: {
         PRE_VOTE_WON: 'candidate',
@@ -188,10 +195,10 @@ export const roleMachine = setup({
     candidate: {
       description:
         'Campaigns in a new term. It requests votes once its own vote is durable (thesis 3.4, 3.8).',
-      entry: ['drawElectionTimeout', 'callElection'],
+      entry: ['randomizeElectionTimeout', 'startElection'],
       after: {
         electionTimeout: [
-          { guard: 'asksBeforeStanding', target: 'preCandidate' },
+          { guard: 'preVoteEnabled', target: 'preCandidate' },
           { target: 'candidate', reenter: true },
         ],
       },
@@ -206,8 +213,8 @@ export const roleMachine = setup({
     leader: {
       description:
         'The only leader of its term. It appends a no-op first, and replicates its log (thesis 3.5, 3.6, 6.4).',
-      entry: 'takeLead',
-      exit: 'layDownLead',
+      entry: 'becomeLeader',
+      exit: 'stepDown',
       initial: 'steady',
       // The state `steady` handles QUORUM_COUNTED if a majority is in contact. A leader that has lost its vote leads
       // until that change is committed, and does not count itself in majorities (thesis 4.2.2).
@@ -216,24 +223,24 @@ export const roleMachine = setup({
         steady: {
           description:
             'Accepts proposals, and steps down when it has not heard from a majority for an election timeout (thesis 6.2).',
-          after: { quorumCheck: { actions: 'countContacts' } },
+          after: { quorumCheck: { actions: 'checkQuorum' } },
           on: {
-            QUORUM_COUNTED: { guard: 'quorumIsInContact', target: 'steady', reenter: true },
-            TRANSFER_ASKED: 'transferring',
-            REST_BEGAN: 'resting',
+            QUORUM_COUNTED: { guard: 'quorumIsActive', target: 'steady', reenter: true },
+            TRANSFER_LEADER: 'transferring',
+            QUIESCED: 'quiescent',
           },
         },
-        resting: {
+        quiescent: {
           description:
             'The group has quiesced (see raft.quiescence). The quorum check (thesis 6.2) is skipped, because quiescence lasts only while a majority acknowledges it.',
-          on: { REST_ENDED: 'steady', TRANSFER_ASKED: 'transferring' },
+          on: { UNQUIESCED: 'steady', TRANSFER_LEADER: 'transferring' },
         },
         transferring: {
           description:
             'Transfers leadership: replicates its log to the target, sends it TimeoutNow, and holds proposals back. After an election timeout it resumes as leader (thesis 3.10).',
           entry: 'holdProposals',
           exit: 'releaseProposals',
-          after: { transferTimeout: { target: 'steady', actions: 'giveUpTransfer' } },
+          after: { transferTimeout: { target: 'steady', actions: 'abortTransfer' } },
         },
       },
     },

@@ -183,7 +183,7 @@ export class Shared {
     return {
       electionTimeoutMinMs: Math.round(electionTimeoutMinMs * timeoutScale),
       electionTimeoutMaxMs: Math.round(electionTimeoutMaxMs * timeoutScale),
-      turnMs: Math.round(heartbeatMs * scale),
+      staggerMs: Math.round(heartbeatMs * scale),
     };
   }
 

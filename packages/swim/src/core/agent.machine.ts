@@ -17,7 +17,7 @@ export type AgentEvent =
   | { readonly type: 'ACCUSED'; readonly incarnation: number; readonly known: number }
   /** Another member claims that this one is alive. */
   | {
-      readonly type: 'QUOTED';
+      readonly type: 'OWN_ALIVE_HEARD';
       readonly incarnation: number;
       readonly known: number;
       readonly sameRecord: boolean;
@@ -26,7 +26,7 @@ export type AgentEvent =
     }
   | { readonly type: 'TAGS_SET' }
   | { readonly type: 'LEAVE'; readonly othersAlive: number; readonly timeoutMs: number }
-  | { readonly type: 'LEAVE_SPREAD' }
+  | { readonly type: 'LEAVE_GOSSIPED' }
   | { readonly type: 'STOP' };
 
 /** The lifecycle of a member. */
@@ -48,12 +48,12 @@ export const agentMachine = setup({
   guards: {
     isLastSeed: ({ event }) => event.type === 'SEED_SETTLED' && event.remaining === 0,
     accusationIsCurrent: ({ event }) => event.type === 'ACCUSED' && event.incarnation >= event.known,
-    nameIsUsedElsewhere: ({ event }) => event.type === 'QUOTED' && event.elsewhere,
+    nameIsUsedElsewhere: ({ event }) => event.type === 'OWN_ALIVE_HEARD' && event.elsewhere,
     // The same incarnation with another record comes from before our last restart, when we had other tags.
-    quoteIsNotOurs: ({ event }) =>
-      event.type === 'QUOTED' &&
+    aliveClaimConflicts: ({ event }) =>
+      event.type === 'OWN_ALIVE_HEARD' &&
       (event.incarnation > event.known || (event.incarnation === event.known && !event.sameRecord)),
-    nobodyToTell: ({ event }) => event.type === 'LEAVE' && event.othersAlive === 0,
+    hasNoPeers: ({ event }) => event.type === 'LEAVE' && event.othersAlive === 0,
   },
   delays: { leaveTimeout: ({ event }) => (event.type === 'LEAVE' ? event.timeoutMs : 0) },
 }).createMachine({
@@ -72,13 +72,13 @@ export const agentMachine = setup({
           guard: 'accusationIsCurrent',
           actions: { type: 'refute', params: ({ event }) => ({ above: event.incarnation, accused: true }) },
         },
-        QUOTED: [
+        OWN_ALIVE_HEARD: [
           {
             guard: 'nameIsUsedElsewhere',
             actions: { type: 'reportConflict', params: ({ event }) => ({ address: event.address }) },
           },
           {
-            guard: 'quoteIsNotOurs',
+            guard: 'aliveClaimConflicts',
             actions: {
               type: 'refute',
               params: ({ event }) => ({ above: event.incarnation, accused: false }),
@@ -87,7 +87,7 @@ export const agentMachine = setup({
         ],
         TAGS_SET: { actions: 'announceTags' },
         LEAVE: [
-          { guard: 'nobodyToTell', target: 'left', actions: 'stopProbing' },
+          { guard: 'hasNoPeers', target: 'left', actions: 'stopProbing' },
           { target: 'leaving', actions: ['stopProbing', 'announceLeave'] },
         ],
         STOP: { target: 'stopped', actions: ['stopProbing', 'stopSchedule'] },
@@ -113,9 +113,9 @@ export const agentMachine = setup({
         'The leave is being gossiped. This member still answers pings, but no longer probes or refutes.',
       after: { leaveTimeout: 'left' },
       on: {
-        LEAVE_SPREAD: 'left',
+        LEAVE_GOSSIPED: 'left',
         STOP: { target: 'stopped', actions: 'stopSchedule' },
-        // ACCUSED, QUOTED: a claim that we are dead is about to be true, and a claim that we are alive is outdated.
+        // ACCUSED, OWN_ALIVE_HEARD: a claim that we are dead is about to be true, and a claim that we are alive is outdated.
       },
     },
     left: {

@@ -131,7 +131,11 @@ export class Agent {
       const sameRecord = bytesEqual(claim.meta, self.meta) && bytesEqual(claim.vsn, self.vsn);
       const elsewhere = !sameAddress(claim.address, self.address);
       const { address } = claim;
-      this.#machine.send({ type: 'QUOTED', incarnation, known, sameRecord, elsewhere, address }, nowMs, out);
+      this.#machine.send(
+        { type: 'OWN_ALIVE_HEARD', incarnation, known, sameRecord, elsewhere, address },
+        nowMs,
+        out,
+      );
     } else {
       this.#machine.send({ type: 'ACCUSED', incarnation, known }, nowMs, out);
     }
@@ -163,7 +167,7 @@ export class Agent {
   /** Completes the leave once its broadcast has been sent often enough. Called after each input. */
   checkLeaving(nowMs: number, out: Out): void {
     const isSpread = this.#machine.in('leaving') && !this.#parts.gossip.has(this.#context.self.name);
-    if (isSpread) this.#machine.send({ type: 'LEAVE_SPREAD' }, nowMs, out);
+    if (isSpread) this.#machine.send({ type: 'LEAVE_GOSSIPED' }, nowMs, out);
   }
 
   fire(timer: string, nowMs: number, out: Out): boolean {

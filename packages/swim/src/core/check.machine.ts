@@ -8,36 +8,36 @@ import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type CheckEvent =
-  | { readonly type: 'ANSWERED' }
-  | { readonly type: 'UNANSWERED'; readonly attemptsLeft: number };
+  | { readonly type: 'ACK_RECEIVED' }
+  | { readonly type: 'PING_TIMEOUT'; readonly attemptsLeft: number };
 
 /** Checks whether one member responds at an address. */
 export const checkMachine = setup({
   types: { events: {} as CheckEvent },
   actions: {
-    ask: effect(),
+    sendPing: effect(),
     confirm: effect(),
-    giveUp: effect(),
+    reportUnreachable: effect(),
   },
   guards: {
-    mayAskAgain: ({ event }) => event.type === 'UNANSWERED' && event.attemptsLeft > 0,
+    mayRetry: ({ event }) => event.type === 'PING_TIMEOUT' && event.attemptsLeft > 0,
   },
 }).createMachine({
   id: 'swim.check',
-  initial: 'asking',
+  initial: 'pinging',
   states: {
-    asking: {
+    pinging: {
       description: 'A ping for the member has been sent to its claimed address.',
-      entry: 'ask',
+      entry: 'sendPing',
       on: {
-        ANSWERED: { target: 'there', actions: 'confirm' },
-        UNANSWERED: [
-          { guard: 'mayAskAgain', target: 'asking', reenter: true },
-          { target: 'silent', actions: 'giveUp' },
+        ACK_RECEIVED: { target: 'reachable', actions: 'confirm' },
+        PING_TIMEOUT: [
+          { guard: 'mayRetry', target: 'pinging', reenter: true },
+          { target: 'unreachable', actions: 'reportUnreachable' },
         ],
       },
     },
-    there: { type: 'final', description: 'The member has answered, so packets pass in both directions.' },
-    silent: { type: 'final', description: 'No ping was answered.' },
+    reachable: { type: 'final', description: 'The member has answered, so packets pass in both directions.' },
+    unreachable: { type: 'final', description: 'No ping was answered.' },
   },
 });

@@ -3,7 +3,7 @@ import { type ActionOf, type Address, MachineTable, type Sink, Stepper } from '@
 import type { CheckpointOf } from '@cluster/core/support';
 import { checkMachine } from './check.machine.ts';
 import type { SwimEffect } from './effects.ts';
-import type { OldPlace } from './membership.ts';
+import type { OldAddress } from './membership.ts';
 import type { PushPull } from './messages.ts';
 import type { CoreContext } from './core-context.ts';
 import type { Prober } from './prober.ts';
@@ -14,7 +14,7 @@ export type CheckReason =
   /** A joining member, which waits on its stream. `content` is its half of the push/pull. */
   | { readonly kind: 'newcomer'; readonly stream: number; readonly content: PushPull }
   | { readonly kind: 'rival' }
-  | { readonly kind: 'oldPlace'; readonly place: OldPlace };
+  | { readonly kind: 'oldAddress'; readonly place: OldAddress };
 
 export interface Check {
   readonly address: Address;
@@ -63,17 +63,17 @@ export class Checks {
    * Checks whether a member that left still responds at its old address. Among several claims that it is elsewhere, only the newest
    * waits for the result. @returns whether a new check began.
    */
-  beginOldPlace(place: OldPlace, nowMs: number, out: Out): boolean {
+  beginOldAddress(place: OldAddress, nowMs: number, out: Out): boolean {
     const { address, incarnation, claim } = place;
-    const reason = { kind: 'oldPlace', place } as const;
+    const reason = { kind: 'oldAddress', place } as const;
     for (const check of this.#rows.values()) {
-      if (check.reason.kind !== 'oldPlace' || check.node !== claim.node) continue;
+      if (check.reason.kind !== 'oldAddress' || check.node !== claim.node) continue;
       const waiting = check.reason.place;
       if (waiting.incarnation !== incarnation) continue;
       if (claim.incarnation > waiting.claim.incarnation) check.reason = reason;
       return false;
     }
-    if (this.isFull('oldPlace')) return false;
+    if (this.isFull('oldAddress')) return false;
     this.begin(address, claim.node, reason, nowMs, out);
     return true;
   }
@@ -87,7 +87,7 @@ export class Checks {
   /** @returns whether the ack belonged to a check. */
   ackReceived(seqNo: number, nowMs: number, out: Out): boolean {
     if (!this.#rows.has(String(seqNo))) return false;
-    this.#states.send(String(seqNo), { type: 'ANSWERED' }, nowMs, out);
+    this.#states.send(String(seqNo), { type: 'ACK_RECEIVED' }, nowMs, out);
     return true;
   }
 
@@ -96,7 +96,7 @@ export class Checks {
     const key = timer.slice(checkTimer.length);
     const check = this.#rows.get(key);
     if (check !== undefined)
-      this.#states.send(key, { type: 'UNANSWERED', attemptsLeft: check.attemptsLeft }, nowMs, out);
+      this.#states.send(key, { type: 'PING_TIMEOUT', attemptsLeft: check.attemptsLeft }, nowMs, out);
     return true;
   }
 
@@ -115,13 +115,13 @@ export class Checks {
 
   #perform(check: Check, action: ActionOf<typeof checkMachine>, nowMs: number, out: Out): void {
     switch (action.type) {
-      case 'ask':
+      case 'sendPing':
         check.attemptsLeft--;
         out.emit({ type: 'setTimer', timer: `${checkTimer}${check.seqNo}`, delayMs: this.#attemptTimeoutMs });
         return this.#prober.ping(check.address, check.node, check.seqNo, out);
       case 'confirm':
         return this.#end(check, true, nowMs, out);
-      case 'giveUp':
+      case 'reportUnreachable':
         return this.#end(check, false, nowMs, out);
     }
   }

@@ -50,7 +50,7 @@ export type SwimInput =
   /** The application has a reason to doubt that this member is alive. */
   | { readonly type: 'DOUBTED'; readonly name: string }
   /** Members known before the last restart. `hasLeft`: this member left before it, and stays out until it is given seeds. */
-  | { readonly type: 'REMEMBERED'; readonly peers: readonly SavedPeer[]; readonly hasLeft?: boolean }
+  | { readonly type: 'MEMBERS_RESTORED'; readonly peers: readonly SavedPeer[]; readonly hasLeft?: boolean }
   /** The result of the effect `resolveSeeds`. */
   | { readonly type: 'SEEDS_RESOLVED'; readonly seeds: readonly Address[] }
   /** The addresses of a join, without our own. */

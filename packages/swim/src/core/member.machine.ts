@@ -25,8 +25,8 @@ export type MemberEvent =
       readonly vouched: boolean;
     }
   /** The member has left, yet a process still responds under its name at the recorded address. `claim` names another address. */
-  | { readonly type: 'OLD_PLACE_ANSWERED'; readonly claim: Alive }
-  | { readonly type: 'OLD_PLACE_SILENT'; readonly claim: Alive }
+  | { readonly type: 'OLD_ADDRESS_ACKED'; readonly claim: Alive }
+  | { readonly type: 'OLD_ADDRESS_TIMEOUT'; readonly claim: Alive }
   | {
       readonly type: 'SUSPECT_HEARD';
       readonly claim: Suspect;
@@ -67,8 +67,8 @@ export const memberMachine = setup({
     /** Adopts the claim's record and gossips it. `notice` is the event to report if the record differs. */
     acceptAlive: effect<{ claim: Alive; notice: MemberNotice }>(),
     reportConflict: effect<{ claim: Alive }>(),
-    /** Pings the old address. Results in OLD_PLACE_ANSWERED or OLD_PLACE_SILENT, or in neither when too many checks are open. */
-    askOldPlace: effect<{ claim: Alive }>(),
+    /** Pings the old address. Results in OLD_ADDRESS_ACKED or OLD_ADDRESS_TIMEOUT, or in neither when too many checks are open. */
+    pingOldAddress: effect<{ claim: Alive }>(),
     startSuspicion: effect<{ claim: Suspect }>(),
     confirmSuspicion: effect<{ claim: Suspect }>(),
     acceptDeath: effect<{ claim: Dead }>(),
@@ -80,7 +80,7 @@ export const memberMachine = setup({
   guards: {
     claimIsNewer: ({ event }) => newer(event as Claimed),
     claimIsNotOlder: ({ event }) => notOlder(event as Claimed),
-    placeIsProved: ({ event }) => event.type === 'ALIVE_HEARD' && event.vouched,
+    addressIsVerified: ({ event }) => event.type === 'ALIVE_HEARD' && event.vouched,
     addressDiffers: ({ event }) => event.type === 'ALIVE_HEARD' && event.elsewhere,
     nameIsTaken: ({ event }) =>
       event.type === 'ALIVE_HEARD' && event.elsewhere && !event.reclaimable && !event.vouched,
@@ -102,7 +102,7 @@ export const memberMachine = setup({
       description: 'It answers, or no member has claimed otherwise about its latest incarnation.',
       on: {
         ALIVE_HEARD: [
-          { guard: 'placeIsProved', actions: acceptAlive('Updated') },
+          { guard: 'addressIsVerified', actions: acceptAlive('Updated') },
           { guard: 'addressDiffers', actions: withClaim('reportConflict') },
           { guard: 'claimIsNewer', actions: acceptAlive('Updated') },
         ],
@@ -118,7 +118,7 @@ export const memberMachine = setup({
       after: { suspicionTimeout: { target: 'dead', actions: 'declareDead' } },
       on: {
         ALIVE_HEARD: [
-          { guard: 'placeIsProved', target: 'alive', actions: acceptAlive('Updated') },
+          { guard: 'addressIsVerified', target: 'alive', actions: acceptAlive('Updated') },
           { guard: 'addressDiffers', actions: withClaim('reportConflict') },
           { guard: 'claimIsNewer', target: 'alive', actions: acceptAlive('Updated') },
         ],
@@ -154,11 +154,11 @@ export const memberMachine = setup({
         ALIVE_HEARD: [
           // Deviation: memberlist accepts the new address immediately. One packet with a forged leave and a forged address would
           // then take over the name, and the true member's claims would come from an address that differs from the recorded one.
-          { guard: 'nameIsTaken', actions: withClaim('askOldPlace') },
+          { guard: 'nameIsTaken', actions: withClaim('pingOldAddress') },
           { guard: 'claimIsNewerOrAddressDiffers', target: 'alive', actions: acceptAlive('Joined') },
         ],
-        OLD_PLACE_SILENT: { target: 'alive', actions: acceptAlive('Joined') },
-        OLD_PLACE_ANSWERED: { actions: withClaim('reportConflict') },
+        OLD_ADDRESS_TIMEOUT: { target: 'alive', actions: acceptAlive('Joined') },
+        OLD_ADDRESS_ACKED: { actions: withClaim('reportConflict') },
         REAP_DUE: { target: 'reaped', actions: 'forget' },
         // SUSPECT_HEARD, DEAD_HEARD, LEFT_HEARD: a member that has left cannot fail any more.
       },

@@ -26,7 +26,7 @@ import { confirm, remainingMs, type Suspicion, suspicionBounds } from './suspici
 type Out = Sink<SwimEffect>;
 
 /** The old address of a member that has left, while `claim` says that the member is at another address. */
-export interface OldPlace {
+export interface OldAddress {
   readonly address: Address;
   /** The incarnation at which the member left. If it has changed since, the member has been back. */
   readonly incarnation: number;
@@ -37,7 +37,7 @@ export interface MembershipParts {
   readonly spread: (claim: Claim, out: Out) => void;
   readonly onChange: (name: string) => void;
   /** Pings the old address; the result comes by `oldPlaceChecked`. @returns whether a new check began. */
-  readonly askOldPlace: (place: OldPlace, nowMs: number, out: Out) => boolean;
+  readonly pingOldAddress: (place: OldAddress, nowMs: number, out: Out) => boolean;
 }
 
 type MemberAction = ActionOf<typeof memberMachine>;
@@ -155,9 +155,9 @@ export class Membership {
   }
 
   /** The check of the old address has ended. @param isThere whether a process responded under the member's name. */
-  oldPlaceChecked({ incarnation, claim }: OldPlace, isThere: boolean, nowMs: number, out: Out): void {
+  oldPlaceChecked({ incarnation, claim }: OldAddress, isThere: boolean, nowMs: number, out: Out): void {
     if (this.#rows.find(claim.node)?.incarnation !== incarnation) return;
-    const type = isThere ? 'OLD_PLACE_ANSWERED' : 'OLD_PLACE_SILENT';
+    const type = isThere ? 'OLD_ADDRESS_ACKED' : 'OLD_ADDRESS_TIMEOUT';
     this.#states.send(claim.node, { type, claim }, nowMs, out);
   }
 
@@ -330,12 +330,12 @@ export class Membership {
         return this.#acceptAlive(row, action.params.claim, action.params.notice, nowMs, out);
       case 'reportConflict':
         return this.#reportConflict(row, action.params.claim, out);
-      case 'askOldPlace': {
+      case 'pingOldAddress': {
         const { claim } = action.params;
         const isKnownRival = row.rival !== null && sameAddress(row.rival.address, claim.address);
         // Gossiped before it is accepted, so that all members check the old address at the same time.
         const { address, incarnation } = row;
-        const isAsked = this.#parts.askOldPlace({ address, incarnation, claim }, nowMs, out);
+        const isAsked = this.#parts.pingOldAddress({ address, incarnation, claim }, nowMs, out);
         if (isAsked && !isKnownRival) this.#parts.spread(claim, out);
         return;
       }

@@ -18,20 +18,20 @@ export interface ProbeRound {
 
 interface ProbeContext extends ProbeRound {
   /** Time to wait until the next period begins. */
-  readonly restMs: number;
+  readonly waitMs: number;
   /** Number of relays that sent a nack. */
   readonly nacks: number;
-  readonly answeredOverStream: boolean;
+  readonly hasTcpAck: boolean;
 }
 
 export type ProbeEvent =
   | { readonly type: 'START'; readonly firstDelayMs: number }
   | { readonly type: 'STOP' }
   | { readonly type: 'TARGET_CHOSEN'; readonly round: ProbeRound }
-  | { readonly type: 'NOBODY_TO_PROBE'; readonly periodMs: number }
+  | { readonly type: 'NO_TARGET'; readonly periodMs: number }
   | { readonly type: 'ACK_RECEIVED'; readonly seqNo: number; readonly atMs: number }
   | { readonly type: 'NACK_RECEIVED'; readonly seqNo: number }
-  | { readonly type: 'STREAM_ANSWERED'; readonly seqNo: number };
+  | { readonly type: 'TCP_ACK_RECEIVED'; readonly seqNo: number };
 
 const pingOfRound = ({ context: { target, seqNo } }: { context: ProbeContext }) => ({ target, seqNo });
 
@@ -41,13 +41,13 @@ const answered = {
   target: 'waiting',
   actions: [
     {
-      type: 'reportAnswer',
+      type: 'reportAck',
       params: ({ context, event }: { context: ProbeContext; event: { atMs: number } }) => ({
         target: context.target,
         roundTripMs: event.atMs - context.startedAtMs,
       }),
     },
-    'waitForRest',
+    'awaitEndOfPeriod',
   ],
 } as const;
 
@@ -55,35 +55,35 @@ const answered = {
 export const probeMachine = setup({
   types: { context: {} as ProbeContext, events: {} as ProbeEvent },
   actions: {
-    /** Results in TARGET_CHOSEN or NOBODY_TO_PROBE. */
+    /** Results in TARGET_CHOSEN or NO_TARGET. */
     chooseTarget: effect(),
     sendPing: effect<{ target: string; seqNo: number }>(),
-    askOthers: effect<{ target: string; seqNo: number }>(),
-    reportAnswer: effect<{ target: string; roundTripMs: number }>(),
+    sendPingReq: effect<{ target: string; seqNo: number }>(),
+    reportAck: effect<{ target: string; roundTripMs: number }>(),
     reportFailure: effect<{ target: string; nacks: number }>(),
-    reportOnlyStream: effect<{ target: string }>(),
+    reportTcpOnly: effect<{ target: string }>(),
     beginRound: assign(({ event, context }) =>
-      event.type === 'TARGET_CHOSEN' ? { ...event.round, nacks: 0, answeredOverStream: false } : context,
+      event.type === 'TARGET_CHOSEN' ? { ...event.round, nacks: 0, hasTcpAck: false } : context,
     ),
-    waitForFirst: assign({ restMs: ({ event }) => (event.type === 'START' ? event.firstDelayMs : 0) }),
+    waitForFirst: assign({ waitMs: ({ event }) => (event.type === 'START' ? event.firstDelayMs : 0) }),
     waitWholePeriod: assign({
-      restMs: ({ event }) => (event.type === 'NOBODY_TO_PROBE' ? event.periodMs : 0),
+      waitMs: ({ event }) => (event.type === 'NO_TARGET' ? event.periodMs : 0),
     }),
-    waitForRest: assign({
-      restMs: ({ context, event }) =>
+    awaitEndOfPeriod: assign({
+      waitMs: ({ context, event }) =>
         event.type === 'ACK_RECEIVED'
           ? Math.max(0, context.periodMs - (event.atMs - context.startedAtMs))
           : 0,
     }),
     countNack: assign({ nacks: ({ context }) => context.nacks + 1 }),
-    noteStream: assign({ answeredOverStream: true }),
+    recordTcpAck: assign({ hasTcpAck: true }),
   },
   guards: {
     isOfThisRound: ({ context, event }) => 'seqNo' in event && event.seqNo === context.seqNo,
-    hasAnsweredOverStream: ({ context }) => context.answeredOverStream,
+    ackedOverTcp: ({ context }) => context.hasTcpAck,
   },
   delays: {
-    restOfPeriod: ({ context }) => context.restMs,
+    restOfPeriod: ({ context }) => context.waitMs,
     pingTimeout: ({ context }) => context.pingTimeoutMs,
     endOfPeriod: ({ context }) => context.periodMs - context.pingTimeoutMs,
   },
@@ -95,9 +95,9 @@ export const probeMachine = setup({
     periodMs: 0,
     pingTimeoutMs: 0,
     startedAtMs: 0,
-    restMs: 0,
+    waitMs: 0,
     nacks: 0,
-    answeredOverStream: false,
+    hasTcpAck: false,
   },
   initial: 'off',
   on: { STOP: '.off' },
@@ -116,7 +116,7 @@ export const probeMachine = setup({
       entry: 'chooseTarget',
       on: {
         TARGET_CHOSEN: { target: 'direct', actions: 'beginRound' },
-        NOBODY_TO_PROBE: { target: 'waiting', actions: 'waitWholePeriod' },
+        NO_TARGET: { target: 'waiting', actions: 'waitWholePeriod' },
       },
     },
     direct: {
@@ -130,13 +130,13 @@ export const probeMachine = setup({
     indirect: {
       description:
         'The direct ping timed out. Other members probe the target indirectly, and this one tries TCP (SWIM 3.1, ping-req).',
-      entry: { type: 'askOthers', params: pingOfRound },
+      entry: { type: 'sendPingReq', params: pingOfRound },
       after: {
         endOfPeriod: [
           {
-            guard: 'hasAnsweredOverStream',
+            guard: 'ackedOverTcp',
             target: 'choosing',
-            actions: { type: 'reportOnlyStream', params: ({ context }) => ({ target: context.target }) },
+            actions: { type: 'reportTcpOnly', params: ({ context }) => ({ target: context.target }) },
           },
           {
             target: 'choosing',
@@ -150,7 +150,7 @@ export const probeMachine = setup({
       on: {
         ACK_RECEIVED: answered,
         NACK_RECEIVED: { guard: 'isOfThisRound', actions: 'countNack' },
-        STREAM_ANSWERED: { guard: 'isOfThisRound', actions: 'noteStream' },
+        TCP_ACK_RECEIVED: { guard: 'isOfThisRound', actions: 'recordTcpAck' },
       },
     },
   },

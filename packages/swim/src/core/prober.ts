@@ -208,8 +208,8 @@ export class Prober {
     this.#sendToMachines({ type: 'NACK_RECEIVED', seqNo }, nowMs, out);
   }
 
-  answeredOverStream(seqNo: number, nowMs: number, out: Out): void {
-    this.#sendToMachines({ type: 'STREAM_ANSWERED', seqNo }, nowMs, out);
+  hasTcpAck(seqNo: number, nowMs: number, out: Out): void {
+    this.#sendToMachines({ type: 'TCP_ACK_RECEIVED', seqNo }, nowMs, out);
   }
 
   checkpoint() {
@@ -251,9 +251,9 @@ export class Prober {
         return isNear ? this.#chooseTarget(nowMs, out) : this.#chooseFarTarget(rounds, nowMs, out);
       case 'sendPing':
         return this.#sendPing(rounds, action.params.target, action.params.seqNo, out);
-      case 'askOthers':
+      case 'sendPingReq':
         return this.#probeIndirectly(rounds, action.params.target, action.params.seqNo, out);
-      case 'reportAnswer': {
+      case 'reportAck': {
         const { target, roundTripMs } = action.params;
         this.adjustHealth(-1);
         this.#members.markSeen(target, nowMs);
@@ -266,7 +266,7 @@ export class Prober {
         });
         return;
       }
-      case 'reportOnlyStream': {
+      case 'reportTcpOnly': {
         const { target } = action.params;
         this.adjustHealth(-1);
         this.#members.markSeen(target, nowMs);
@@ -284,9 +284,9 @@ export class Prober {
       case 'beginRound':
       case 'waitForFirst':
       case 'waitWholePeriod':
-      case 'waitForRest':
+      case 'awaitEndOfPeriod':
       case 'countNack':
-      case 'noteStream':
+      case 'recordTcpAck':
         // Assignments, which the machine itself carries out.
         return;
     }
@@ -306,7 +306,7 @@ export class Prober {
     );
     const periodMs = this.#periodMs;
     const { machine } = this.#near;
-    if (target === undefined) return machine.send({ type: 'NOBODY_TO_PROBE', periodMs }, nowMs, out);
+    if (target === undefined) return machine.send({ type: 'NO_TARGET', periodMs }, nowMs, out);
     const { pingTimeoutMs } = this.#context.options.config;
     const round = { target, seqNo: this.takeSeqNo(), periodMs, pingTimeoutMs, startedAtMs: nowMs };
     machine.send({ type: 'TARGET_CHOSEN', round }, nowMs, out);

@@ -9,11 +9,11 @@ import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';
 
 export type RejoinEvent =
-  | { readonly type: 'REMEMBERED'; readonly periodMs: number }
+  | { readonly type: 'MEMBERS_RESTORED'; readonly periodMs: number }
   /** No other member is alive any more, as far as this one knows. */
-  | { readonly type: 'DESERTED'; readonly periodMs: number }
+  | { readonly type: 'ISOLATED'; readonly periodMs: number }
   | { readonly type: 'FOUND' }
-  | { readonly type: 'GIVEN_UP' };
+  | { readonly type: 'CANCELLED' };
 
 /** Longest wait between two attempts after all others have gone, in periods. */
 const longestPeriods = 12;
@@ -26,7 +26,7 @@ export const rejoinMachine = setup({
   },
   actions: {
     /** Tries a few members known before the restart. Results in FOUND when this member is no longer alone. */
-    contactSome: effect(),
+    contactKnownMembers: effect(),
     /** Counts the members that were not found as forgotten. They are tried every `reconnectPeriodMs`: a partition may hide them. */
     keepMissing: effect(),
     /** Tries the seeds of the last join, and dead members at their last addresses. */
@@ -35,13 +35,13 @@ export const rejoinMachine = setup({
       periodMs: ({ context, event }) => ('periodMs' in event ? event.periodMs : context.periodMs),
       waitMs: ({ context, event }) => ('periodMs' in event ? event.periodMs : context.waitMs),
     }),
-    waitLonger: assign({
+    increaseBackoff: assign({
       waitMs: ({ context }) => Math.min(2 * context.waitMs, longestPeriods * context.periodMs),
     }),
   },
   delays: {
     rejoinPeriod: ({ context }) => context.periodMs,
-    growingWait: ({ context }) => context.waitMs,
+    backoff: ({ context }) => context.waitMs,
   },
 }).createMachine({
   id: 'swim.rejoin',
@@ -51,23 +51,23 @@ export const rejoinMachine = setup({
     settled: {
       description: 'Not rejoining: this member has peers, knows none to try, or is leaving.',
       on: {
-        REMEMBERED: { target: 'searching', actions: 'keepPeriod' },
-        DESERTED: { target: 'deserted', actions: 'keepPeriod' },
+        MEMBERS_RESTORED: { target: 'searching', actions: 'keepPeriod' },
+        ISOLATED: { target: 'isolated', actions: 'keepPeriod' },
       },
     },
     searching: {
       description: 'Alone after a restart. The members known before are tried, a few in each period.',
-      entry: 'contactSome',
+      entry: 'contactKnownMembers',
       after: { rejoinPeriod: { target: 'searching', reenter: true } },
-      on: { FOUND: { target: 'settled', actions: 'keepMissing' }, GIVEN_UP: 'settled' },
+      on: { FOUND: { target: 'settled', actions: 'keepMissing' }, CANCELLED: 'settled' },
     },
-    deserted: {
+    isolated: {
       description:
         'All other members have died. They may have moved, or consider this member dead. Seeds and dead members are retried with backoff.',
       after: {
-        growingWait: { target: 'deserted', reenter: true, actions: ['contactLost', 'waitLonger'] },
+        backoff: { target: 'isolated', reenter: true, actions: ['contactLost', 'increaseBackoff'] },
       },
-      on: { FOUND: 'settled', GIVEN_UP: 'settled' },
+      on: { FOUND: 'settled', CANCELLED: 'settled' },
     },
   },
 });

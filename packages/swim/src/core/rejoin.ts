@@ -48,19 +48,19 @@ export class Rejoin {
     const { counts, forgotten, size } = this.#members;
     if (size > 1) {
       this.staysOut = false;
-      if (this.#machine.in('deserted')) this.#machine.send({ type: 'FOUND' }, nowMs, out);
+      if (this.#machine.in('isolated')) this.#machine.send({ type: 'FOUND' }, nowMs, out);
       return;
     }
     const periodMs = this.#context.options.config.rejoinPeriodMs;
     // Members that have left are not searched for.
     if (periodMs === 0 || counts.dead + forgotten.size === 0 || !this.#machine.in('settled')) return;
     this.#next = 0;
-    this.#machine.send({ type: 'DESERTED', periodMs }, nowMs, out);
+    this.#machine.send({ type: 'ISOLATED', periodMs }, nowMs, out);
   }
 
   /** Tries the seeds of the last join at their current addresses. */
   seedsResolved(seeds: readonly Address[], out: Out): void {
-    if (!this.#machine.in('deserted')) return;
+    if (!this.#machine.in('isolated')) return;
     const hasLeft = (seed: Address): boolean =>
       [...this.#members.rows()].some(({ address, state }) => state === 'left' && sameAddress(address, seed));
     for (const seed of seeds) if (!hasLeft(seed)) this.#exchanges.start(seed, 'search', out);
@@ -94,7 +94,7 @@ export class Rejoin {
     this.#addresses = ordered.map(({ address }) => address);
     this.#next = 0;
     this.#members.forgotten.startSearch(peers.filter(({ name }) => this.#members.find(name) === undefined));
-    this.#machine.send({ type: 'REMEMBERED', periodMs }, nowMs, out);
+    this.#machine.send({ type: 'MEMBERS_RESTORED', periodMs }, nowMs, out);
   }
 
   /** One of the remembered members has responded. */
@@ -103,8 +103,8 @@ export class Rejoin {
     this.#machine.send({ type: 'FOUND' }, nowMs, out);
   }
 
-  giveUp(nowMs: number, out: Out): void {
-    this.#machine.send({ type: 'GIVEN_UP' }, nowMs, out);
+  cancel(nowMs: number, out: Out): void {
+    this.#machine.send({ type: 'CANCELLED' }, nowMs, out);
   }
 
   fire(timer: string, nowMs: number, out: Out): boolean {
@@ -136,7 +136,7 @@ export class Rejoin {
       out.emit({ type: 'resolveSeeds' });
       return this.#contact(this.#lostAddresses(), 'search', out);
     }
-    if (action.type !== 'contactSome') return;
+    if (action.type !== 'contactKnownMembers') return;
     if (this.#members.size > 1) return this.#machine.send({ type: 'FOUND' }, nowMs, out);
     this.#contact(this.#addresses, 'rejoin', out);
   }

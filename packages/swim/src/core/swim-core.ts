@@ -82,7 +82,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     this.#members = new Membership(this.#context, {
       spread: (claim, out) => this.#gossip.spread(claim, out),
       onChange: (member) => this.#redial.memberChanged(member),
-      askOldPlace: (place, nowMs, out) => this.#checks.beginOldPlace(place, nowMs, out),
+      pingOldAddress: (place, nowMs, out) => this.#checks.beginOldAddress(place, nowMs, out),
     });
     this.#prober = new Prober(this.#context, this.#members, this.#gossip);
     this.#exchanges = new Exchanges(this.#context.self, () => this.records());
@@ -269,7 +269,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
         return out.emit({ type: 'refuseStream', stream, reason: 'name' });
       }
       case 'STREAM_PING_ANSWERED':
-        return this.#prober.answeredOverStream(input.seqNo, nowMs, out);
+        return this.#prober.hasTcpAck(input.seqNo, nowMs, out);
       case 'STREAM_REJECTED':
         return out.emit({ type: 'countRejected', channel: 'streams', reason: input.reason });
       case 'INTRODUCED':
@@ -282,7 +282,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
         return this.#members.forgetNow(input.name, nowMs, out);
       case 'DOUBTED':
         return this.#prober.probeNext(input.name);
-      case 'REMEMBERED':
+      case 'MEMBERS_RESTORED':
         this.#rejoin.staysOut = input.hasLeft === true;
         if (this.#agent.isActive) this.#rejoin.remember(input.peers, nowMs, out);
         return;
@@ -318,11 +318,11 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
         return this.#members.declareLeft(input.name, nowMs, out);
       case 'LEAVE':
         this.#redial.stop(out);
-        this.#rejoin.giveUp(nowMs, out);
+        this.#rejoin.cancel(nowMs, out);
         return this.#agent.leave(nowMs, out);
       case 'STOP':
         this.#redial.stop(out);
-        this.#rejoin.giveUp(nowMs, out);
+        this.#rejoin.cancel(nowMs, out);
         return this.#agent.stop(nowMs, out);
     }
   }

@@ -128,7 +128,7 @@ export class SerfLayer {
 
   /** Another process responds under our name at another address. */
   rivalAnswered(): void {
-    this.#driver.dispatch({ type: 'RIVAL_ANSWERED' });
+    this.#driver.dispatch({ type: 'CONFLICT_DETECTED' });
   }
 
   tagsSet(tags: Tags): void {
@@ -294,7 +294,7 @@ export class SerfLayer {
       }
       case 'deliverQuery':
         return this.#deliver(effect.message, effect.deadlineMs);
-      case 'deliverAnswer': {
+      case 'deliverResponse': {
         const { query, from, ack, payload } = effect;
         return this.#open
           .get(query)

@@ -189,7 +189,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
     this.#peers.update(input);
     // The member was reaped, or came back without metadata: nothing updates its map any more.
     if (!this.#peers.has(name)) this.#forget(name, out);
-    if (wasAlone && this.#peers.hasPartner) this.#machine.send({ type: 'ACQUAINTED' }, nowMs, out);
+    if (wasAlone && this.#peers.hasPartner) this.#machine.send({ type: 'PEER_JOINED' }, nowMs, out);
   }
 
   #forget(owner: string, out: Out): void {
@@ -204,7 +204,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
 
   #markUpdated(owner: string, nowMs: number, out: Out): void {
     this.#updates.set(owner, retransmitLimit(this.#config.retransmitMult, this.#peers.size + 1));
-    this.#machine.send({ type: 'NEWS' }, nowMs, out);
+    this.#machine.send({ type: 'UPDATE_QUEUED' }, nowMs, out);
   }
 
   #handleMessage(message: MetadataMessage, nowMs: number, out: Out): void {
@@ -339,7 +339,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
       }
       case 'introduce':
         return this.#introduce(out);
-      case 'offerNews':
+      case 'gossipUpdates':
         return this.#offerUpdates(nowMs, out);
     }
   }
@@ -361,6 +361,6 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
     }
     // Without peers, updates cannot be offered. A peer that joins later gets them by anti-entropy.
     if (!this.#peers.hasPartner) this.#updates.clear();
-    if (this.#updates.size === 0) this.#machine.send({ type: 'NEWS_SPREAD' }, nowMs, out);
+    if (this.#updates.size === 0) this.#machine.send({ type: 'UPDATES_GOSSIPED' }, nowMs, out);
   }
 }

@@ -11,11 +11,11 @@ export interface MetadataTimings {
 
 export type MetadataEvent =
   /** A map has changed, by a local write or a received one. */
-  | { readonly type: 'NEWS' }
+  | { readonly type: 'UPDATE_QUEUED' }
   /** All updates have been offered often enough. */
-  | { readonly type: 'NEWS_SPREAD' }
+  | { readonly type: 'UPDATES_GOSSIPED' }
   /** The first member that exchanges metadata has joined. */
-  | { readonly type: 'ACQUAINTED' };
+  | { readonly type: 'PEER_JOINED' };
 
 /** Brings the metadata of all members up to date. */
 export const metadataMachine = setup({
@@ -30,7 +30,7 @@ export const metadataMachine = setup({
     /** The same, even if this member holds no maps: a newcomer gets the existing maps that way. */
     introduce: effect(),
     /** Offers the new versions to a few peers. */
-    offerNews: effect(),
+    gossipUpdates: effect(),
   },
   delays: {
     firstComparison: ({ context }) => context.firstMs,
@@ -50,30 +50,30 @@ export const metadataMachine = setup({
         starting: {
           description: 'The first anti-entropy round starts at a random point in the period.',
           after: { firstComparison: { target: 'comparing', actions: 'compare' } },
-          on: { ACQUAINTED: { target: 'comparing', actions: 'introduce' } },
+          on: { PEER_JOINED: { target: 'comparing', actions: 'introduce' } },
         },
         comparing: {
           description: 'One anti-entropy round per period.',
           after: { comparisonPeriod: { target: 'comparing', reenter: true, actions: 'compare' } },
-          on: { ACQUAINTED: { target: 'comparing', reenter: true, actions: 'introduce' } },
+          on: { PEER_JOINED: { target: 'comparing', reenter: true, actions: 'introduce' } },
         },
       },
     },
     rumour: {
       description:
         'Rumour mongering: updates are offered until every member should have them (Demers et al. 1987, 1.4).',
-      initial: 'silent',
+      initial: 'idle',
       states: {
-        silent: {
+        idle: {
           description: 'No update is pending.',
-          on: { NEWS: { target: 'spreading', actions: 'offerNews' } },
+          on: { UPDATE_QUEUED: { target: 'spreading', actions: 'gossipUpdates' } },
         },
         spreading: {
           description: 'Updates are offered to a few members in each gossip period.',
-          after: { gossipPeriod: { target: 'spreading', reenter: true, actions: 'offerNews' } },
+          after: { gossipPeriod: { target: 'spreading', reenter: true, actions: 'gossipUpdates' } },
           on: {
-            NEWS_SPREAD: 'silent',
-            // NEWS: the next round carries it.
+            UPDATES_GOSSIPED: 'idle',
+            // UPDATE_QUEUED: the next round carries it.
           },
         },
       },

@@ -10,16 +10,16 @@ import { effect } from '@cluster/core';
 import { setup } from 'xstate';
 
 export type ConflictEvent =
-  | { readonly type: 'RIVAL_ANSWERED'; readonly resolve: boolean }
+  | { readonly type: 'CONFLICT_DETECTED'; readonly resolve: boolean }
   /** The vote is over. `voters` could vote, `votes` of them did, and `ours` of these have the name at our address. */
   | { readonly type: 'VOTE_COUNTED'; readonly voters: number; readonly votes: number; readonly ours: number };
 
 /** Two members with one name: the pool votes which of them stays. */
 export const conflictMachine = setup({
   types: { events: {} as ConflictEvent },
-  actions: { askPool: effect(), giveUpName: effect() },
+  actions: { queryMembers: effect(), shutDown: effect() },
   guards: {
-    isToBeResolved: ({ event }) => event.type === 'RIVAL_ANSWERED' && event.resolve,
+    isToBeResolved: ({ event }) => event.type === 'CONFLICT_DETECTED' && event.resolve,
     nameIsLost: ({ event }) =>
       event.type === 'VOTE_COUNTED' && 2 * event.votes > event.voters && 2 * event.ours <= event.votes,
   },
@@ -29,18 +29,18 @@ export const conflictMachine = setup({
   states: {
     undisputed: {
       description: 'No name conflict is known, or this member has won it.',
-      on: { RIVAL_ANSWERED: { guard: 'isToBeResolved', target: 'voting' } },
+      on: { CONFLICT_DETECTED: { guard: 'isToBeResolved', target: 'voting' } },
     },
     voting: {
       description: 'The pool has been asked at which address it has our name on record.',
-      entry: 'askPool',
+      entry: 'queryMembers',
       on: {
         VOTE_COUNTED: [
-          { guard: 'nameIsLost', target: 'lost', actions: 'giveUpName' },
+          { guard: 'nameIsLost', target: 'lost', actions: 'shutDown' },
           // Most members have the name at our address, or too few have voted. In the second case the rival will cause another vote.
           { target: 'undisputed' },
         ],
-        // RIVAL_ANSWERED: a vote is already in progress.
+        // CONFLICT_DETECTED: a vote is already in progress.
       },
     },
     lost: {

@@ -29,7 +29,7 @@ export type SerfInput =
       readonly roundTripMs: number;
     }
   /** Another process responds under our name at another address. */
-  | { readonly type: 'RIVAL_ANSWERED' }
+  | { readonly type: 'CONFLICT_DETECTED' }
   | { readonly type: 'VOTE_COUNTED'; readonly voters: number; readonly votes: number; readonly ours: number }
   | { readonly type: 'TAGS_SET'; readonly tags: Readonly<Record<string, string>> }
   | ({ readonly type: 'SEND_EVENT' } & Omit<EventMessage, 'type' | 'lTime'>)
@@ -63,7 +63,7 @@ export type SerfEffect =
   /** A query for this member, which may respond until `deadlineMs`. */
   | { readonly type: 'deliverQuery'; readonly message: QueryMessage; readonly deadlineMs: number }
   | {
-      readonly type: 'deliverAnswer';
+      readonly type: 'deliverResponse';
       readonly query: string;
       readonly from: string;
       readonly ack: boolean;

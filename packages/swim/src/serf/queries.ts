@@ -38,7 +38,7 @@ export class Queries {
   ask(query: string, lTime: number, id: number, timeoutMs: number, nowMs: number, out: Out): void {
     this.#rows.set(query, { query, lTime, id, acked: new Set(), answered: new Set() });
     this.#states.add(query, nowMs, out);
-    this.#states.send(query, { type: 'ASKED', timeoutMs }, nowMs, out);
+    this.#states.send(query, { type: 'SENT', timeoutMs }, nowMs, out);
   }
 
   /** @returns false when no open query matches the response. */
@@ -50,7 +50,7 @@ export class Queries {
       const isNew = !senders.has(answer.from) && senders.size < this.#membersMax;
       if (isNew) senders.add(answer.from);
       this.#answer = answer;
-      this.#states.send(row.query, { type: 'ANSWERED', isNew }, nowMs, out);
+      this.#states.send(row.query, { type: 'RESPONSE_RECEIVED', isNew }, nowMs, out);
       return true;
     }
     return false;
@@ -82,10 +82,10 @@ export class Queries {
 
   #perform(query: string, action: ActionOf<typeof queryMachine>, out: Out): void {
     switch (action.type) {
-      case 'deliverAnswer': {
+      case 'deliverResponse': {
         if (this.#answer === null) return;
         const { from, ack, payload } = this.#answer;
-        return out.emit({ type: 'deliverAnswer', query, from, ack, payload });
+        return out.emit({ type: 'deliverResponse', query, from, ack, payload });
       }
       case 'finish':
         this.#rows.delete(query);

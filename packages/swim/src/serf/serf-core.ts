@@ -63,7 +63,7 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
   readonly #conflict = new MachineInstance<typeof conflictMachine, SerfEffect>(
     'conflict',
     conflictStepper,
-    (action, _nowMs, out) => out.emit({ type: action.type === 'askPool' ? 'askForVotes' : 'nameLost' }),
+    (action, _nowMs, out) => out.emit({ type: action.type === 'queryMembers' ? 'askForVotes' : 'nameLost' }),
   );
   readonly #queries: Queries;
   readonly #coordinates: Coordinates;
@@ -176,9 +176,9 @@ export class SerfCore implements ProtocolCore<SerfInput, SerfEffect> {
         return this.#measured(input, out);
       case 'JOINED':
         return this.#announce('join', nowMs, out);
-      case 'RIVAL_ANSWERED': {
+      case 'CONFLICT_DETECTED': {
         const resolve = this.#options.config.nameConflict === 'resolve';
-        return this.#conflict.send({ type: 'RIVAL_ANSWERED', resolve }, nowMs, out);
+        return this.#conflict.send({ type: 'CONFLICT_DETECTED', resolve }, nowMs, out);
       }
       case 'VOTE_COUNTED':
         return this.#conflict.send(input, nowMs, out);

@@ -67,7 +67,7 @@ export class LivePool {
       const incarnation = self.incarnation + 1;
       process.dispatch({ type: 'START', address: self.address, incarnation, reserved: incarnation });
       const peers = others.map(({ name, address, state }) => ({ name, address, alive: state === 'alive' }));
-      process.dispatch({ type: 'REMEMBERED', peers });
+      process.dispatch({ type: 'MEMBERS_RESTORED', peers });
     }
     this.#names.set(formatAddress(core.self(0).address), ports.name);
   }
