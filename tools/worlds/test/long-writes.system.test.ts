@@ -1,4 +1,4 @@
-import type { ClusterError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
 import { replicaProgressMachine } from '@cluster/manager/machines';
 import { simulatedManager } from '@cluster/manager/simulated';
 import { World } from '@cluster/sim';
@@ -44,6 +44,7 @@ test('a planted bug is found: a majority of the replicas decides the read index'
 async function cluster(
   durationMs: (name: string, leader: string) => number,
   checkpointMs = (_name: string): number => 0,
+  compacts = false,
 ) {
   const world = new World({ seed: 3 });
   const voters = ['n1', 'n2', 'n3'];
@@ -57,7 +58,9 @@ async function cluster(
         durationMs: (command) => (command === 'long' ? durationMs(name, leader) : 0),
         checkpointMs: () => (database.count > 1 ? checkpointMs(name) : 0),
       });
-      const raft = { heartbeatMs: 500, electionTimeoutMinMs: 1500, electionTimeoutMaxMs: 2000 };
+      if (compacts) Object.assign(database.stateMachine, { snapshots: database.snapshots });
+      const timeouts = { heartbeatMs: 500, electionTimeoutMinMs: 1500, electionTimeoutMaxMs: 2000 };
+      const raft = { ...timeouts, ...(compacts && { snapshotEntries: 5, logTailEntries: 2 }) };
       const join = name === 'n1' ? [] : [`${world.addressOf('n1')}:7946`];
       nodes.set(name, simulatedManager(ports, { database, config: { voters, join, raft } }));
       databases.set(name, database);
@@ -120,6 +123,36 @@ describe('while all replicas apply a write for 25 s', () => {
     expect((await world.settle(at(follower).read('read', { timeoutMs: 200 }))).rows).toEqual([[1]]);
   });
 
+  test('default reads are served after a rolling restart, in which each node has started from another snapshot', async () => {
+    const { world, at, voters } = await cluster(() => 25_000, undefined, true);
+    for (const name of voters) {
+      for (let write = 0; write < 12; write++) await world.settle(at('gw').query('short'));
+      await world.settle(at(name).leave());
+      await world.settle(at(name).stop());
+      world.crash(name);
+      world.restart(name);
+      await world.settle(at(name).start());
+      if (name === 'n1') await world.settle(at(name).joinCluster(`${world.addressOf('n2')}:7946`));
+      await world.pass(6000);
+    }
+    void outcome(at('n1').query('long'));
+    await world.pass(1000);
+    for (const name of [...voters, 'gw'])
+      expect((await world.settle(at(name).query('read', { timeoutMs: 200 }))).rows).toEqual([[37]]);
+  });
+
+  test('a default read that has to wait for a replica that is down names the levels that are served', async () => {
+    const { world, at, follower, other } = await cluster(() => 25_000);
+    void outcome(at(follower).query('long'));
+    await world.pass(1000);
+    world.crash(other);
+    await expect(world.settle(at(follower).query('read'))).rejects.toMatchObject({
+      advice: expect.stringContaining("'read-your-writes' or 'stale'"),
+    });
+    for (const consistency of ['read-your-writes', 'stale'] as const)
+      expect((await world.settle(at(follower).query('read', { consistency }))).rows).toEqual([[1]]);
+  });
+
   test('a timeout that the caller has set holds, and its error names the cause', async () => {
     const { world, at, leader } = await cluster(() => 25_000);
     await expect(world.settle(at(leader).query('long', { timeoutMs: 3000 }))).rejects.toMatchObject({
@@ -140,6 +173,24 @@ describe('while all replicas apply a write for 25 s', () => {
     expect((await world.settle(read)).rows).toEqual([[2]]);
     expect(await world.settle(long)).toBe(2);
   });
+});
+
+test('default reads are served while a committed write fits on no disk', async () => {
+  const { world, at, databases, voters, follower } = await cluster(() => 1e7);
+  void outcome(at(follower).query('long'));
+  await world.pass(100);
+  const full = new ClusterError({
+    code: 'DISK_FULL',
+    fault: 'environment',
+    message: 'Full.',
+    advice: 'Free it.',
+  });
+  // Its attempts are no progress, so such a database reports no long write.
+  for (const database of databases.values())
+    Object.assign(database, { obstacle: () => full, load: () => ({ queueDepth: 0, utilization: 0 }) });
+  await world.pass(30_000);
+  for (const name of [...voters, 'gw'])
+    expect((await world.settle(at(name).query('read', { timeoutMs: 200 }))).rows).toEqual([[1]]);
 });
 
 describe('after a read has seen a long write at the fastest replica, a read at another sees it too', () => {

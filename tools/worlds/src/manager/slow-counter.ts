@@ -1,5 +1,6 @@
 /** A database for simulated nodes in which some writes take seconds. */
 import type { Clock } from '@cluster/core';
+import { chunkSource, complete, readChunks } from '@cluster/core/support';
 import type { Database } from '@cluster/manager';
 
 const decoder = new TextDecoder();
@@ -47,6 +48,16 @@ export class SlowCounter implements Database {
     const { hasLongTransaction } = this;
     return { queueDepth: 0, utilization: 0, applying: applying ?? undefined, hasLongTransaction };
   }
+
+  /** Add them to the state machine to let the Raft log be compacted. */
+  readonly snapshots: Database['stateMachine']['snapshots'] = {
+    take: (done) => done({ ok: true, value: chunkSource([encoder.encode(String(this.count))]) }),
+    install: ({ index }, source, done) =>
+      void complete(async () => {
+        this.count = Number((await readChunks(source)).map((chunk) => decoder.decode(chunk)).join(''));
+        this.#visibleIndex = index;
+      }, done),
+  };
 
   readonly stateMachine: Database['stateMachine'] = {
     restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),

@@ -52,11 +52,11 @@ export class LongWrites {
   }
 
   /**
-   * As `barrier` of the Raft log, for a read: it need not wait for an entry that no replica has finished.
+   * As `barrier` of the Raft log, for a read: it need not wait for an entry that no replica has finished, because it is long or fits on no disk.
    * @param mayRedirect whether it fails with `MANAGER_REPLICA_BEHIND` instead of waiting for an entry that another replica has finished.
    */
   readBarrier(options: BarrierOptions, mayRedirect = false): Promise<number> {
-    const isApplying = this.progress.own.applying !== null;
+    const isApplying = this.progress.own.applying !== null || this.#isStalled;
     if (isApplying && mayRedirect && this.#isBehindVoter(this.progress.visibleIndex))
       return Promise.reject(behind());
     return new Promise((resolve, reject) => {
@@ -137,6 +137,13 @@ export class LongWrites {
   stop(): void {
     this.progress.stop();
     for (const check of this.#waiting) check();
+  }
+
+  /** Whether a committed entry waits for disk space, or another resource. */
+  get #isStalled(): boolean {
+    const { log, shard } = this.#options;
+    const { appliedIndex, commitIndex } = log.position();
+    return commitIndex > appliedIndex && Boolean(shard.database.obstacle?.());
   }
 
   get #hasLongTransaction(): boolean {

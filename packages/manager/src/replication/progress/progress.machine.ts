@@ -9,7 +9,8 @@
  * The members must also account for processes that are not polled: their own predecessors before a restart, removed nodes, and a node that
  * a deposed leader was about to add. So a replica reports a bound only after it has passed an ordinary read barrier since its start, since
  * the Raft configuration (the *epoch*) was committed, and since its own last attempt to change it. All bounds of a poll must be of one
- * epoch. No clock is involved, and a leader election changes nothing.
+ * epoch. A replica may report an earlier epoch with the same members, but the leader that has committed the latest one cannot.
+ * No clock is involved, and a leader election changes nothing.
  */
 import { effect } from '@cluster/core';
 import { failures } from '@cluster/core/support';

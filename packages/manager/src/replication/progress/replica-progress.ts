@@ -12,8 +12,10 @@ import {
   type TimerHandle,
   type Tracer,
 } from '@cluster/core';
+import { hashText } from '@cluster/core/support';
 import type { Database, HolderWatch } from '@cluster/transactions';
 import { loadOf } from '../../base/database-load.ts';
+import { keyHash } from '../key-hash-adapter.ts';
 import type { CompleteLog, CompleteStatus } from '../ports.ts';
 import { type ProgressEvent, replicaProgressMachine } from './progress.machine.ts';
 import type { ProgressReport, ReadBound } from '../../network/messaging/control-schemas.ts';
@@ -70,10 +72,8 @@ export class ReplicaProgress {
   #polledMs = -Infinity;
   /** Whether this replica's last report announced long work. */
   #hasAnnounced = false;
-  /** The epoch of the barrier that is in flight or has passed. */
-  #enteredEpoch: string | null = null;
-  /** The Raft log's count when that barrier began. */
-  #reconfigurations: number | undefined;
+  /** The `visitOf` the barrier that is in flight or has passed. */
+  #visit: string | null = null;
   #syncedEpoch: string | null = null;
   /** The end of the leader's log when the epoch began. A node that was removed may learn later that these entries are committed. */
   #floorIndex = 0;
@@ -135,10 +135,9 @@ export class ReplicaProgress {
   report(): ProgressReport {
     const { shard, log } = this.#options;
     const { visibleIndex } = this;
-    const status = log.status();
-    const epoch = status.reconfigurations === this.#reconfigurations ? epochOf(status) : null;
+    const epoch = visitOf(log.status()) === this.#visit ? this.#syncedEpoch : null;
     // The commit of a prepared transaction may be acknowledged before any replica has applied it.
-    const isBound = epoch !== null && epoch === this.#syncedEpoch && shard.watch.preparedId === null;
+    const isBound = epoch !== null && shard.watch.preparedId === null;
     const bound =
       isBound && visibleIndex !== null ? { epoch, index: Math.max(visibleIndex, this.#floorIndex) } : null;
     return { group: shard.group, visibleIndex: visibleIndex ?? 0, bound, ...this.own };
@@ -206,15 +205,13 @@ export class ReplicaProgress {
 
   #checkEpoch(): void {
     const status = this.#options.log.status();
-    const epoch = epochOf(status);
+    const visit = visitOf(status);
     // The configuration is about to be committed, or the log to get its ID.
-    if (status.leaderId !== null && status.standing !== 'none' && epoch === null) this.watch();
-    const isEntered = epoch === this.#enteredEpoch && status.reconfigurations === this.#reconfigurations;
-    if (epoch === null || isEntered || this.isStopped) return;
-    this.#reconfigurations = status.reconfigurations;
-    this.#enteredEpoch = epoch;
+    if (status.leaderId !== null && status.standing !== 'none' && visit === null) this.watch();
+    if (visit === null || visit === this.#visit || this.isStopped) return;
+    this.#visit = visit;
     this.#floorIndex = status.role === 'leader' ? status.lastIndex : 0;
-    this.#driver.dispatch({ type: 'EPOCH_BEGAN', epoch });
+    this.#driver.dispatch({ type: 'EPOCH_BEGAN', epoch: epochOf(status) });
   }
 
   #startPoll(): void {
@@ -264,7 +261,7 @@ export class ReplicaProgress {
 
   #forgetBarrier(): void {
     this.#barriers++;
-    this.#enteredEpoch = null;
+    this.#visit = null;
   }
 
   #query(members: readonly string[]): void {
@@ -286,9 +283,22 @@ export class ReplicaProgress {
   }
 }
 
-/** Null without a leader among the members, and while the configuration changes. */
-function epochOf(status: CompleteStatus): string | null {
+/**
+ * Changes whenever this replica needs a new barrier, also if the members return to an earlier configuration. Null without a leader among
+ * the members, and while the configuration changes.
+ */
+function visitOf(status: CompleteStatus): string | null {
   const { log, leaderId, voters, standing, membersIndex, commitIndex, isReconfiguring } = status;
   const isStable = log !== null && standing !== 'none' && membersIndex <= commitIndex && !isReconfiguring;
-  return isStable && leaderId !== null && voters.includes(leaderId) ? `${log ?? ''}/${membersIndex}` : null;
+  const isLed = leaderId !== null && voters.includes(leaderId);
+  return isStable && isLed ? `${log}/${membersIndex}/${status.reconfigurations}` : null;
+}
+
+/**
+ * Names a configuration alike on all replicas. Its index would not: a replica that has started from a snapshot knows only the index of that.
+ * The names may not fit into a report, so it has a 64-bit digest of them.
+ */
+function epochOf({ learners, log, voters }: CompleteStatus): string {
+  const members = JSON.stringify([voters.toSorted(), learners.toSorted()]);
+  return `${log}/${keyHash(members)}.${hashText(members) >>> 0}`;
 }
