@@ -138,9 +138,7 @@ export interface LogComponent {
   ): void;
   openSession(options: {
     readonly owner: string;
-    /** A hint: append this many empty entries first, so that the session gets a higher ID. */
-    readonly skip?: number;
-    /** Computes `skip` from the next index of the log, which is exact on the leader. */
+    /** How many empty entries to append first, given the next index of the log. That is exact only on the leader. */
     readonly align?: (nextIndex: number) => number;
     readonly signal?: AbortSignal | undefined;
     readonly timeoutMs?: number;

@@ -41,9 +41,9 @@ export function logComponent(
     isComplete: true,
     propose: (command, options) => raft.propose(command, options),
     submit: (command, options, done) => void raft.replica.propose(command, options, done),
-    openSession: ({ align, skip = 0, ...options }) => {
+    openSession: ({ align, ...options }) => {
       if (align) raft.replica.flushProposals();
-      for (let left = align?.(raft.status().lastIndex + 1) ?? skip; left > 0; left--)
+      for (let left = align?.(raft.status().lastIndex + 1) ?? 0; left > 0; left--)
         raft.barrier(options).catch(() => undefined);
       const opened = raft.openSession(options);
       if (align) raft.replica.flushProposals();

@@ -18,6 +18,7 @@ import { controlMessages } from '../network/messaging/control-messages.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
 import type { BoundMark } from '../network/messaging/session-owner.ts';
 import { identityOf } from '../network/messaging/writer-wire.ts';
+import type { CatalogueSource } from './catalogue/catalogue.ts';
 import { mainGroup } from './durable-state.ts';
 import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
 import type { OpenTransactions } from './handoff.ts';
@@ -28,7 +29,7 @@ import { Replica, type ReplicaOptions } from './replica.ts';
 import { ResultRelease } from './proposals/result-release.ts';
 import type { ReportTable } from './report-table.ts';
 import type { Shard } from './shard.ts';
-import { internalOwner, ResidueClass, SessionIds } from './proposals/session-ids.ts';
+import { internalOwner, SessionIds } from './proposals/session-ids.ts';
 
 /** An open Raft group of data. Its database is null if another kind of state machine applies it. */
 export interface DatabaseGroup {
@@ -53,7 +54,7 @@ export interface CallRoute {
 
 export interface ReplicasOptions {
   readonly reports: Pick<ReportTable, 'configurationOf' | 'hosts' | 'placement'>;
-  readonly catalogue: { readonly hostsEveryShard: boolean };
+  readonly catalogue: Pick<CatalogueSource, 'known'> & { readonly hostsEveryShard: boolean };
   readonly context: CompleteContext;
   /** All replicated databases, the main one first. */
   readonly databases: readonly Shard[];
@@ -90,7 +91,6 @@ export class Replicas {
   readonly #locators = new Map<number, GroupLocator>();
   readonly #listeners: ((group: number) => void)[] = [];
   readonly #results: ResultRelease;
-  readonly #sessionIds: SessionIds;
   #isStopped = false;
 
   constructor(options: ReplicasOptions) {
@@ -99,10 +99,6 @@ export class Replicas {
     this.self = identityOf('node', context.nodeId);
     this.databases = databases;
     this.#results = new ResultRelease(context, messenger);
-    this.#sessionIds = new SessionIds(
-      () => this.all.map(({ log }) => log),
-      context.config.attemptTimeoutMs / 4,
-    );
     for (const id of new Set([mainGroup, ...logs.keys(), ...databases.map(({ group }) => group)])) {
       const shard = databases.find(({ group }) => group === id);
       const locator = this.addLocator({
@@ -436,16 +432,23 @@ export class Replicas {
   }
 
   #sessionsOf({ id, locator }: Group): Pick<ReplicaOptions, 'sessionDetour' | 'sessionIds'> {
-    const { clock, config, nodeId, shardCount } = this.#options.context;
-    if (shardCount === undefined) return { sessionIds: this.#sessionIds };
-    return {
-      sessionIds: new SessionIds(
-        () => (this.mainLog === null ? [] : [this.mainLog]),
-        config.attemptTimeoutMs / 4,
-        new ResidueClass(clock, id, shardCount),
-      ),
-      sessionDetour: () => ((locator.report().leaderId ?? nodeId) === nodeId ? null : this.remote(id)),
-    };
+    const { catalogue, context } = this.#options;
+    const { clock, config, nodeId, shardCount } = context;
+    // Among counted shards, only the main group can have sessions outside its class.
+    const groups = (): readonly number[] =>
+      shardCount === undefined
+        ? [...new Set([...this.ids, ...(catalogue.known?.shards ?? []).map(({ group }) => group)])]
+        : [mainGroup];
+    const sessionIds = new SessionIds({
+      clock,
+      group: id,
+      shardCount,
+      others: () => groups().flatMap((group) => (group === id ? [] : { group, log: this.logOf(group) })),
+      barrierMs: config.attemptTimeoutMs / 4,
+    });
+    const isElsewhere = (): boolean =>
+      sessionIds.isAligned && (locator.report().leaderId ?? nodeId) !== nodeId;
+    return { sessionIds, sessionDetour: () => (isElsewhere() ? this.remote(id) : null) };
   }
 
   #remoteLog({ id, locator }: Group): RemoteLog {

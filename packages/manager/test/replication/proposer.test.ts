@@ -239,7 +239,8 @@ describe('a session', () => {
   });
 
   it('opens while another group has no quorum', async () => {
-    const { log, deadline } = setUp();
+    const { clock, log, deadline } = setUp();
+    log.sessionsOpened = 7;
     const other = new FakeLog();
     const waitsMs: number[] = [];
     Object.assign(other, {
@@ -249,8 +250,21 @@ describe('a session', () => {
         throw new Error('no leader');
       },
     });
-    const clientId = await new SessionIds(() => [log, other], 50).open(log, 'client/app', deadline);
+    const others = () => [{ group: 3, log: other }];
+    const ids = new SessionIds({ clock, group: 0, shardCount: undefined, others, barrierMs: 50 });
+    const clientId = await ids.open(log, 'client/app', deadline);
     expect([log.owners.get(clientId), waitsMs]).toEqual(['client/app', [50]]);
+  });
+
+  it('does not open while a shard with the same class of IDs cannot tell which it has', async () => {
+    const { clock, log, deadline } = setUp();
+    // Every ID is in the class of group 3, which group 34 shares.
+    const openSession = async () => 1 + 32 * ++log.sessionsOpened;
+    const others = () => [{ group: 34, log: null }];
+    const ids = new SessionIds({ clock, group: 3, shardCount: undefined, others, barrierMs: 50 });
+    const opening = code(ids.open(Object.assign(log, { openSession }), 'client/app', deadline));
+    await clock.advance(deadline.leftMs);
+    expect(await opening).toBe('MANAGER_NO_LEADER');
   });
 
   it('is refused to any other caller, including a node with the same name', async () => {

@@ -45,7 +45,7 @@ describe('a write session', () => {
       const caller = node === who ? cluster.at(node) : await simulatedClient(cluster, 'web', [node]);
       const sessions = new Map<number, number>();
       for (const group of groups) sessions.set(group, await world.settle(caller.openSession({ group })));
-      expect([...sessions.values()]).toEqual([30, 31, 32]);
+      expect([...sessions.values()]).toEqual([32, 33, 34]);
       for (const isRetry of [false, true]) {
         if (isRetry) {
           await cluster.start('n1');
@@ -108,20 +108,16 @@ describe('a write session', () => {
     expect(await stored()).toEqual([2, 2, 2]);
   });
 
-  it('is opened again if other entries push it to an ID that is taken', async () => {
+  it('is opened again, and its first ID is refused, if an older session of another group has that', async () => {
     const { cluster, world } = await setUp();
     const node = cluster.at('n1');
-    await world.settle(node.propose(encode('SET x 1'), { group: 4 }));
+    for (let write = 0; write < 3; write++) await world.settle(node.propose(encode('SET x 1'), { group: 4 }));
+    const old = vi
+      .spyOn(SessionIds.prototype, 'open')
+      .mockImplementation((log, owner) => log.openSession({ owner }));
     const clientId = await world.settle(node.openSession({ group: 4 }));
-    // The node misses an entry, so it expects the index before.
-    await world.settle(node.propose(encode('SET x 1'), { group: 3 }));
-    const { open } = Object.getOwnPropertyDescriptors(SessionIds.prototype);
-    using spy = vi.spyOn(SessionIds.prototype, 'open');
-    spy.mockImplementationOnce(function (this: SessionIds, log, ...rest) {
-      vi.spyOn(log, 'status').mockReturnValueOnce({ ...log.status(), lastIndex: 29 });
-      return open.value!.call(this, log, ...rest);
-    });
-    expect(await world.settle(node.openSession({ group: 3 }))).toBeGreaterThan(clientId + 1);
+    old.mockRestore();
+    expect([clientId, await world.settle(node.openSession({ group: 3 }))]).toEqual([33, 65]);
     await cluster.start('n1');
     await world.pass(15_000);
     const write = async (group: number): Promise<string> =>
@@ -133,6 +129,23 @@ describe('a write session', () => {
     expect([await write(3), await write(4)]).toEqual(['MANAGER_SESSION_FORBIDDEN', 'ok']);
   });
 
+  it('never gets the ID of a session in a shard of which its node has no replica', async () => {
+    const { cluster, world } = await setUp();
+    const fill = async (group: number, lastIndex: number): Promise<void> => {
+      for (let index = 0; index < lastIndex;)
+        ({ index } = await world.settle(cluster.at('n1').propose(encode('SET x 1'), { group })));
+    };
+    await fill(4, 50);
+    const session = { clientId: await world.settle(cluster.at('n1').openSession({ group: 4 })), sequence: 1 };
+    cluster.shardCount = 1;
+    await cluster.start('n1');
+    await world.pass(15_000);
+    await fill(3, session.clientId - 1);
+    await world.settle(cluster.at('n1').openSession({ group: 3 }));
+    const write = cluster.at('n1').query('ADD a 1', { group: 3, session });
+    expect((await cluster.outcome(write)).code).toEqual(refused);
+  });
+
   it('of 0.7 stays valid, and a new one never gets its ID', async () => {
     const { cluster, stored, world } = await setUp();
     const node = cluster.at('n1');
@@ -141,7 +154,7 @@ describe('a write session', () => {
       .mockImplementation((log, owner) => log.openSession({ owner }));
     for (const group of [3, 4]) expect(await world.settle(node.openSession({ group }))).toBe(30);
     old.mockRestore();
-    expect(await world.settle(node.openSession())).toBe(31);
+    expect(await world.settle(node.openSession())).toBe(32);
     for (const group of groups)
       await cluster.outcome(node.query('ADD a 1', { group, session: { clientId: 30, sequence: 1 } }));
     expect(await stored()).toEqual([0, 1, 1]);
