@@ -437,7 +437,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
         return out.emit({ type: 'refuseStream', stream: reason.stream, reason: 'unreachable' });
       case 'rival':
         return isThere ? out.emit({ type: 'rivalAnswered', address }) : undefined;
-      case 'oldPlace':
+      case 'oldAddress':
         return this.#members.oldPlaceChecked(reason.place, isThere, nowMs, out);
     }
   }
