@@ -9,8 +9,6 @@ export interface ConfigMeta {
   readonly unit?: string;
   /** When to change it, and what it costs. */
   readonly advice?: string;
-  /** The behaviour when the setting is omitted, if no value has the same effect. */
-  readonly leftOut?: string;
 }
 
 /**
@@ -66,12 +64,11 @@ export interface ConfigEntry {
   readonly range: string;
   readonly description: string;
   readonly advice: string;
-  /** The behaviour when the setting is omitted, if no value has the same effect. */
-  readonly leftOut?: string;
 }
 
 interface JsonSchema {
   readonly type?: string | readonly string[];
+  readonly const?: unknown;
   readonly enum?: readonly unknown[];
   readonly anyOf?: readonly JsonSchema[];
   readonly properties?: Readonly<Record<string, JsonSchema>>;
@@ -84,7 +81,6 @@ interface JsonSchema {
   readonly description?: string;
   readonly unit?: string;
   readonly advice?: string;
-  readonly leftOut?: string;
 }
 
 /** The rows of a package's reference page, from its schema. Nested objects give dotted keys. */
@@ -105,13 +101,13 @@ function entries(schema: JsonSchema, prefix: string): ConfigEntry[] {
         range: rangeOf(property),
         description: property.description ?? '',
         advice: property.advice ?? '',
-        ...(property.leftOut === undefined ? {} : { leftOut: property.leftOut }),
       },
     ];
   });
 }
 
 function typeName(schema: JsonSchema): string {
+  if (typeof schema.const === 'string') return JSON.stringify(schema.const);
   if (schema.enum) return schema.enum.map((value) => JSON.stringify(value)).join(' | ');
   if (schema.anyOf) return schema.anyOf.map(typeName).join(' | ');
   if (schema.type === 'array') return `${schema.items ? typeName(schema.items) : 'any'}[]`;

@@ -104,7 +104,7 @@ const lost = (to: string): Error => managerError('MANAGER_PEER_LOST', `${to} doe
 const closed = (): Error => failure('TRANSPORT_CLOSED', 'unsafe', 'caller');
 
 /** The settings of an external control store. The store is `ManagerCluster.store`, and this address is never contacted. */
-export const inMemory = { etcd: { endpoints: ['http://127.0.0.1:1'] }, lives: 'always' } as const;
+export const inMemory = { etcd: { endpoints: ['http://127.0.0.1:1'] }, nodeLeases: 'always' } as const;
 
 export class ManagerCluster {
   readonly clock = new CountingClock();

@@ -127,7 +127,7 @@ it('write transactions from all nodes are scheduled fairly, with single writes b
 });
 
 it('a simulated node reaches a peer through a relay, and keeps its lease until then', async () => {
-  const { world, managers, events } = await cluster({ relay: true, coordination: { lives: 'always' } });
+  const { world, managers, events } = await cluster({ relay: true, coordination: { nodeLeases: 'always' } });
   const [, first, second] = managers;
   second.onMessage('Custom', async () => undefined);
   await world.pass(2000);
@@ -262,15 +262,15 @@ it('the Raft group does not quiesce if a program has listened since before the s
   expect(await (await idle({}, true)).rests()).toBe(false);
 });
 
-it('reports and probes let the Raft group quiesce, and `raft.rests` takes precedence if set', async () => {
+it('reports and probes let the Raft group quiesce, and `raft.quiesce` takes precedence if set', async () => {
   const { world, managers, rests } = await idle();
   for (const manager of managers) {
     await world.settle(Promise.all([manager.status(), manager.leadership.waitForLeader()]));
     manager.getAllMetrics();
   }
   expect(await rests()).toBe(true);
-  expect(await (await idle({ raft: { rests: false } })).rests()).toBe(false);
-  const always = await idle({ raft: { rests: true } });
+  expect(await (await idle({ raft: { quiesce: false } })).rests()).toBe(false);
+  const always = await idle({ raft: { quiesce: true } });
   expect(always.managers.filter(({ leadership }) => leadership.isLeader)).toHaveLength(1);
   expect(await always.rests()).toBe(true);
 });
@@ -280,7 +280,7 @@ it.each<[string, ManagerConfigInput]>([
     'heartbeats are rare',
     { raft: { heartbeatMs: 200, electionTimeoutMinMs: 1000, electionTimeoutMaxMs: 2000 } },
   ],
-  ['stale reads must be young', { maxStalenessMs: 500, raft: { rests: true } }],
+  ['stale reads must be young', { maxStalenessMs: 500, raft: { quiesce: true } }],
 ])('the Raft group does not quiesce where %s', async (_, config) => {
   expect(await (await idle(config)).rests()).toBe(false);
 });
@@ -313,7 +313,7 @@ it('a leader whose leadership was queried once detects a partition before anothe
 });
 
 it('nodes with quiescent Raft groups stay healthy, and replace a silent leader when they write', async () => {
-  const { world, managers, rests } = await idle({ raft: { rests: true } });
+  const { world, managers, rests } = await idle({ raft: { quiesce: true } });
   expect(await rests()).toBe(true);
   for (const manager of managers) {
     expect(await world.settle(manager.healthCheck())).toMatchObject({ status: 'healthy' });

@@ -57,13 +57,12 @@ const defineSchema = () =>
         .describe('Flow control window for High, Normal and Low together. Critical is counted separately.')
         .meta({ advice: 'Limits the memory that slow handlers use per peer.' }),
       bulkConnection: z
-        .boolean()
-        .default(false)
+        .union([z.boolean(), z.literal('auto')])
+        .default('auto')
         .describe(
-          'Moves Normal and Low messages to a second connection when the first is congested, to avoid head-of-line blocking of Critical and High. `false` disables it.',
+          'Moves Normal and Low messages to a second connection when the first is congested, to avoid head-of-line blocking of Critical and High. `auto`: on paths with a round-trip time of 5 ms or more.',
         )
         .meta({
-          leftOut: 'on paths with a round-trip time of 5 ms or more',
           advice:
             'On a fast network it only costs memory. Per-peer limits apply to each of the two connections.',
         }),
@@ -87,13 +86,12 @@ const defineSchema = () =>
         .optional()
         .describe('The maximum number of connections that this node relays concurrently. Default: 64.'),
       compression: z
-        .enum(['off', 'deflate'])
-        .default('off')
+        .enum(['auto', 'off', 'deflate'])
+        .default('auto')
         .describe(
-          'Compresses messages sent with `compress: true`, if the peer also enables it. `off` disables it.',
+          'Compresses messages sent with `compress: true`, if the peer also enables it. `auto`: on paths slower than 100 Mbit/s.',
         )
         .meta({
-          leftOut: 'on paths slower than 100 Mbit/s',
           advice:
             'Do not compress a message that mixes secrets with attacker-controlled data: its length leaks the secret (CRIME).',
         }),
@@ -258,10 +256,6 @@ const defineSchema = () =>
           'How long an acknowledgement is delayed to piggyback on other data. The manager uses 1500, or 100 if a window or queue limit is set.',
         )
         .meta({ advice: 'A message that needs the whole window may wait this long for the previous one.' }),
-      youngCollections: z
-        .boolean()
-        .optional()
-        .describe('Deprecated and ignored. The transport does not change garbage collection.'),
       drainTimeoutMs: ms(2000, 0, drainTimeoutMsMax).describe(
         'How long stop() waits for handlers, streams and acknowledgements.',
       ),
@@ -308,24 +302,13 @@ export function parseTransportConfig(input: unknown): TransportConfig {
 /** On which connections a feature is used. */
 export type Use = 'always' | 'slow paths' | 'never';
 
-/**
- * Bulk connections and compression help on slow paths, and cost time and memory on fast ones. So a setting that was
- * left out means slow paths. Parsed configurations have `false` and `off` in that case, because released programs
- * expect these values.
- */
-export const bulkUse = (input: {
-  readonly bulkConnection?: boolean | undefined;
-  readonly bind: object | null;
-}): Use =>
-  // A process that only dials is a client, and only nodes have bulk connections.
-  input.bind === null ? 'never' : useOf(input.bulkConnection);
-export const compressionUse = ({ compression }: { readonly compression?: string | undefined }): Use =>
-  useOf(compression === undefined ? undefined : compression === 'deflate');
+/** Bulk connections and compression help on slow paths, and cost time and memory on fast ones. */
+const uses = { auto: 'slow paths', true: 'always', deflate: 'always', false: 'never', off: 'never' } as const;
 
-const useOf = (isOn: boolean | undefined): Use => {
-  if (isOn === undefined) return 'slow paths';
-  return isOn ? 'always' : 'never';
-};
+/** A process that only dials is a client, and only nodes have bulk connections. */
+export const bulkUse = ({ bind, bulkConnection }: TransportConfig): Use =>
+  bind === null ? 'never' : uses[`${bulkConnection}`];
+export const compressionUse = ({ compression }: TransportConfig): Use => uses[compression];
 
 /** The capabilities that a node announces to its peers. */
 export const capabilitiesOf = (bulk: Use, compression: Use): readonly string[] => [

@@ -81,9 +81,14 @@ export class LocalNode {
     this.log = new EventLog(ports.clock, this.metrics, logger);
     this.handlers = new Handlers(this.config, logger);
     this.payloads = new PayloadPool(ports.allocate);
-    this.compression = new Compression(compressionUse(config), this.config, ports.compressor, this.metrics);
+    this.compression = new Compression(
+      compressionUse(this.config),
+      this.config,
+      ports.compressor,
+      this.metrics,
+    );
     this.deadlines = callDeadlines(ports);
-    this.bulkUse = bulkUse(config);
+    this.bulkUse = bulkUse(this.config);
     this.isRecorded = ports.tracer !== undefined;
     this.tracesFrames = this.isRecorded && ports.tracesFrames !== false;
     this.core = new TransportCore({

@@ -54,7 +54,7 @@ export type BalancerConfigInput = {
   spillInFlight?: BalancerConfigInputValues['spillInFlight'];
   /** Outlier detection and ejection (circuit breaking). */
   ejection?: {
-    /** Consecutive errors that eject an endpoint. Raise it if individual callers send bad requests. Default `5`, 1 to 1000. */
+    /** Consecutive errors that eject an endpoint. Raise it if connections break now and then. Default `5`, 1 to 1000. */
     consecutiveErrors?: NonNullable<BalancerConfigInputValues['ejection']>['consecutiveErrors'];
     /** Base ejection time. The n-th consecutive ejection lasts n times as long. Use 30 s if load is light and errors are costly. Default `5000` ms, 1 to 3600000. */
     baseMs?: NonNullable<BalancerConfigInputValues['ejection']>['baseMs'];

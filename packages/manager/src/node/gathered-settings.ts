@@ -244,7 +244,9 @@ function parse(text: string, { type }: Setting, name: string): unknown {
       .split(/[,\n]/)
       .map((part) => part.trim())
       .filter((part) => part !== '');
-  if (!isJson && (type.startsWith('string') || type.startsWith('"'))) return text;
+  const choices = type.split(' | ');
+  const isName = choices.includes(JSON.stringify(text)) || choices.every((one) => one.startsWith('"'));
+  if (!isJson && (type.startsWith('string') || isName)) return text;
   try {
     return JSON.parse(text) as unknown;
   } catch (cause) {

@@ -109,7 +109,7 @@ describe('node settings', () => {
       CLUSTER_BIND: '[::1]:7946',
       CLUSTER_JOIN: '[::1]:1,[2001:db8::1]:2',
       CLUSTER_RAFT_HEARTBEAT_MS: '40',
-      CLUSTER_COORDINATION_LIFE_TTL_MS: '300',
+      CLUSTER_COORDINATION_LEASE_TTL_MS: '300',
       CLUSTER_GOSSIP_KEYS_FILE: file('keys', `${one}\r\n${two}\r\n`),
       CLUSTER_HTTP_PATH: '{x',
     };
@@ -117,7 +117,7 @@ describe('node settings', () => {
       bind: '[::1]:7946',
       join: ['[::1]:1', '[2001:db8::1]:2'],
       raft: { leaseReads: true, heartbeatMs: 40 },
-      coordination: { lifeTtlMs: 300 },
+      coordination: { leaseTtlMs: 300 },
       gossipKeys: [one, two],
       http: { path: '{x' },
     });
@@ -227,4 +227,12 @@ describe('an address', () => {
       'dns+srv:_gossip._tcp.db',
     ]);
   });
+});
+
+it.each([
+  ['auto', 'auto'],
+  ['false', false],
+])('reads %s for a setting that is a name or a boolean', async (text, bulkConnection) => {
+  const env = { CLUSTER_MESSAGING_BULK_CONNECTION: text };
+  expect(await settings({ env })).toEqual({ messaging: { bulkConnection } });
 });

@@ -23,7 +23,7 @@ export type TransportConfigInput = {
   streamWindowBytes?: TransportConfigInputValues['streamWindowBytes'];
   /** Flow control window for High, Normal and Low together. Critical is counted separately. Limits the memory that slow handlers use per peer. Default `33554432` bytes, 65536 to 1073741823. */
   sessionWindowBytes?: TransportConfigInputValues['sessionWindowBytes'];
-  /** Moves Normal and Low messages to a second connection when the first is congested, to avoid head-of-line blocking of Critical and High. `false` disables it. On a fast network it only costs memory. Per-peer limits apply to each of the two connections. Default `false`. */
+  /** Moves Normal and Low messages to a second connection when the first is congested, to avoid head-of-line blocking of Critical and High. `auto`: on paths with a round-trip time of 5 ms or more. On a fast network it only costs memory. Per-peer limits apply to each of the two connections. Default `"auto"`. */
   bulkConnection?: TransportConfigInputValues['bulkConnection'];
   /** A connection counts as congested while more bytes than this are queued for it. Keep it below readyBytes, or senders that await ready() never reach it. Default `262144` bytes. */
   bulkAfterBytes?: TransportConfigInputValues['bulkAfterBytes'];
@@ -33,7 +33,7 @@ export type TransportConfigInput = {
   relay?: TransportConfigInputValues['relay'];
   /** The maximum number of connections that this node relays concurrently. Default: 64. 1 to 65535. */
   relaysMax?: TransportConfigInputValues['relaysMax'];
-  /** Compresses messages sent with `compress: true`, if the peer also enables it. `off` disables it. Do not compress a message that mixes secrets with attacker-controlled data: its length leaks the secret (CRIME). Default `"off"`. */
+  /** Compresses messages sent with `compress: true`, if the peer also enables it. `auto`: on paths slower than 100 Mbit/s. Do not compress a message that mixes secrets with attacker-controlled data: its length leaks the secret (CRIME). Default `"auto"`. */
   compression?: TransportConfigInputValues['compression'];
   /** Smaller messages are not compressed. Default `4096` bytes, 64 to 67108864. */
   compressionBytesMin?: TransportConfigInputValues['compressionBytesMin'];
@@ -109,8 +109,6 @@ export type TransportConfigInput = {
   certificateWarnMs?: TransportConfigInputValues['certificateWarnMs'];
   /** How long an acknowledgement is delayed to piggyback on other data. The manager uses 1500, or 100 if a window or queue limit is set. A message that needs the whole window may wait this long for the previous one. Default `20` ms, 0 to 2000. */
   ackDelayMs?: TransportConfigInputValues['ackDelayMs'];
-  /** Deprecated and ignored. The transport does not change garbage collection. */
-  youngCollections?: TransportConfigInputValues['youngCollections'];
   /** How long stop() waits for handlers, streams and acknowledgements. Default `2000` ms, 0 to 600000. */
   drainTimeoutMs?: TransportConfigInputValues['drainTimeoutMs'];
 };

@@ -72,8 +72,8 @@ function settingsOf(name: string, value: unknown): readonly string[] {
     );
   if (!name.endsWith('ConfigSchema') || !isSchema(value)) return [];
   return describeConfig(objectIn(value))
-    .map(({ key, type, range, default: usual, leftOut }) => {
-      const fallback = usual === undefined ? leftOut : JSON.stringify(usual);
+    .map(({ key, type, range, default: usual }) => {
+      const fallback = usual === undefined ? undefined : JSON.stringify(usual);
       return `${key}: ${type}${range === '' ? '' : ` (${range})`}${fallback === undefined ? '' : ` = ${fallback}`}`;
     })
     .toSorted();

@@ -216,7 +216,6 @@ function rowOf(entry: ConfigEntry, { prefix, defaults = {}, given = {} }: Sectio
   const standard = (settingAliases as Readonly<Record<string, string>>)[key] ?? key;
   const usual =
     defaults[key] ??
-    entry.leftOut ??
     (standard in given
       ? `${code(JSON.stringify(given[standard]))} in a manager, ${alone ?? 'unset'} alone`
       : alone);

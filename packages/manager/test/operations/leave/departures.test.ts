@@ -29,7 +29,7 @@ beforeEach(async () => {
       // A node that has left forgets where the others were.
       const join = [...managers.keys()].map((other) => `${world.addressOf(other)}:7946`);
       const made = simulatedManager(ports, {
-        config: { voters, join, spareMs: 15_000 },
+        config: { voters, join, leaveQuorumWaitMs: 15_000 },
         database: new KvDatabase(),
       });
       managers.set(name, made);

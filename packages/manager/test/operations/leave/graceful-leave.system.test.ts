@@ -5,7 +5,7 @@ import { beforeEach, expect, it } from 'vitest';
 import type { PortableManager } from '../../../src/manager.ts';
 import { simulatedManager } from '../../../src/simulated.ts';
 
-const [spareMs, leaveTimeoutMs] = [15_000, 40_000];
+const [leaveQuorumWaitMs, leaveTimeoutMs] = [15_000, 40_000];
 let world: World;
 const managers = new Map<string, PortableManager>();
 const node = (name: string): PortableManager => managers.get(name) as PortableManager;
@@ -34,7 +34,7 @@ beforeEach(async () => {
   for (const name of ['n1', 'n2', 'n3', 'n4'])
     world.spawn(name, (ports) => {
       const join = name === 'n1' ? [] : [`${world.addressOf('n1')}:7946`];
-      const config = { voters: name === 'n1' ? ['n1'] : [], join, spareMs, leaveTimeoutMs };
+      const config = { voters: name === 'n1' ? ['n1'] : [], join, leaveQuorumWaitMs, leaveTimeoutMs };
       managers.set(name, simulatedManager(ports, { config, database: new KvDatabase() }));
       void node(name).start();
       return {};
@@ -64,7 +64,7 @@ it('a voter does not stop if another one has crashed during its drain', async ()
   expect(left.tookMs).not.toBeNull();
 });
 
-it('the waits before and after the drain share spareMs', async () => {
+it('the waits before and after the drain share leaveQuorumWaitMs', async () => {
   world.pause('n3');
   await occupy('n2', 14_000);
   await world.pass(900);
@@ -75,8 +75,8 @@ it('the waits before and after the drain share spareMs', async () => {
   world.crash('n3');
   await world.pass(20_000);
   // About 10 s for the permit, 3 s for the rest of the job, and the remaining 5 s.
-  expect(left.tookMs).toBeGreaterThan(spareMs);
-  expect(left.tookMs).toBeLessThan(spareMs + 6000);
+  expect(left.tookMs).toBeGreaterThan(leaveQuorumWaitMs);
+  expect(left.tookMs).toBeLessThan(leaveQuorumWaitMs + 6000);
 });
 
 it('the signal cancels the wait after the drain, too', async () => {

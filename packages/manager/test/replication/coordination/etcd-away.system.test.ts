@@ -25,7 +25,7 @@ test.skipIf(!hasEtcd && !isCi)(
     const node = await startNode({
       database: new KvDatabase(),
       participants: { billing },
-      coordination: { lifeTtlMs: 500, etcd: { endpoints: etcd.servers.map(({ url }) => url) } },
+      coordination: { leaseTtlMs: 500, etcd: { endpoints: etcd.servers.map(({ url }) => url) } },
     });
     node.sessions.serve(counter);
     const call = async (timeoutMs = 20_000): Promise<string> =>

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { ClusterNetworkManager, type CreateOptions } from '../../../src/node.ts';
 import type { ClusterEvent } from '../../../src/base/types.ts';
 
-const coordination = { lives: 'always', lifeTtlMs: 1500 } as const;
+const coordination = { nodeLeases: 'always', leaseTtlMs: 1500 } as const;
 const running: ClusterNetworkManager[] = [];
 const isCi = process.env['CI'] !== undefined;
 let etcd: EtcdCluster | null = null;

@@ -23,8 +23,8 @@ const failover = (nodeId: string): Readonly<Record<string, number>> =>
   cluster.manager(nodeId).getAllMetrics().failover;
 
 describe('a session, when', () => {
-  async function serve(lifeTtlMs = 4000): Promise<{ readonly owner: string; readonly copy: string }> {
-    const coordination = { ...inMemory, lifeTtlMs };
+  async function serve(leaseTtlMs = 4000): Promise<{ readonly owner: string; readonly copy: string }> {
+    const coordination = { ...inMemory, leaseTtlMs };
     a = await cluster.start('a', { coordination });
     for (const nodeId of ['x', 'y', 'z'])
       (await cluster.start(nodeId, { coordination })).sessions.serve(counter);

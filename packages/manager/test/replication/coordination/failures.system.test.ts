@@ -12,7 +12,7 @@ const cluster = new TestCluster((dataDir) => ({
   dataDir,
   database: new KvDatabase(),
   // A lease that lapses on a busy machine would lose its backup replicas.
-  coordination: { lives: 'always', lifeTtlMs: 1500 },
+  coordination: { nodeLeases: 'always', leaseTtlMs: 1500 },
 }));
 const events: ClusterEvent[] = [];
 

@@ -15,7 +15,7 @@ class Cluster {
   readonly #config: ManagerConfigInput;
 
   constructor(config: ManagerConfigInput = {}) {
-    this.#config = { coordination: { lives: 'always', lifeTtlMs: 500 }, ...config };
+    this.#config = { coordination: { nodeLeases: 'always', leaseTtlMs: 500 }, ...config };
   }
 
   async add(nodeId: string): Promise<void> {
@@ -96,7 +96,7 @@ test('a lease also expires without configured voters: the control store is on th
 });
 
 test('a single node gets a lease even when it first needs one after a restart', async () => {
-  const cluster = new Cluster({ coordination: { lives: 'needed' } });
+  const cluster = new Cluster({ coordination: { nodeLeases: 'needed' } });
   await cluster.add('a');
   await cluster.world.settle(cluster.manager('a').propose(Uint8Array.of(1)));
   cluster.world.stop('a');

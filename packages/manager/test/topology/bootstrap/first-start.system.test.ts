@@ -14,7 +14,7 @@ async function serve(cluster: SimulatedCluster, name: string, config: ManagerCon
 it('the node that bootstraps the cluster gets a lock without waiting for a lease TTL', async () => {
   const cluster = new SimulatedCluster(...namesOf(3));
   for (const name of namesOf(3))
-    await serve(cluster, name, { voters: { expect: 3 }, coordination: { lifeTtlMs: 20_000 } });
+    await serve(cluster, name, { voters: { expect: 3 }, coordination: { leaseTtlMs: 20_000 } });
   const { code, tookMs } = await cluster.outcome(cluster.at('n10').locks.acquire('job'));
   expect(code).toBe('ok');
   expect(tookMs).toBeLessThan(5000);

@@ -30,7 +30,7 @@ function history(cluster: SimulatedCluster, at: string): string[] {
 }
 
 it('a voter that has left is replaced only when the next one waits to leave', async () => {
-  const cluster = await formed(['s1'], { spareMs: 20_000 });
+  const cluster = await formed(['s1'], { leaveQuorumWaitMs: 20_000 });
   const sets = history(cluster, 'n1');
   await cluster.leave('n2');
   await cluster.world.pass(15_000);
@@ -42,7 +42,7 @@ it('a voter that has left is replaced only when the next one waits to leave', as
 });
 
 it('a voter that has left is also replaced if all other nodes have restarted since', async () => {
-  const cluster = await formed(['s1'], { spareMs: 20_000 });
+  const cluster = await formed(['s1'], { leaveQuorumWaitMs: 20_000 });
   const others = ['n1', 'n3', 's1'];
   await cluster.world.pass(2000);
   await cluster.leave('n2');
@@ -62,7 +62,7 @@ it.each([
 ])(
   'a voter that has $history keeps its vote while another one waits to leave',
   async ({ hasLeftBefore, othersLeave }) => {
-    const cluster = await formed(['s1'], { spareMs: 20_000 });
+    const cluster = await formed(['s1'], { leaveQuorumWaitMs: 20_000 });
     const others = ['n1', 'n3', 's1'];
     if (hasLeftBefore) {
       await cluster.leave('n2');
@@ -170,7 +170,7 @@ it('changes that cannot work are refused immediately, and change nothing', async
 });
 
 it('restarting each voter as soon as the last one is ready keeps the quorum, and copies nothing', async () => {
-  const cluster = await formed(['s1'], { spareMs: 20_000 });
+  const cluster = await formed(['s1'], { leaveQuorumWaitMs: 20_000 });
   for (const name of names) {
     await cluster.leave(name);
     expect(await cluster.query('s1', `SET ${name} 1`)).toBe('ok');
