@@ -164,7 +164,7 @@ const completeCoordination = (given: CoordinationComponent): CoordinationPort =>
   logFailure: () => given.logFailure?.() ?? null,
   isUsed: () => given.isUsed?.() ?? false,
   onUsed: (listener) => given.onUsed?.(listener),
-  keptRecords: async (isStale, onMissing) => given.keptRecords?.(isStale, onMissing) ?? [],
+  keptRecords: async (isStale) => given.keptRecords?.(isStale) ?? [],
   locateWith: (create) => given.locateWith?.(create),
   leaveGroup: (isBootstrapping) => given.leaveGroup(isBootstrapping),
   enterGroup: () => given.enterGroup(),

@@ -431,7 +431,7 @@ export class Runtime {
         messenger,
         replicas,
         transactions: transactions?.forBackups ?? null,
-        keptRecords: async (isStale, onMissing) => coordination?.keptRecords(isStale, onMissing) ?? [],
+        keptRecords: async (isStale) => coordination?.keptRecords(isStale) ?? [],
       }),
     );
     components.serveBackups((options) => backups.take(options));

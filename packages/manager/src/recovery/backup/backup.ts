@@ -47,8 +47,8 @@ export interface BackupsOptions {
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
   readonly transactions: BackupTransactions | null;
-  /** Reads the records of the control store that a restore keeps. @param onMissing this node has no replica to fall back on. */
-  readonly keptRecords: (isStale: boolean, onMissing: () => void) => Promise<readonly Entry[]>;
+  /** Reads the records of the control store that a restore keeps. */
+  readonly keptRecords: (isStale: boolean) => Promise<readonly Entry[]>;
 }
 
 const attemptsMax = 8;
@@ -165,12 +165,18 @@ export class Backups {
       logger.log('warn', `the backup is partial: it omits ${omitted}`);
       warnings.push(`The backup is partial: it omits ${omitted}.`);
     }
-    const onMissing = (): void =>
-      void warnings.push(
-        `The backup lacks once() keys and revocations: the control store was unavailable, and ${nodeId} has no replica of it. A backup on a voter has them.`,
-      );
     // Read after the cut, so that a job whose writes are in the backup has its once() key there too.
-    const records = controlStoreSeed(await keptRecords(isStale, onMissing));
+    const kept = await keptRecords(isStale).catch((cause: unknown) => {
+      if (!isStale) {
+        const problem = `Cannot read the once() keys and revocations from the control store: ${describeError(cause)}`;
+        throw managerError('MANAGER_BACKUP_FAILED', problem, { cause, advice: staleAdvice });
+      }
+      const lack = `lacks once() keys and revocations: the control store was unavailable, and ${nodeId} has no replica of it`;
+      logger.log('warn', `the backup ${lack}`);
+      warnings.push(`The backup ${lack}. A backup on a voter has them.`);
+      return [];
+    });
+    const records = controlStoreSeed(kept);
     const hasShards = contents.shards.length + retired.length > 0;
     const logs = logCount + Number(hasShards && records !== null);
     const label = {

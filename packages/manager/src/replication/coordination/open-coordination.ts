@@ -2,6 +2,7 @@
 import {
   type Clock,
   describeError,
+  type Done,
   type Logger,
   toPromise,
   type Tracer,
@@ -221,23 +222,11 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     logFailure: () => group?.failure ?? null,
     isUsed: () => isUsed,
     onUsed: (listener) => void (onUsed = listener),
-    keptRecords: async (isStale, onMissing) => {
+    keptRecords: async (isStale) => {
       if (group?.isWanted !== true) return [];
-      try {
-        if (!isStale || isOnlyHost())
-          return (await toPromise<Snapshot>((done) => coordination.controlStore.read(keptSpans, done)))
-            .entries;
-      } catch (error) {
-        logger.log(
-          'warn',
-          'the control store is unavailable: the backup may lack recent once() keys and revocations',
-          {
-            error: describeError(error),
-          },
-        );
-        if (isOnlyHost()) onMissing?.();
-      }
-      return group?.records?.read(keptSpans).entries ?? [];
+      const local = isStale && !isOnlyHost() ? group.records : null;
+      const read = (done: Done<Snapshot>): void => coordination.controlStore.read(keptSpans, done);
+      return (local?.read(keptSpans) ?? (await toPromise(read))).entries;
     },
     locateWith: (create) => {
       if (etcd !== undefined) return;

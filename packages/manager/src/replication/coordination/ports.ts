@@ -20,8 +20,8 @@ export interface CoordinationComponent {
   isUsed?(): boolean;
   /** Sets the listener that is called when `isUsed` becomes true. */
   onUsed?(listener: () => void): void;
-  /** The records that a backup keeps. None with etcd, which has its own backups. */
-  keptRecords?(isStale: boolean, onMissing?: () => void): Promise<readonly Entry[]>;
+  /** The records that a backup keeps. None with etcd, which has its own backups. @param isStale a local replica needs no quorum. */
+  keptRecords?(isStale: boolean): Promise<readonly Entry[]>;
   /** Lets the control store find its members and its leader like every other Raft group. */
   locateWith?(
     create: (parts: Pick<GroupLocatorOptions, 'group' | 'log' | 'onDetached'>) => GroupLocator,

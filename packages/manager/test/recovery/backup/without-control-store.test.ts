@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 import { verifyBackup } from '@cluster/raft/node';
 import { expect, it } from 'vitest';
 import { PlacedCluster } from '../../placed-cluster.ts';
+import { SimulatedCluster } from '../../simulated-cluster.ts';
 
 it('the backup of a host without a vote warns if it lacks the records of the control store', async () => {
   const cluster = await PlacedCluster.started(4, { count: 1, replicas: 3 }, { voters: { expect: 3 } });
@@ -28,4 +29,28 @@ it('the backup of a host without a vote warns if it lacks the records of the con
   await cluster.world.pass(5000);
   expect(await backUp(survivor)).toEqual({ hasRevocation: true, warns: false });
   expect(await backUp(learner)).toEqual({ hasRevocation: false, warns: true });
+});
+
+it('a backup fails while the control store has no quorum, and a stale one has the local records', async () => {
+  const names = ['a', 'b', 'c'];
+  const cluster = new SimulatedCluster(...names);
+  cluster.hasShard = false;
+  await cluster.startAll(names, { voters: names });
+  await cluster.untilReady(...names);
+  await cluster.world.settle(cluster.at('a').revoke('client/stolen'));
+  await cluster.world.pass(1000);
+  for (const name of ['b', 'c']) {
+    cluster.world.crash(name);
+    cluster.removeDirectory(name, 'records');
+  }
+  for (const name of ['b', 'c']) await cluster.start(name);
+  expect(await cluster.query('a', 'SET x 1')).toBe('ok');
+  await expect(cluster.world.settle(cluster.at('a').backup('file'))).rejects.toMatchObject({
+    code: 'MANAGER_BACKUP_FAILED',
+    message: expect.stringContaining('Cannot read the once() keys and revocations from the control store'),
+    advice: expect.stringContaining('--stale'),
+  });
+  expect(cluster.backups.has('file')).toBe(false);
+  await cluster.world.settle(cluster.at('a').backup('file', { stale: true }));
+  expect(String(cluster.backups.get('file'))).toContain('client/stolen');
 });
