@@ -884,8 +884,8 @@ export class PortableManager implements AsyncDisposable {
    * the leave. Later calls are rejected, except queries and messages while a message handler runs. Call `stop()` afterwards, also after an error. Takes at most
    * `leaveTimeoutMs`.
    *
-   * With `leaveQuorumWaitMs`, a voter first waits until the other voters form a quorum without it; meanwhile it keeps serving
-   * but is not ready. It checks again after a long drain.
+   * Before that, a voter or a host waits until the others form a quorum without it, as `leaveQuorumWaitMs` describes. Meanwhile it
+   * migrates its sessions and keeps serving, but is not ready. It checks again after a long drain.
    * @param options `signal` cancels the wait for the quorum.
    * @throws ClusterError `MANAGER_LEAVE_CUT_SHORT`, which names the sessions that were lost because of the timeout.
    */

@@ -340,11 +340,11 @@ export const managerConfigSchema = z
         .optional()
         .meta(
           meta(
-            'How long leave() on a voter may wait until the other voters have a quorum without it. Default: 0.',
+            'How long leave() on a voter may wait until the other voters have a quorum without it. Default: up to 60000, but only while a spare or a replica move can restore that quorum.',
             {
               unit: 'ms',
               advice:
-                'For nodes under an orchestrator, which may stop one node while another is down. Keep its sum with `leaveTimeoutMs` below the grace period.',
+                'With a value, the node also waits for a stopped voter to return. Keep its sum with `leaveTimeoutMs` below the grace period.',
             },
           ),
         ),

@@ -99,7 +99,7 @@ export type ManagerConfigInput = {
   joinRetryMs?: ManagerConfigInputValues['joinRetryMs'];
   /** Timeout of leave(), which migrates the sessions of this node and announces that it leaves. leave() takes this long only while data would otherwise be lost. Keep it below the grace period of the supervisor (terminationGracePeriodSeconds in Kubernetes). Default `60000` ms, 0 to 3600000. */
   leaveTimeoutMs?: ManagerConfigInputValues['leaveTimeoutMs'];
-  /** How long leave() on a voter may wait until the other voters have a quorum without it. Default: 0. For nodes under an orchestrator, which may stop one node while another is down. Keep its sum with `leaveTimeoutMs` below the grace period. 0 to 3600000 ms. */
+  /** How long leave() on a voter may wait until the other voters have a quorum without it. Default: up to 60000, but only while a spare or a replica move can restore that quorum. With a value, the node also waits for a stopped voter to return. Keep its sum with `leaveTimeoutMs` below the grace period. 0 to 3600000 ms. */
   leaveQuorumWaitMs?: ManagerConfigInputValues['leaveQuorumWaitMs'];
   /** The former name of `leaveQuorumWaitMs`. 0 to 3600000 ms. */
   spareMs?: ManagerConfigInputValues['spareMs'];

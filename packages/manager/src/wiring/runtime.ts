@@ -493,6 +493,8 @@ export class Runtime {
     );
     const departure = this.#own(
       new Departure({
+        catalogue,
+        isRemoved: (id) => removals.isRemoved(id),
         context,
         membership,
         messenger,

@@ -6,20 +6,29 @@ import { tagNames, unreadyAmong } from '../../network/membership/node-info.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
+import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
 import { marginOf, shardGroupOf, upcomingSetsOf, weakestOf } from '../../replication/fault-tolerance.ts';
 import type { VoterReports } from '../../replication/voter-reports.ts';
+import { isManaged } from '../../topology/voters/autopilot.ts';
 import { GracefulLeave, type LeaveSteps } from './graceful-leave.ts';
 import { LeavePermits } from './leave-permits.ts';
-import { leaveSteps, type LeavingNode } from './leave-steps.ts';
+import { lacksVoters } from './leave-permits.machine.ts';
+import { drainTimeoutMs, leaveSteps, type LeavingNode, type SessionMigration } from './leave-steps.ts';
 import { leaveTimings } from './leave.machine.ts';
+import { type LeaveSituation, mayRestoreQuorum, setsAtRisk } from './stand-ins.ts';
 
 export interface DepartureOptions extends LeavingNode {
   readonly knownVoters: KnownVoters;
   readonly reports: VoterReports;
+  readonly catalogue: Pick<CatalogueComponent, 'draining'>;
+  /** Whether an operator has removed the node with its present data directory. */
+  readonly isRemoved: (nodeId: string) => boolean;
   readonly onBug: (error: unknown) => void;
 }
 
 const barrierMs = 1000;
+/** Limits the wait of a node without `leaveQuorumWaitMs`. */
+const standInWaitMs = 60_000;
 
 export class Departure {
   readonly #options: DepartureOptions;
@@ -28,11 +37,16 @@ export class Departure {
   readonly #blockedListeners: (() => void)[] = [];
   /** The shards that the last warning has named. */
   #atRisk: readonly string[] = [];
+  #migration: SessionMigration | undefined;
+  readonly #waitMs: number;
 
   constructor(options: DepartureOptions) {
     this.#options = options;
     const { context, messenger, onBug, replicas, reports } = options;
     const { clock, config, nodeId, tracer } = context;
+    const { leaveQuorumWaitMs } = withStandardNames(config);
+    // Only automatic voter management replaces a voter.
+    this.#waitMs = leaveQuorumWaitMs ?? (config.autopilot === undefined ? 0 : standInWaitMs);
     const status = () => replicas.mainLog?.status() ?? null;
     const shared = { nodeId, clock, tracer, timings: leaveTimings, status, onBug };
     this.#permits = new LeavePermits({
@@ -46,7 +60,9 @@ export class Departure {
     });
     this.#leave = new GracefulLeave({
       ...shared,
-      leaveQuorumWaitMs: withStandardNames(config).leaveQuorumWaitMs ?? 0,
+      leaveQuorumWaitMs: this.#waitMs,
+      isWorthWaiting: (denial) => leaveQuorumWaitMs !== undefined || this.#awaitsStandIn(denial),
+      beginLeave: () => this.#beginLeave(),
       isHost: () => reports.placement?.hosts.includes(nodeId) === true,
       isUp: (id) => ['Alive', 'Suspect'].includes(options.membership.member(id)?.state ?? ''),
       requestPermit: (leaderId, timeoutMs, done) =>
@@ -81,7 +97,7 @@ export class Departure {
    * @param signal cancels all waiting for permits, but not the leave.
    */
   async leave(signal: AbortSignal | undefined, enterLeaving: () => Promise<void>): Promise<void> {
-    if (!withStandardNames(this.#options.context.config).leaveQuorumWaitMs) return enterLeaving();
+    if (this.#waitMs === 0) return enterLeaving();
     const cleared = new Promise<void>((resolve) => this.#leave.awaitPermit(resolve));
     const stopListening = onAbort(signal, () => this.#leave.waive());
     try {
@@ -95,7 +111,7 @@ export class Departure {
   drain(): Promise<void> {
     this.#warnOfQuorumLoss();
     this.#warnOfShardsAtRisk();
-    const steps = leaveSteps(this.#options);
+    const steps = leaveSteps(this.#options, this.#migration);
     // A permit may expire during the drain, and the wait for the next one ends before this step.
     const releaseLease: LeaveSteps['releaseLease'] = (done) => {
       this.#warnOfShardsAtRisk();
@@ -107,6 +123,50 @@ export class Departure {
   stop(): void {
     this.#leave.stop();
     this.#permits.stop();
+  }
+
+  #beginLeave(): void {
+    const { context, membership, sessions } = this.#options;
+    this.#migration = sessions?.drain(drainTimeoutMs(context));
+    try {
+      membership.setTag(tagNames.leaving, '1');
+    } catch {
+      // The application's metadata fills the packet. Other nodes that leave may then wait for this one as a stand-in.
+    }
+  }
+
+  #awaitsStandIn(denial: string | null): boolean {
+    const situation = this.#situation();
+    // A new leader denies all permits for seconds. Only a node that sees a risk waits for that.
+    const isNeeded = denial === null || lacksVoters(denial) || setsAtRisk(situation).length > 0;
+    return isNeeded && mayRestoreQuorum(situation);
+  }
+
+  #situation(): LeaveSituation {
+    const { catalogue, context, isRemoved, membership, replicas, reports } = this.#options;
+    const voterSets = reports.voterSets();
+    const { placement } = reports;
+    const { learners = [], staging = [] } = replicas.mainLog?.status() ?? {};
+    const running = membership.members().filter(({ state }) => state === 'Alive' || state === 'Suspect');
+    const leaving = running.filter(({ tags }) => tagNames.leaving in tags).map(({ id }) => id);
+    const excluded = [
+      context.nodeId,
+      ...leaving,
+      ...catalogue.draining,
+      // Unless the shards are placed, these have been added without a vote on purpose.
+      ...learners.filter((id) => placement === null && !staging.includes(id)),
+    ];
+    return {
+      nodeId: context.nodeId,
+      voterSets,
+      expectedVoters: context.config.autopilot?.expect ?? Infinity,
+      replicas: placement?.replicas ?? null,
+      running: running.map(({ id }) => id),
+      leaving,
+      standIns: running
+        .filter((member) => isManaged(member) && !excluded.includes(member.id) && !isRemoved(member.id))
+        .map(({ id }) => id),
+    };
   }
 
   #warnOfQuorumLoss(): void {

@@ -37,6 +37,10 @@ export interface GracefulLeaveOptions {
   readonly isHost?: () => boolean;
   /** Whether gossip knows a node as running. */
   readonly isUp?: (nodeId: string) => boolean;
+  /** Whether to request a permit or, after this denial, another one. Default: true. */
+  readonly isWorthWaiting?: (denial: string | null) => boolean;
+  /** Announces the wait, and begins to migrate the sessions. */
+  readonly beginLeave?: () => void;
   /** Yields the reason for a denial, or null for a permit. */
   readonly requestPermit: (leaderId: string, timeoutMs: number, done: Done<string | null>) => void;
   readonly onBug: (error: unknown) => void;
@@ -53,6 +57,8 @@ const completions = {
   releaseLease: 'LEASE_RELEASED',
   announce: 'ANNOUNCED',
 } as const;
+
+const noLeader = 'there is no leader';
 
 const isStep = (type: string): type is keyof typeof completions => type in completions;
 
@@ -138,6 +144,7 @@ export class GracefulLeave {
   }
 
   #execute({ type }: LeaveEffect): void {
+    if (type === 'beginLeave') return this.#options.beginLeave?.();
     if (type === 'requestPermit') return this.#requestPermit();
     if (type === 'reportCleared') return this.#reportCleared();
     if (this.#drain === null) return;
@@ -166,11 +173,14 @@ export class GracefulLeave {
     const { voters = [], leaderId = null, isCutOff = false } = status() ?? {};
     // With fewer than three voters, the quorum never survives a stop.
     if (voters.includes(nodeId) ? voters.length < 3 : isHost?.() !== true) return this.waive();
-    if (leaderId === null || isCutOff) {
+    const { isWorthWaiting = () => true } = this.#options;
+    const isLeaderless = leaderId === null || isCutOff;
+    if (!isWorthWaiting(isLeaderless ? noLeader : null)) return this.waive();
+    if (isLeaderless) {
       // Placed shards have quorums of their own, which a slow election of the main group does not make less worth protecting.
       const mayElect = isHost?.() === true && 2 * voters.filter(isUp).length > voters.length;
       return this.#driver.dispatch(
-        mayElect ? { type: 'DENIED', reason: 'there is no leader' } : { type: 'LEADER_MISSING' },
+        mayElect ? { type: 'DENIED', reason: noLeader } : { type: 'LEADER_MISSING' },
       );
     }
     const sentMs = clock.nowMs();
@@ -180,6 +190,7 @@ export class GracefulLeave {
       // After a process pause, a stale response can be handled before its timeout fires.
       const isInTime = outcome.ok && clock.nowMs() - sentMs <= timings.retryMs;
       const reason = isInTime ? outcome.value : 'the leader did not respond';
+      if (reason !== null && !isWorthWaiting(reason)) return this.waive();
       this.#driver.dispatch(reason === null ? { type: 'PERMITTED' } : { type: 'DENIED', reason });
     });
   }

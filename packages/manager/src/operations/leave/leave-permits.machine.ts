@@ -47,6 +47,9 @@ function obstacleOf(context: PermitsContext, request: PermitRequest): string | n
   return `only ${quorum + margin} of ${set.size ?? set.voters.length} voters would remain, and the quorum is ${quorum} (Raft group ${set.group})`;
 }
 
+/** Whether a denial is one of {@link obstacleOf}. All others say nothing about the voters. */
+export const lacksVoters = (denial: string): boolean => denial.startsWith('only ');
+
 /** The leader's decision whether a voter may stop. */
 export const leavePermitsMachine = setup({
   types: {
@@ -87,7 +90,16 @@ export const leavePermitsMachine = setup({
       after: { earlierPermitsExpire: 'granting' },
       on: {
         DEPOSED: 'following',
-        PERMIT_REQUESTED: { actions: { type: 'deny', params: { reason: 'the leader was just elected' } } },
+        PERMIT_REQUESTED: {
+          actions: {
+            type: 'deny',
+            // The replacement of a lost voter need not wait.
+            params: ({ context, event }) => ({
+              reason: 'the leader was just elected',
+              lacksVoters: obstacleOf(context, event) !== null,
+            }),
+          },
+        },
       },
     },
     granting: {

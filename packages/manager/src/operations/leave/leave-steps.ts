@@ -24,6 +24,8 @@ const transactionsPollMs = 20;
 /** How long the holder of a lock has to finish its current step and release the lock. */
 const lockReleaseMs = 5000;
 
+export type SessionMigration = ReturnType<NodeSessions['drain']>;
+
 export interface LeavingNode {
   readonly context: CompleteContext;
   readonly membership: MembershipPort;
@@ -39,18 +41,18 @@ export interface LeavingNode {
   readonly lifecycle: { refuseCalls(): void; leaveCutShort(error: ClusterError): void };
 }
 
-/** The steps of a leave that starts now. They share `leaveTimeoutMs`, less the time reserved for the announcement. */
-export function leaveSteps(node: LeavingNode): LeaveSteps {
-  const { context, membership } = node;
-  const deadline = new Deadline(
-    context.clock,
-    context.config.leaveTimeoutMs - farewellMs(context.config),
-    undefined,
-  );
+/** A leave's steps share `leaveTimeoutMs`, less the time reserved for the announcement. */
+export const drainTimeoutMs = ({ config }: CompleteContext): number =>
+  config.leaveTimeoutMs - farewellMs(config);
+
+/** The steps of a leave that starts now. @param migration that of the sessions, if it has begun before. */
+export function leaveSteps(node: LeavingNode, migration: SessionMigration | undefined): LeaveSteps {
+  const { context, membership, sessions } = node;
+  const deadline = new Deadline(context.clock, drainTimeoutMs(context), undefined);
   const step = (work: () => Promise<void>) => (done: Done<void>) => void complete(work, done);
   return {
     leftMs: () => deadline.leftMs,
-    drainSessions: step(() => drainSessions(node, deadline)),
+    drainSessions: step(() => drainSessions(node, migration ?? sessions?.drain(deadline.leftMs))),
     transferLeadership: step(() => transferLeadership(node)),
     finishCalls: step(() => finishCalls(node, deadline)),
     releaseLease: step(() => releaseLease(node)),
@@ -59,10 +61,10 @@ export function leaveSteps(node: LeavingNode): LeaveSteps {
 }
 
 async function drainSessions(
-  { context, events, lifecycle, sessions }: LeavingNode,
-  deadline: Deadline,
+  { context, events, lifecycle }: LeavingNode,
+  migration: SessionMigration | undefined,
 ): Promise<void> {
-  const left = await sessions?.drain(deadline.leftMs);
+  const left = await migration;
   if (!left) return;
   const { slots, lost } = left;
   const named = lost.slice(0, namedMax).join(', ') + (lost.length > namedMax ? ', …' : '');

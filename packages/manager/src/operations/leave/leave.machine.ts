@@ -1,11 +1,11 @@
 /**
  * Graceful leave, on the node that leaves.
  *
- * An orchestrator may stop one voter while another is down. With `leaveQuorumWaitMs`, a voter therefore first asks the Raft
+ * An orchestrator may stop one voter while another is down. A voter therefore first asks the Raft
  * leader for a permit (`leave-permits.machine.ts`). A permit is valid only briefly, and a drain can take a minute, so a
  * node whose permit expired during the drain asks again immediately before it stops.
  *
- * The wait is bounded, because the orchestrator kills the process in the end.
+ * The wait is bounded, because the orchestrator kills the process in the end. It may do so early, so the sessions do not wait.
  */
 import { effect } from '@cluster/core';
 import { failures } from '@cluster/core/support';
@@ -35,12 +35,12 @@ export const leaveTimings: LeaveTimings = {
 };
 
 export type LeaveEvent =
-  /** `leave()` was called on a node with `leaveQuorumWaitMs`. `waitMs`: how long it may wait for a permit. */
+  /** `leave()` was called on a node that may have to wait. `waitMs`: how long it may wait for a permit. */
   | { readonly type: 'LEAVE_REQUESTED'; readonly waitMs: number }
   | { readonly type: 'PERMITTED' }
   | { readonly type: 'DENIED'; readonly reason: string }
   | { readonly type: 'LEADER_MISSING' }
-  /** Waiting is pointless (not a voter, fewer than three voters, a leader of an older release), or was cancelled. */
+  /** Waiting is pointless (not a voter, fewer than three voters, no stand-in for a lost voter), or was cancelled. */
   | { readonly type: 'WAIVED' }
   /** The manager has entered its `leaving` state. */
   | { readonly type: 'DRAIN_REQUESTED' }
@@ -96,6 +96,7 @@ export const leaveMachine = setup({
       reason: 'there is no leader',
       leaderlessCount: context.leaderlessCount + 1,
     })),
+    beginLeave: effect(),
     requestPermit: effect(),
     reportCleared: effect(),
     drainSessions: effect(),
@@ -134,10 +135,14 @@ export const leaveMachine = setup({
   states: {
     serving: {
       description: 'The node has not been asked to leave.',
-      on: { LEAVE_REQUESTED: 'awaitingPermit', DRAIN_REQUESTED: 'draining' },
+      on: {
+        LEAVE_REQUESTED: { target: 'awaitingPermit', actions: 'beginLeave' },
+        DRAIN_REQUESTED: 'draining',
+      },
     },
     awaitingPermit: {
-      description: 'The node keeps voting until the leader confirms that the other voters form a quorum.',
+      description:
+        'The node hands over its sessions, and keeps voting until the leader confirms that the other voters form a quorum.',
       initial: 'requesting',
       after: { permitWait: proceed('waivePermit') },
       on: {

@@ -1,5 +1,5 @@
 // Whole nodes with shards. An orchestrator stops hosts gracefully, and discards their disks.
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { NodeCatalogue } from '../../../src/replication/catalogue/node-catalogue.ts';
 import { PlacedCluster } from '../../placed-cluster.ts';
 import { SimulatedCluster } from '../../simulated-cluster.ts';
@@ -112,4 +112,78 @@ it('an array of shards survives an instance refresh, and is named when no spare 
   expect([(await cluster.world.settle(read)).rows, warnings]).toEqual([[[7]], []]);
   await discard(cluster, 'n4');
   expect(warnings).toEqual([['n4', { shards: ['stock'] }]]);
+});
+
+describe('without leaveQuorumWaitMs', () => {
+  const defaults = { voters: { expect: 3 } };
+
+  async function started(hosts: number, replicas: 3 | 'all'): Promise<PlacedCluster> {
+    const cluster = await PlacedCluster.started(hosts, { count: 2, replicas }, defaults);
+    for (const group of cluster.groups) await cluster.queryShard('n1', group, `SET x ${group}`);
+    await cluster.world.pass(12_000);
+    return cluster;
+  }
+
+  /** @returns how long the slowest of the concurrent leaves has taken. */
+  async function timed(cluster: SimulatedCluster, ...names: readonly string[]): Promise<number> {
+    const beganMs = cluster.world.nowMs;
+    await discard(cluster, ...names);
+    return cluster.world.nowMs - beganMs;
+  }
+
+  it.each([3, 'all'] as const)('an instance refresh loses no shard with replicas: %s', async (replicas) => {
+    const cluster = await started(3, replicas);
+    for (const [old, next] of [
+      ['n1', 'n4'],
+      ['n2', 'n5'],
+      ['n3', 'n6'],
+    ] as const) {
+      await cluster.start(next, { ...defaults, join: cluster.seeds(old) });
+      await cluster.untilReady(next);
+      await discard(cluster, old);
+    }
+    await expectIntact(cluster, 'n4');
+  });
+
+  it('two voters that are stopped concurrently keep the quorum if there are spares', async () => {
+    const cluster = await started(5, 'all');
+    const voters = cluster.voters('n1').split(',');
+    await discard(cluster, ...voters.slice(0, 2));
+    await expectIntact(cluster, voters[2] as string);
+  });
+
+  it.each([
+    [3, 3],
+    [3, 'all'],
+    [5, 'all'],
+    [5, 3],
+  ] as const)('%i nodes with replicas: %s stop in turn within seconds', async (hosts, replicas) => {
+    const cluster = await started(hosts, replicas);
+    for (const name of cluster.world.nodes.slice(0, hosts))
+      expect(await timed(cluster, name)).toBeLessThan(8000);
+  });
+
+  it.each([3, 'all'] as const)('five nodes with replicas: %s stop together', async (replicas) => {
+    const cluster = await started(5, replicas);
+    expect(await timed(cluster, ...cluster.world.nodes.slice(0, 5))).toBeLessThan(8000);
+  });
+});
+
+it('a node hands over its sessions while it waits for a permit', async () => {
+  const cluster = new SimulatedCluster('n1', 'n2', 'n3', 'n4');
+  await cluster.startAll(['n1', 'n2', 'n3', 'n4'], { voters: { expect: 3 } });
+  await cluster.untilReady('n1', 'n2', 'n3', 'n4');
+  const [crashed = '', leaving = '', staying = ''] = cluster.voters('n1').split(',');
+  for (const name of [leaving, staying])
+    cluster.at(name).sessions.serve(() => ({ handle: (request) => request }));
+  await cluster.world.pass(15_000);
+  const { sessions } = cluster.at(staying);
+  await cluster.world.settle(sessions.call('cart', new Uint8Array(1)));
+  await cluster.world.settle(sessions.migrate('cart', leaving));
+  cluster.world.crash(crashed);
+  await cluster.world.pass(2000);
+  void cluster.at(leaving).leave();
+  await cluster.world.pass(10_000);
+  expect(cluster.at(leaving).state).toBe('running.member');
+  expect(await cluster.world.settle(sessions.get('cart'))).toMatchObject({ ownerId: staying });
 });
