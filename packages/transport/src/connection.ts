@@ -302,7 +302,7 @@ export class Connection implements FrameSink {
         ? 'closing connection: peer does not read responses'
         : 'closing connection: protocol violation by peer';
     log.warn(said, refusal, this.peerKey === null ? {} : { peer: this.peerKey });
-    this.#local.dispatch({ type: 'BROKEN', connection: this.id, refusal });
+    this.#local.dispatch({ type: 'PROTOCOL_ERROR', connection: this.id, refusal });
   }
 
   /**

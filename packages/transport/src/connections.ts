@@ -167,7 +167,7 @@ export class Connections {
     const timing = handshakeMs === undefined ? {} : { handshakeMs };
     this.#local.dispatch({ type: 'ACCEPTED', connection: connection.id, ...certified, ...timing });
     if (surplus !== null)
-      this.#local.dispatch({ type: 'BROKEN', connection: surplus.id, refusal: tooManyConnections });
+      this.#local.dispatch({ type: 'PROTOCOL_ERROR', connection: surplus.id, refusal: tooManyConnections });
   }
 
   #dial(id: number, peer: string): void {
@@ -223,7 +223,7 @@ export class Connections {
     stream.onRevoked = (refusal) => {
       const { peerKey } = connection;
       this.#local.log.warn('disconnected peer', refusal, peerKey === null ? {} : { peer: peerKey });
-      this.#local.dispatch({ type: 'BROKEN', connection: connection.id, refusal });
+      this.#local.dispatch({ type: 'PROTOCOL_ERROR', connection: connection.id, refusal });
     };
   }
 
@@ -266,7 +266,7 @@ export class Connections {
     connection.roundTrip.read(nowMs);
     if (connection.isPinged) {
       connection.isPinged = false;
-      this.#local.dispatch({ type: 'HEARD', connection: connection.id });
+      this.#local.dispatch({ type: 'DATA_RECEIVED', connection: connection.id });
     }
     metrics.bytesReceived.add(bytes.length);
     const { session } = connection;
@@ -433,7 +433,7 @@ export class Connections {
     connection: Connection,
     peer: ConnectedPeer,
     nowMs: number,
-  ): 'STALLED' | 'UNUSED' | 'AGED' | 'EXHAUSTED' | 'QUIET' | null {
+  ): 'STALLED' | 'IDLE_TIMEOUT' | 'AGED' | 'EXHAUSTED' | 'KEEPALIVE_DUE' | null {
     const { writeTimeoutMs, idleCloseMs, renewAfterRecords, backoffMaxMs } = this.#local.config;
     // At most 2^24 records and a quarter more: RFC 8446 (5.5) allows 2^24.5 for AES-GCM. The dialling side has had time
     // to renew the connection by then.
@@ -442,11 +442,11 @@ export class Connections {
     if (connection.isPinged) return null;
     const isQuiet = nowMs - connection.lastHeardMs >= this.#silentMsMax(connection);
     // A peer that drains closes the connection itself, and accepts no other.
-    if (peer.isLeaving) return isQuiet ? 'QUIET' : null;
+    if (peer.isLeaving) return isQuiet ? 'KEEPALIVE_DUE' : null;
     const unusedMs = connection.unusedMs(nowMs, peer.activity, peer.isBusy);
-    if (this.#isBetweenNodes(connection) && idleCloseMs > 0 && unusedMs >= idleCloseMs) return 'UNUSED';
+    if (this.#isBetweenNodes(connection) && idleCloseMs > 0 && unusedMs >= idleCloseMs) return 'IDLE_TIMEOUT';
     // Checked before the age: if no new connection can be made, the peer may be dead.
-    if (isQuiet) return 'QUIET';
+    if (isQuiet) return 'KEEPALIVE_DUE';
     if (connection.dialled !== null && connection.records >= renewAfterRecords) return 'AGED';
     const { renewAtMs } = connection;
     if (renewAtMs === null || nowMs < renewAtMs) return null;

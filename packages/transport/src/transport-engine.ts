@@ -416,7 +416,7 @@ export class TransportEngine {
     const state = core.peer(key);
     if (state !== undefined && isShut(state)) {
       // Tells the breaker that a caller needs the peer, so that it is redialled as soon as the breaker allows it.
-      if (state.breaker.in('open') && !state.breaker.context.isAsked)
+      if (state.breaker.in('open') && !state.breaker.context.isRequested)
         this.#local.dispatch({ type: 'NEEDED', peer: key });
       return null;
     }
@@ -472,7 +472,7 @@ export class TransportEngine {
       case 'drain':
       case 'setAside':
       case 'lose':
-      case 'giveUp':
+      case 'failPendingCalls':
       case 'awaitPeer':
       case 'forget': {
         const peer = this.#peers.get(effect.peer);
@@ -521,8 +521,8 @@ export class TransportEngine {
         return;
       case 'lose':
         return peer.lose(effect.why, effect.keepQueued, effect.refusal);
-      case 'giveUp':
-        peer.giveUp(effect.refusal);
+      case 'failPendingCalls':
+        peer.failPendingCalls(effect.refusal);
         return bulk.ended(peer);
       case 'awaitPeer':
         peer.awaitPeer(effect.refusal, effect.isProbablyDead);
@@ -532,7 +532,7 @@ export class TransportEngine {
         return;
       case 'forget':
         bulk.ended(peer);
-        peer.giveUp(sessionOver);
+        peer.failPendingCalls(sessionOver);
         this.#peers.delete(peer.key);
         this.#clients.remove(peer);
         if (this.#clients.all(peerOf(peer.key)) === undefined)
@@ -551,7 +551,7 @@ export class TransportEngine {
         code: 'TRANSPORT_PROTOCOL_ERROR',
         reason: 'the peer reports receiving frames that were never sent',
       };
-      this.#local.dispatch({ type: 'BROKEN', connection: connection.id, refusal });
+      this.#local.dispatch({ type: 'PROTOCOL_ERROR', connection: connection.id, refusal });
       return;
     }
     this.#connections.admitted(connection, peer);

@@ -6,7 +6,7 @@ import { MachineDriver } from './machine-driver.ts';
 
 const limits = { backoffMinMs: 50, backoffMaxMs: 10_000, dialAttemptsMax: 3 };
 const failed = (draw = 0.5, definitive = false): BreakerEvent => ({ type: 'FAILED', definitive, draw });
-const asked: BreakerEvent = { type: 'ASKED' };
+const asked: BreakerEvent = { type: 'REQUESTED' };
 const succeeded: BreakerEvent = { type: 'SUCCEEDED' };
 
 /** The path to each state: events, and `cooldown` when the backoff ends. */
@@ -32,7 +32,7 @@ const at = (state: State): MachineDriver<typeof breakerMachine> => {
 describe('a circuit breaker', () => {
   it.each<[State, BreakerEvent, State, string[]]>([
     ['closed', failed(), 'closed', []],
-    ['closed', failed(0.5, true), 'open', ['giveUp']],
+    ['closed', failed(0.5, true), 'open', ['failPendingCalls']],
     ['closed', asked, 'closed', []],
     ['closed', succeeded, 'closed', []],
     ['open', asked, 'open', []],
@@ -40,10 +40,10 @@ describe('a circuit breaker', () => {
     ['halfOpen.ready', asked, 'halfOpen.trying', ['probe']],
     ['halfOpen.ready', succeeded, 'closed', []],
     ['halfOpen.trying', asked, 'halfOpen.trying', []],
-    ['halfOpen.trying', failed(), 'open', ['giveUp']],
+    ['halfOpen.trying', failed(), 'open', ['failPendingCalls']],
     ['halfOpen.trying', succeeded, 'closed', []],
     ['halfOpen.probing', asked, 'halfOpen.probing', []],
-    ['halfOpen.probing', failed(), 'open', ['giveUp']],
+    ['halfOpen.probing', failed(), 'open', ['failPendingCalls']],
     ['halfOpen.probing', succeeded, 'closed', []],
   ])('in %s, on %o, goes to %s and does %j', (from, event, to, actions) => {
     const breaker = at(from);
@@ -69,12 +69,12 @@ describe('a circuit breaker', () => {
     const breaker = at('closed');
     expect(breaker.send(failed(), failed())).toEqual([]);
     expect(breaker.state).toBe('closed');
-    expect(breaker.send(failed())).toEqual(['giveUp']);
+    expect(breaker.send(failed())).toEqual(['failPendingCalls']);
     expect(breaker.state).toBe('open');
     for (let i = 0; i < 3; i++) {
       breaker.send(asked);
       breaker.fire('cooldown');
-      expect(breaker.send(failed())).toEqual(['giveUp']);
+      expect(breaker.send(failed())).toEqual(['failPendingCalls']);
     }
     expect(breaker.state).toBe('open');
   });

@@ -17,20 +17,20 @@ const bad = { refusal: { code: 'TRANSPORT_CLUSTER_MISMATCH', reason: 'other clus
 const paths = {
   new: [],
   dialing: [{ type: 'DIAL' }],
-  greeting: [{ type: 'DIAL' }, { type: 'STREAM_OPENED', ...good }],
+  awaitingHelloAck: [{ type: 'DIAL' }, { type: 'STREAM_OPENED', ...good }],
   awaitingHello: [{ type: 'ACCEPT', ...good }],
   'open.live': [
     { type: 'ACCEPT', ...good },
     { type: 'HELLO', ...good },
   ],
-  'open.probing': [{ type: 'ACCEPT', ...good }, { type: 'HELLO', ...good }, { type: 'QUIET' }],
+  'open.probing': [{ type: 'ACCEPT', ...good }, { type: 'HELLO', ...good }, { type: 'KEEPALIVE_DUE' }],
   draining: [{ type: 'ACCEPT', ...good }, { type: 'HELLO', ...good }, { type: 'SHUTDOWN' }],
   'peerDraining.live': [{ type: 'ACCEPT', ...good }, { type: 'HELLO', ...good }, { type: 'GOAWAY' }],
   'peerDraining.probing': [
     { type: 'ACCEPT', ...good },
     { type: 'HELLO', ...good },
     { type: 'GOAWAY' },
-    { type: 'QUIET' },
+    { type: 'KEEPALIVE_DUE' },
   ],
   retired: [{ type: 'ACCEPT', ...good }, { type: 'HELLO', ...good }, { type: 'RETIRED' }],
   refusing: [{ type: 'ACCEPT', ...bad }],
@@ -53,43 +53,43 @@ describe('a connection', () => {
     ['new', { type: 'DIAL' }, 'dialing', ['openStream']],
     ['new', { type: 'ACCEPT', ...good }, 'awaitingHello', []],
     ['new', { type: 'ACCEPT', ...bad }, 'refusing', refusing],
-    ['dialing', { type: 'STREAM_OPENED', ...good }, 'greeting', ['sendHello']],
+    ['dialing', { type: 'STREAM_OPENED', ...good }, 'awaitingHelloAck', ['sendHello']],
     ['dialing', { type: 'STREAM_OPENED', ...bad }, 'refusing', refusing],
     ['dialing', { type: 'STREAM_FAILED' }, 'closed', closing],
     ['dialing', { type: 'SUPERSEDED' }, 'closed', closing],
     ['dialing', { type: 'SHUTDOWN' }, 'closed', closing],
-    ['greeting', { type: 'HELLO_ACK', ...good }, 'open.live', ['admit']],
-    ['greeting', { type: 'HELLO_ACK', ...bad }, 'refusing', refusing],
-    ['greeting', { type: 'REFUSED' }, 'closed', closing],
-    ['greeting', { type: 'BROKEN' }, 'refusing', refusing],
-    ['greeting', { type: 'CLOSED' }, 'closed', closing],
-    ['greeting', { type: 'SUPERSEDED' }, 'closed', closing],
-    ['greeting', { type: 'SHUTDOWN' }, 'closed', closing],
+    ['awaitingHelloAck', { type: 'HELLO_ACK', ...good }, 'open.live', ['admit']],
+    ['awaitingHelloAck', { type: 'HELLO_ACK', ...bad }, 'refusing', refusing],
+    ['awaitingHelloAck', { type: 'REFUSED' }, 'closed', closing],
+    ['awaitingHelloAck', { type: 'PROTOCOL_ERROR' }, 'refusing', refusing],
+    ['awaitingHelloAck', { type: 'CLOSED' }, 'closed', closing],
+    ['awaitingHelloAck', { type: 'SUPERSEDED' }, 'closed', closing],
+    ['awaitingHelloAck', { type: 'SHUTDOWN' }, 'closed', closing],
     ['awaitingHello', { type: 'HELLO', ...good }, 'open.live', ['admit']],
     ['awaitingHello', { type: 'HELLO', ...bad }, 'refusing', refusing],
     ['awaitingHello', { type: 'REFUSED' }, 'closed', closing],
-    ['awaitingHello', { type: 'BROKEN' }, 'refusing', refusing],
+    ['awaitingHello', { type: 'PROTOCOL_ERROR' }, 'refusing', refusing],
     ['awaitingHello', { type: 'CLOSED' }, 'closed', closing],
     ['awaitingHello', { type: 'SHUTDOWN' }, 'closed', closing],
-    ['open.live', { type: 'QUIET' }, 'open.probing', ['sendPing']],
-    ['open.probing', { type: 'HEARD' }, 'open.live', []],
-    ['open.live', { type: 'STALLED' }, 'closed', ['blame', ...closing]],
-    ['open.probing', { type: 'STALLED' }, 'closed', ['blame', ...closing]],
-    ['open.live', { type: 'UNUSED' }, 'refusing', ['blame', ...refusing]],
-    ['open.probing', { type: 'UNUSED' }, 'open.probing', []],
-    ['open.live', { type: 'EXHAUSTED' }, 'refusing', ['blame', ...refusing]],
-    ['open.probing', { type: 'EXHAUSTED' }, 'refusing', ['blame', ...refusing]],
-    ['open.live', { type: 'BROKEN' }, 'refusing', refusing],
+    ['open.live', { type: 'KEEPALIVE_DUE' }, 'open.probing', ['sendPing']],
+    ['open.probing', { type: 'DATA_RECEIVED' }, 'open.live', []],
+    ['open.live', { type: 'STALLED' }, 'closed', ['recordCloseReason', ...closing]],
+    ['open.probing', { type: 'STALLED' }, 'closed', ['recordCloseReason', ...closing]],
+    ['open.live', { type: 'IDLE_TIMEOUT' }, 'refusing', ['recordCloseReason', ...refusing]],
+    ['open.probing', { type: 'IDLE_TIMEOUT' }, 'open.probing', []],
+    ['open.live', { type: 'EXHAUSTED' }, 'refusing', ['recordCloseReason', ...refusing]],
+    ['open.probing', { type: 'EXHAUSTED' }, 'refusing', ['recordCloseReason', ...refusing]],
+    ['open.live', { type: 'PROTOCOL_ERROR' }, 'refusing', refusing],
     ['open.live', { type: 'REFUSED' }, 'closed', closing],
     ['open.live', { type: 'CLOSED' }, 'closed', closing],
     ['open.live', { type: 'SUPERSEDED' }, 'closed', closing],
     ['open.live', { type: 'GOAWAY' }, 'peerDraining.live', ['drain']],
-    ['peerDraining.live', { type: 'QUIET' }, 'peerDraining.probing', ['sendPing']],
-    ['peerDraining.probing', { type: 'HEARD' }, 'peerDraining.live', []],
+    ['peerDraining.live', { type: 'KEEPALIVE_DUE' }, 'peerDraining.probing', ['sendPing']],
+    ['peerDraining.probing', { type: 'DATA_RECEIVED' }, 'peerDraining.live', []],
     ['peerDraining.live', { type: 'SHUTDOWN' }, 'draining', ['sendGoaway', 'drain']],
-    ['peerDraining.live', { type: 'STALLED' }, 'closed', ['blame', ...closing]],
-    ['peerDraining.live', { type: 'EXHAUSTED' }, 'closed', ['blame', ...closing]],
-    ['peerDraining.live', { type: 'BROKEN' }, 'closed', closing],
+    ['peerDraining.live', { type: 'STALLED' }, 'closed', ['recordCloseReason', ...closing]],
+    ['peerDraining.live', { type: 'EXHAUSTED' }, 'closed', ['recordCloseReason', ...closing]],
+    ['peerDraining.live', { type: 'PROTOCOL_ERROR' }, 'closed', closing],
     ['peerDraining.live', { type: 'REFUSED' }, 'closed', closing],
     ['peerDraining.live', { type: 'CLOSED' }, 'closed', closing],
     ['peerDraining.live', { type: 'SUPERSEDED' }, 'closed', closing],
@@ -100,7 +100,7 @@ describe('a connection', () => {
     ['retired', { type: 'CLOSED' }, 'closed', closing],
     ['retired', { type: 'GOAWAY' }, 'retired', []],
     ['draining', { type: 'DRAINED' }, 'closed', ['sendLastGoaway', ...closing]],
-    ['draining', { type: 'BROKEN' }, 'closed', closing],
+    ['draining', { type: 'PROTOCOL_ERROR' }, 'closed', closing],
     ['draining', { type: 'CLOSED' }, 'closed', closing],
     ['draining', { type: 'SUPERSEDED' }, 'closed', closing],
     ['refusing', { type: 'CLOSED' }, 'closed', closing],
@@ -112,12 +112,12 @@ describe('a connection', () => {
 
   it.each<[State, string, number, State, object | undefined, string[]]>([
     [
-      'greeting',
+      'awaitingHelloAck',
       'handshakeTimeout',
       3000,
       'refusing',
       { refusal: handshakeTimedOut },
-      ['blame', ...refusing],
+      ['recordCloseReason', ...refusing],
     ],
     [
       'awaitingHello',
@@ -125,17 +125,31 @@ describe('a connection', () => {
       3000,
       'refusing',
       { refusal: handshakeTimedOut },
-      ['blame', ...refusing],
+      ['recordCloseReason', ...refusing],
     ],
-    ['open.probing', 'pingTimeout', 2000, 'closed', { refusal: peerSilent }, ['blame', ...closing]],
-    ['draining', 'drainTimeout', 1500, 'closed', { refusal: drainTimedOut }, ['blame', ...closing]],
+    [
+      'open.probing',
+      'pingTimeout',
+      2000,
+      'closed',
+      { refusal: peerSilent },
+      ['recordCloseReason', ...closing],
+    ],
+    [
+      'draining',
+      'drainTimeout',
+      1500,
+      'closed',
+      { refusal: drainTimedOut },
+      ['recordCloseReason', ...closing],
+    ],
     [
       'peerDraining.live',
       'peerDrainTimeout',
       602_000,
       'closed',
       { refusal: drainTimedOut },
-      ['blame', ...closing],
+      ['recordCloseReason', ...closing],
     ],
     ['refusing', 'linger', 1000, 'closed', undefined, closing],
     ['retired', 'linger', 1000, 'closed', undefined, closing],
@@ -144,7 +158,7 @@ describe('a connection', () => {
     expect(connection.timers).toEqual({ [delay]: delayMs });
     expect(connection.fire(delay)).toEqual(actions);
     expect(connection.state).toBe(to);
-    expect(connection.params['blame']).toEqual(refusal);
+    expect(connection.params['recordCloseReason']).toEqual(refusal);
   });
 
   it('sets no timer when another timeout applies, or there is nothing to wait for', () => {
@@ -155,13 +169,15 @@ describe('a connection', () => {
   it('reports why it closes: it is idle, its keys are exhausted, or the peer does not read', () => {
     const exhausted = at('open.live');
     exhausted.send({ type: 'EXHAUSTED' });
-    expect(exhausted.params['blame']).toMatchObject({ refusal: { code: 'TRANSPORT_KEYS_EXHAUSTED' } });
+    expect(exhausted.params['recordCloseReason']).toMatchObject({
+      refusal: { code: 'TRANSPORT_KEYS_EXHAUSTED' },
+    });
     const unused = at('open.live');
-    unused.send({ type: 'UNUSED' });
-    expect(unused.params['blame']).toEqual({ refusal: connectionIdle });
+    unused.send({ type: 'IDLE_TIMEOUT' });
+    expect(unused.params['recordCloseReason']).toEqual({ refusal: connectionIdle });
     const stalled = at('open.live');
     stalled.send({ type: 'STALLED' });
-    expect(stalled.params['blame']).toEqual({ refusal: writeStalled });
+    expect(stalled.params['recordCloseReason']).toEqual({ refusal: writeStalled });
   });
 
   it('never admits a peer twice, or one that was rejected', () => {
@@ -173,9 +189,9 @@ describe('a connection', () => {
   });
 
   it('accepts a HELLO only as a listener and a HELLO_ACK only as a dialler', () => {
-    const dialler = at('greeting');
+    const dialler = at('awaitingHelloAck');
     dialler.send({ type: 'HELLO', ...good });
-    expect(dialler.state).toBe('greeting');
+    expect(dialler.state).toBe('awaitingHelloAck');
     const listener = at('awaitingHello');
     listener.send({ type: 'HELLO_ACK', ...good });
     expect(listener.state).toBe('awaitingHello');
@@ -187,7 +203,7 @@ describe('a connection', () => {
       { type: 'DIAL' },
       { type: 'ACCEPT', ...good },
       { type: 'STREAM_OPENED', ...good },
-      { type: 'HEARD' },
+      { type: 'DATA_RECEIVED' },
     );
     expect(connection.state).toBe('closed');
   });

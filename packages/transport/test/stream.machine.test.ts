@@ -9,7 +9,7 @@ const refusal = { code: 'WHY', reason: 'because' };
 function after(...events: StreamEvent[]): { state: string; done: string[]; why: unknown } {
   const driver = new MachineDriver(streamMachine, undefined);
   const done = driver.send(...events);
-  const why = driver.params['sendReset'] ?? driver.params['tellReset'];
+  const why = driver.params['sendReset'] ?? driver.params['notifyReset'];
   return { state: driver.state, done, why };
 }
 
@@ -18,10 +18,10 @@ const peerEnded: StreamEvent = { type: 'PEER_ENDED' };
 
 describe('a stream', () => {
   it('is half closed when one side has ended, and closed when both have (RFC 9113, 5.1)', () => {
-    expect(after(ended)).toEqual({ state: 'live.endedHere', done: ['sendEnd'] });
-    expect(after(peerEnded)).toEqual({ state: 'live.endedThere', done: ['tellEnd'] });
-    expect(after(ended, peerEnded)).toEqual({ state: 'closed', done: ['sendEnd', 'tellEnd', 'release'] });
-    expect(after(peerEnded, ended)).toEqual({ state: 'closed', done: ['tellEnd', 'sendEnd', 'release'] });
+    expect(after(ended)).toEqual({ state: 'live.halfClosedLocal', done: ['sendEnd'] });
+    expect(after(peerEnded)).toEqual({ state: 'live.halfClosedRemote', done: ['notifyEnd'] });
+    expect(after(ended, peerEnded)).toEqual({ state: 'closed', done: ['sendEnd', 'notifyEnd', 'release'] });
+    expect(after(peerEnded, ended)).toEqual({ state: 'closed', done: ['notifyEnd', 'sendEnd', 'release'] });
   });
 
   it.each([[[]], [[ended]], [[peerEnded]]])(
@@ -34,8 +34,8 @@ describe('a stream', () => {
         why: { refusal },
       });
       expect(after(...before, { type: 'RESET', refusal })).toEqual(closed('sendReset'));
-      expect(after(...before, { type: 'PEER_RESET', refusal })).toEqual(closed('tellReset'));
-      expect(after(...before, { type: 'LOST', refusal })).toEqual(closed('tellReset'));
+      expect(after(...before, { type: 'PEER_RESET', refusal })).toEqual(closed('notifyReset'));
+      expect(after(...before, { type: 'LOST', refusal })).toEqual(closed('notifyReset'));
     },
   );
 });

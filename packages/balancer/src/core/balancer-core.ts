@@ -807,7 +807,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     const othersFailToo = cause === 'errors' && this.#attribution.othersFailToo(slot);
     this.#raise(
       this.#table.nameOf(slot),
-      { type: 'ERRORS_REPEATED', othersFailToo, ...next, ...remaining },
+      { type: 'CONSECUTIVE_ERRORS', othersFailToo, ...next, ...remaining },
       nowMs,
       out,
     );
@@ -897,12 +897,12 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
         columns.ejections[slot] = action.params.ejection;
         this.#attribution.forgetKinds(slot);
         return out.emit({ type: 'notify', event: { type: 'Ejected', nodeId, ...action.params } });
-      case 'reportRefusal':
+      case 'reportEjectionRefused':
         return out.emit({ type: 'notify', event: { type: 'EjectionRefused', nodeId } });
       case 'awaitProbe':
         columns.probe[slot] = 0;
         return out.emit({ type: 'notify', event: { type: 'Probing', nodeId } });
-      case 'welcomeBack':
+      case 'returnToService':
         columns.errorStreak[slot] = 0;
         columns.healthySinceMs[slot] = nowMs;
         return out.emit({ type: 'notify', event: { type: 'Restored', nodeId } });

@@ -31,7 +31,7 @@ export interface RemainingPool {
 
 export type EndpointEvent =
   /** `othersFailToo`: during its consecutive errors, other endpoints have failed and none has succeeded. */
-  | ({ readonly type: 'ERRORS_REPEATED'; readonly othersFailToo: boolean } & Ejection & RemainingPool)
+  | ({ readonly type: 'CONSECUTIVE_ERRORS'; readonly othersFailToo: boolean } & Ejection & RemainingPool)
   | { readonly type: 'PROBE_SUCCEEDED' }
   | ({ readonly type: 'PROBE_FAILED' } & Ejection)
   | { readonly type: 'DRAIN' }
@@ -47,14 +47,14 @@ const ejectionOf = ({ event }: { readonly event: Ejection }): Ejection => ({
 export const endpointMachine = setup({
   types: { events: {} as EndpointEvent },
   guards: {
-    restCanCarryTheLoad: ({ event }) =>
-      event.type === 'ERRORS_REPEATED' &&
+    ejectionIsAllowed: ({ event }) =>
+      event.type === 'CONSECUTIVE_ERRORS' &&
       !event.othersFailToo &&
       event.healthyOthers >= 1 &&
       event.ejectedOthers < event.ejectedMax &&
       (event.projectedUtilization ?? 0) <= event.utilizationMax,
     sessionsCanMove: ({ event }) =>
-      event.type === 'ERRORS_REPEATED' &&
+      event.type === 'CONSECUTIVE_ERRORS' &&
       !event.othersFailToo &&
       event.healthyOthers + event.ejectedOthers >= 1,
   },
@@ -63,9 +63,9 @@ export const endpointMachine = setup({
   },
   actions: {
     startEjection: effect<Ejection>(),
-    reportRefusal: effect(),
+    reportEjectionRefused: effect(),
     awaitProbe: effect(),
-    welcomeBack: effect(),
+    returnToService: effect(),
     reportDrain: effect(),
   },
 }).createMachine({
@@ -75,13 +75,13 @@ export const endpointMachine = setup({
     healthy: {
       description: 'In service: the strategy may pick it.',
       on: {
-        ERRORS_REPEATED: [
+        CONSECUTIVE_ERRORS: [
           {
-            guard: 'restCanCarryTheLoad',
+            guard: 'ejectionIsAllowed',
             target: 'ejected',
             actions: { type: 'startEjection', params: ejectionOf },
           },
-          { actions: 'reportRefusal' },
+          { actions: 'reportEjectionRefused' },
         ],
         // PROBE_SUCCEEDED: an endpoint whose ejection was refused is probed too, but has never left the service.
         DRAIN: 'draining',
@@ -91,7 +91,7 @@ export const endpointMachine = setup({
       description: 'Out of service as an outlier. Each consecutive ejection lasts longer.',
       after: { ejectionTime: 'probing' },
       on: {
-        // ERRORS_REPEATED: queries routed before the ejection are still failing; that is known already.
+        // CONSECUTIVE_ERRORS: queries routed before the ejection are still failing; that is known already.
         DRAIN: 'draining',
       },
     },
@@ -99,8 +99,8 @@ export const endpointMachine = setup({
       description: 'Half-open: one request at a time is let through, and its outcome decides.',
       entry: 'awaitProbe',
       on: {
-        // ERRORS_REPEATED: only the probe decides, not what was routed before the ejection.
-        PROBE_SUCCEEDED: { target: 'healthy', actions: 'welcomeBack' },
+        // CONSECUTIVE_ERRORS: only the probe decides, not what was routed before the ejection.
+        PROBE_SUCCEEDED: { target: 'healthy', actions: 'returnToService' },
         PROBE_FAILED: { target: 'ejected', actions: { type: 'startEjection', params: ejectionOf } },
         DRAIN: 'draining',
       },
@@ -110,7 +110,7 @@ export const endpointMachine = setup({
       entry: 'reportDrain',
       on: {
         // PROBE_SUCCEEDED, PROBE_FAILED: the probe was sent before the drain, and cannot end it.
-        ERRORS_REPEATED: {
+        CONSECUTIVE_ERRORS: {
           guard: 'sessionsCanMove',
           target: 'ejectedWhileDraining',
           actions: {
@@ -124,7 +124,7 @@ export const endpointMachine = setup({
     ejectedWhileDraining: {
       description:
         'Failed while draining, so its sticky sessions move. It is not probed until it is resumed.',
-      // ERRORS_REPEATED, DRAIN: it is out of service already.
+      // CONSECUTIVE_ERRORS, DRAIN: it is out of service already.
       on: { RESUME: 'probing' },
     },
   },

@@ -1,5 +1,5 @@
 /**
- * One peer. The core decides when it gets or loses its connection and session (`attach`, `detach`, `lose`, `giveUp`, `awaitPeer`).
+ * One peer. The core decides when it gets or loses its connection and session (`attach`, `detach`, `lose`, `failPendingCalls`, `awaitPeer`).
  * Frames come in through `receive`, and go out through `session`. A node with a second, bulk connection is two peers, one for each
  * connection.
  */
@@ -301,7 +301,7 @@ export class Peer implements ConnectedPeer {
   }
 
   /** The peer cannot be reached, and there is no session: everything that waits for it fails. */
-  giveUp(refusal: Refusal): void {
+  failPendingCalls(refusal: Refusal): void {
     this.#abandon(refusal);
     this.streams.lost(refusal);
   }

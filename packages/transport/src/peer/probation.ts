@@ -82,7 +82,8 @@ export class Probation {
   #refuse(refusal: Refusal): void {
     const { calls, connection, session } = this.#peer;
     this.abandon(refusal);
-    if (connection !== null) this.#local.dispatch({ type: 'BROKEN', connection: connection.id, refusal });
+    if (connection !== null)
+      this.#local.dispatch({ type: 'PROTOCOL_ERROR', connection: connection.id, refusal });
     for (const call of calls.all())
       if (call.sent) call.fail(refusedAfterSending(session.peer, refusal));
       else call.withdraw(refusalError(session.peer, refusal));

@@ -275,10 +275,10 @@ export class PeerStreams implements StreamOwner {
         this.broken++;
         if (isKnown) this.#sendReset(stream, action.params.refusal);
         return;
-      case 'tellEnd':
+      case 'notifyEnd':
         stream.notify((handlers) => handlers.onEnd());
         return;
-      case 'tellReset': {
+      case 'notifyReset': {
         const { refusal } = action.params;
         const { node, peerReset } = stream;
         // A draining peer has not accepted the stream, or no successor listens yet. So it is safe to retry.

@@ -18,7 +18,7 @@ export type BreakerEvent =
   /** The failures so far say nothing about the next dial, because the peer was draining. */
   | { readonly type: 'RESET' }
   /** A caller needs the peer. */
-  | { readonly type: 'ASKED' };
+  | { readonly type: 'REQUESTED' };
 
 export interface BreakerLimits extends BackoffBounds {
   /** How many dials in a row may fail before waiting callers get an error. */
@@ -31,7 +31,7 @@ export interface BreakerContext extends BreakerLimits {
   /** The backoff until the next dial, for which the breaker stays open. */
   readonly delayMs: number;
   /** A caller has needed the peer since the breaker opened. */
-  readonly isAsked: boolean;
+  readonly isRequested: boolean;
 }
 
 /**
@@ -48,7 +48,7 @@ export const breakerMachine = setup({
   },
   actions: {
     /** Everything that waits for this peer fails now. */
-    giveUp: effect(),
+    failPendingCalls: effect(),
     /** One dial is let through. */
     probe: effect(),
     countFailure: assign(({ context, event }) =>
@@ -59,19 +59,19 @@ export const breakerMachine = setup({
           }
         : {},
     ),
-    forgetFailures: assign({ failures: 0 }),
-    noteAsked: assign({ isAsked: true }),
-    forgetAsked: assign({ isAsked: false }),
+    resetFailures: assign({ failures: 0 }),
+    recordRequest: assign({ isRequested: true }),
+    clearRequest: assign({ isRequested: false }),
   },
   guards: {
-    anotherTryMayHelp: ({ context }, { definitive }: { readonly definitive: boolean }) =>
+    mayRetry: ({ context }, { definitive }: { readonly definitive: boolean }) =>
       !definitive && context.failures + 1 < context.dialAttemptsMax,
-    somebodyHasAsked: ({ context }) => context.isAsked,
+    wasRequested: ({ context }) => context.isRequested,
   },
   delays: { cooldown: ({ context }) => context.delayMs },
 }).createMachine({
   id: 'transport.breaker',
-  context: ({ input }) => ({ ...input, failures: 0, delayMs: 0, isAsked: false }),
+  context: ({ input }) => ({ ...input, failures: 0, delayMs: 0, isRequested: false }),
   initial: 'closed',
   states: {
     closed: {
@@ -80,31 +80,31 @@ export const breakerMachine = setup({
         FAILED: [
           {
             guard: {
-              type: 'anotherTryMayHelp',
+              type: 'mayRetry',
               params: ({ event }) => ({ definitive: event.definitive }),
             },
             actions: 'countFailure',
           },
           { target: 'open', actions: 'countFailure' },
         ],
-        SUCCEEDED: { actions: 'forgetFailures' },
-        // ASKED is ignored here: the peer may be dialled anyway.
+        SUCCEEDED: { actions: 'resetFailures' },
+        // REQUESTED is ignored here: the peer may be dialled anyway.
       },
     },
     open: {
       description:
         'Dials have failed repeatedly or permanently. Calls fail fast, and no dial starts until the backoff ends.',
-      entry: ['forgetAsked', 'giveUp'],
+      entry: ['clearRequest', 'failPendingCalls'],
       after: {
         cooldown: [
-          { target: 'halfOpen.probing', guard: 'somebodyHasAsked', actions: 'probe' },
+          { target: 'halfOpen.probing', guard: 'wasRequested', actions: 'probe' },
           { target: 'halfOpen' },
         ],
       },
       on: {
-        ASKED: { actions: 'noteAsked' },
-        RESET: { target: 'closed', actions: 'forgetFailures' },
-        SUCCEEDED: { target: 'closed', actions: 'forgetFailures' },
+        REQUESTED: { actions: 'recordRequest' },
+        RESET: { target: 'closed', actions: 'resetFailures' },
+        SUCCEEDED: { target: 'closed', actions: 'resetFailures' },
       },
     },
     halfOpen: {
@@ -112,13 +112,13 @@ export const breakerMachine = setup({
       initial: 'ready',
       on: {
         FAILED: { target: 'open', actions: 'countFailure' },
-        RESET: { target: 'closed', actions: 'forgetFailures' },
-        SUCCEEDED: { target: 'closed', actions: 'forgetFailures' },
+        RESET: { target: 'closed', actions: 'resetFailures' },
+        SUCCEEDED: { target: 'closed', actions: 'resetFailures' },
       },
       states: {
         ready: {
           description: 'No call needs the peer yet. The next call starts the trial dial and waits for it.',
-          on: { ASKED: { target: 'trying', actions: 'probe' } },
+          on: { REQUESTED: { target: 'trying', actions: 'probe' } },
         },
         trying: { description: 'The trial dial is in flight, and calls wait for it.' },
         probing: {

@@ -11,35 +11,35 @@ import {
 } from './refusal.ts';
 
 /** Why something that has just arrived was refused; null: it was accepted. */
-interface Judged {
+interface Validation {
   readonly refusal: Refusal | null;
 }
 
 export type ConnectionEvent =
   | { readonly type: 'DIAL' }
   /** A stream was accepted, and its certificate has been checked. */
-  | ({ readonly type: 'ACCEPT' } & Judged)
+  | ({ readonly type: 'ACCEPT' } & Validation)
   /** The dialled stream is open, and its certificate has been checked. */
-  | ({ readonly type: 'STREAM_OPENED' } & Judged)
+  | ({ readonly type: 'STREAM_OPENED' } & Validation)
   | { readonly type: 'STREAM_FAILED' }
-  | ({ readonly type: 'HELLO' } & Judged)
-  | ({ readonly type: 'HELLO_ACK' } & Judged)
+  | ({ readonly type: 'HELLO' } & Validation)
+  | ({ readonly type: 'HELLO_ACK' } & Validation)
   /** The peer has refused the connection, and given a reason. */
   | { readonly type: 'REFUSED' }
   /** The peer violated the protocol, with malformed or unexpected frames. */
-  | { readonly type: 'BROKEN' }
+  | { readonly type: 'PROTOCOL_ERROR' }
   | { readonly type: 'CLOSED' }
   /** Another connection to the same peer is used instead. */
   | { readonly type: 'SUPERSEDED' }
   /** The peer has dialled a new connection, on which its session continues, and closes this one. */
   | { readonly type: 'RETIRED' }
   /** Nothing has been received for the keepalive time. */
-  | { readonly type: 'QUIET' }
-  | { readonly type: 'HEARD' }
+  | { readonly type: 'KEEPALIVE_DUE' }
+  | { readonly type: 'DATA_RECEIVED' }
   /** Bytes have waited too long for the peer, which has read none of them. */
   | { readonly type: 'STALLED' }
   /** The connection has not been used for too long. */
-  | { readonly type: 'UNUSED' }
+  | { readonly type: 'IDLE_TIMEOUT' }
   /** The connection's keys are exhausted, and no other connection has replaced it in time. */
   | { readonly type: 'EXHAUSTED' }
   | { readonly type: 'GOAWAY' }
@@ -65,7 +65,7 @@ const whenAccepted = <T extends string>(target: T) =>
       target,
       guard: {
         type: 'peerIsAccepted',
-        params: ({ event }: { readonly event: Judged }) => ({ refusal: event.refusal }),
+        params: ({ event }: { readonly event: Validation }) => ({ refusal: event.refusal }),
       },
     },
     { target: 'refusing' },
@@ -73,14 +73,14 @@ const whenAccepted = <T extends string>(target: T) =>
 
 /** Ends the connection for this reason. */
 const endsWith = <T extends string>(target: T, refusal: Refusal) =>
-  ({ target, actions: { type: 'blame', params: { refusal } } }) as const;
+  ({ target, actions: { type: 'recordCloseReason', params: { refusal } } }) as const;
 
 /**
  * One connection to a peer, dialled or accepted, from its first packet to its last. No message is sent before both sides have
  * checked certificate and HELLO. An established stream is no proof that the peer accepts the certificate: in TLS 1.3 the dialler's
  * handshake is complete before the listener has checked it.
  *
- * The owner of the machine stores the reason why the connection ends. If the reason is a timeout, `blame` reports it to the owner.
+ * The owner of the machine stores the reason why the connection ends. If the reason is a timeout, `recordCloseReason` reports it to the owner.
  */
 export const connectionMachine = setup({
   types: {
@@ -102,13 +102,13 @@ export const connectionMachine = setup({
     sendRefused: effect(),
     /** Frames that still arrive are ignored, because they are sent again on the next connection. */
     retire: effect(),
-    blame: effect<{ readonly refusal: Refusal }>(),
+    recordCloseReason: effect<{ readonly refusal: Refusal }>(),
     /** The connection has ended. */
     finish: effect(),
     closeStream: effect(),
   },
   guards: {
-    peerIsAccepted: (_, { refusal }: Judged) => refusal === null,
+    peerIsAccepted: (_, { refusal }: Validation) => refusal === null,
   },
   delays: {
     handshakeTimeout: ({ context }) => context.handshakeTimeoutMs,
@@ -133,13 +133,13 @@ export const connectionMachine = setup({
       description: 'The TCP and TLS handshakes are in flight, limited by dialTimeoutMs.',
       entry: 'openStream',
       on: {
-        STREAM_OPENED: whenAccepted('greeting'),
+        STREAM_OPENED: whenAccepted('awaitingHelloAck'),
         STREAM_FAILED: 'closed',
         SUPERSEDED: 'closed',
         SHUTDOWN: 'closed',
       },
     },
-    greeting: {
+    awaitingHelloAck: {
       description:
         "HELLO was sent. The listener's certificate is valid; HELLO_ACK confirms that it accepts ours.",
       entry: 'sendHello',
@@ -149,7 +149,7 @@ export const connectionMachine = setup({
       on: {
         HELLO_ACK: whenAccepted('open'),
         REFUSED: 'closed',
-        BROKEN: 'refusing',
+        PROTOCOL_ERROR: 'refusing',
         CLOSED: 'closed',
         SUPERSEDED: 'closed',
         SHUTDOWN: 'closed',
@@ -164,7 +164,7 @@ export const connectionMachine = setup({
       on: {
         HELLO: whenAccepted('open'),
         REFUSED: 'closed',
-        BROKEN: 'refusing',
+        PROTOCOL_ERROR: 'refusing',
         CLOSED: 'closed',
         SHUTDOWN: 'closed',
       },
@@ -174,7 +174,7 @@ export const connectionMachine = setup({
       entry: 'admit',
       initial: 'live',
       on: {
-        BROKEN: 'refusing',
+        PROTOCOL_ERROR: 'refusing',
         REFUSED: 'closed',
         CLOSED: 'closed',
         SUPERSEDED: 'closed',
@@ -188,8 +188,8 @@ export const connectionMachine = setup({
         live: {
           description: 'Data was received within the keepalive interval.',
           on: {
-            QUIET: 'probing',
-            UNUSED: endsWith('#refusing', connectionIdle),
+            KEEPALIVE_DUE: 'probing',
+            IDLE_TIMEOUT: endsWith('#refusing', connectionIdle),
           },
         },
         probing: {
@@ -199,7 +199,7 @@ export const connectionMachine = setup({
           after: {
             pingTimeout: endsWith('#closed', peerSilent),
           },
-          on: { HEARD: 'live' },
+          on: { DATA_RECEIVED: 'live' },
         },
       },
     },
@@ -212,7 +212,7 @@ export const connectionMachine = setup({
         peerDrainTimeout: endsWith('closed', drainTimedOut),
       },
       on: {
-        BROKEN: 'closed',
+        PROTOCOL_ERROR: 'closed',
         REFUSED: 'closed',
         CLOSED: 'closed',
         SUPERSEDED: 'closed',
@@ -223,7 +223,7 @@ export const connectionMachine = setup({
       states: {
         live: {
           description: 'Data was received within the keepalive interval.',
-          on: { QUIET: 'probing' },
+          on: { KEEPALIVE_DUE: 'probing' },
         },
         probing: {
           description: 'A keepalive ping was sent, because the peer may have died during its drain.',
@@ -231,7 +231,7 @@ export const connectionMachine = setup({
           after: {
             pingTimeout: endsWith('#closed', peerSilent),
           },
-          on: { HEARD: 'live' },
+          on: { DATA_RECEIVED: 'live' },
         },
       },
     },
@@ -244,7 +244,7 @@ export const connectionMachine = setup({
       },
       on: {
         DRAINED: { target: 'closed', actions: 'sendLastGoaway' },
-        BROKEN: 'closed',
+        PROTOCOL_ERROR: 'closed',
         CLOSED: 'closed',
         SUPERSEDED: 'closed',
       },

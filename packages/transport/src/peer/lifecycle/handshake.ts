@@ -140,7 +140,7 @@ export interface AdmittingParty extends LocalParty {
   /** The client has fewer connections than are left for others. */
   readonly hasShare: boolean;
   /** This side has sent its own HELLO to this peer, and has no response yet. */
-  readonly isGreeting: boolean;
+  readonly awaitsHelloAck: boolean;
   /** Another process of this peer was admitted, over a connection that began later than this one. */
   readonly isOvertaken: boolean;
 }
@@ -172,7 +172,7 @@ export function judgeAdmission(
   // A late HELLO of a stopped process would count as a newer boot, and lock out its successor.
   if (isOutdated || party.isOvertaken)
     return { code: duplicateCode, reason: `${identity.id} has a newer connection` };
-  if (party.isGreeting && party.nodeId < identity.id)
+  if (party.awaitsHelloAck && party.nodeId < identity.id)
     return {
       code: duplicateCode,
       reason: `${party.nodeId} dialled simultaneously, and the lower node ID wins`,

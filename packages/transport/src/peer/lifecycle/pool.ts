@@ -113,7 +113,7 @@ export class Pool {
   /** Something waits for the peer. */
   need({ entry, breaker }: PeerState, nowMs: number, out: Out): void {
     if (breaker.in('closed')) entry.send({ type: 'NEEDED' }, nowMs, out);
-    else breaker.send({ type: 'ASKED' }, nowMs, out);
+    else breaker.send({ type: 'REQUESTED' }, nowMs, out);
   }
 
   attached({ entry, breaker }: PeerState, nowMs: number, out: Out): void {
@@ -167,9 +167,9 @@ export class Pool {
   }
 
   /** The session stays as long as it would without these dials: the peer can still dial in. */
-  giveUp({ key, lastRefusal, session, wasDialled }: PeerState, out: Out): void {
+  failPendingCalls({ key, lastRefusal, session, wasDialled }: PeerState, out: Out): void {
     const refusal = lastRefusal ?? unreachable;
-    if (session.in('absent')) out.emit({ type: 'giveUp', peer: key, refusal });
+    if (session.in('absent')) out.emit({ type: 'failPendingCalls', peer: key, refusal });
     else out.emit({ type: 'awaitPeer', peer: key, refusal, isProbablyDead: wasDialled });
   }
 

@@ -41,10 +41,10 @@ export type Verdict = Refusal | 'reinstate';
 export type ConnectionInput = { readonly connection: number } & (
   | ({ readonly type: 'DIALLED' } & Certified)
   | { readonly type: 'HELLO' | 'HELLO_ACK'; readonly hello: Hello; readonly verdict?: Verdict }
-  | { readonly type: 'DIAL_FAILED' | 'REFUSED' | 'BROKEN'; readonly refusal: Refusal }
+  | { readonly type: 'DIAL_FAILED' | 'REFUSED' | 'PROTOCOL_ERROR'; readonly refusal: Refusal }
   /** `redial`: the directory has an address for its peer. */
   | { readonly type: 'CLOSED'; readonly refusal: Refusal; readonly redial: boolean }
-  | { readonly type: 'QUIET' | 'STALLED' | 'UNUSED' | 'HEARD' | 'GOAWAY' | 'DRAINED' }
+  | { readonly type: 'KEEPALIVE_DUE' | 'STALLED' | 'IDLE_TIMEOUT' | 'DATA_RECEIVED' | 'GOAWAY' | 'DRAINED' }
   /** Its key must not be used any longer, and no other connection has replaced it in time. */
   | { readonly type: 'EXHAUSTED' }
 );
@@ -130,7 +130,7 @@ export type PeerEffect = { readonly peer: string } & (
       readonly refusal: Refusal | null;
     }
   /** Everything that waits for this peer fails with this reason. */
-  | { readonly type: 'giveUp'; readonly refusal: Refusal }
+  | { readonly type: 'failPendingCalls'; readonly refusal: Refusal }
   /**
    * The peer cannot be dialled, for this reason, but may dial in and resume the session. `isProbablyDead`: it could be dialled
    * before.

@@ -33,9 +33,9 @@ export const streamMachine = setup({
     sendEnd: effect(),
     sendReset: effect<{ readonly refusal: Refusal }>(),
     /** The reader learns that nothing follows. */
-    tellEnd: effect(),
+    notifyEnd: effect(),
     /** Reader and writer learn that the stream is gone. */
-    tellReset: effect<{ readonly refusal: Refusal }>(),
+    notifyReset: effect<{ readonly refusal: Refusal }>(),
     release: effect(),
   },
 }).createMachine({
@@ -47,22 +47,22 @@ export const streamMachine = setup({
       initial: 'open',
       on: {
         RESET: closes('sendReset'),
-        PEER_RESET: closes('tellReset'),
-        LOST: closes('tellReset'),
+        PEER_RESET: closes('notifyReset'),
+        LOST: closes('notifyReset'),
       },
       states: {
         open: {
           description: 'Both sides may send.',
           on: {
-            ENDED: { target: 'endedHere', actions: 'sendEnd' },
-            PEER_ENDED: { target: 'endedThere', actions: 'tellEnd' },
+            ENDED: { target: 'halfClosedLocal', actions: 'sendEnd' },
+            PEER_ENDED: { target: 'halfClosedRemote', actions: 'notifyEnd' },
           },
         },
-        endedHere: {
+        halfClosedLocal: {
           description: 'Half-closed (local): this side has sent END, and the peer may still send.',
-          on: { PEER_ENDED: { target: '#closed', actions: 'tellEnd' } },
+          on: { PEER_ENDED: { target: '#closed', actions: 'notifyEnd' } },
         },
-        endedThere: {
+        halfClosedRemote: {
           description: 'Half-closed (remote): the peer has sent END, and this side may still send.',
           on: { ENDED: { target: '#closed', actions: 'sendEnd' } },
         },

@@ -128,7 +128,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       const event = this.#classifyInput(connection, input, nowMs);
       if (event !== null) connection.machine.send(event, nowMs, out);
       // A ping and its response end nothing, and many idle connections exchange them constantly.
-      if (input.type === 'QUIET' || input.type === 'HEARD') return;
+      if (input.type === 'KEEPALIVE_DUE' || input.type === 'DATA_RECEIVED') return;
     }
     this.#sweep(out);
   }
@@ -152,9 +152,9 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       case 'HELLO_ACK': {
         // The connection has already been refused or closed.
         if (machine.in('closed') || machine.in('refusing')) return null;
-        if (!machine.in(input.type === 'HELLO' ? 'awaitingHello' : 'greeting')) {
+        if (!machine.in(input.type === 'HELLO' ? 'awaitingHello' : 'awaitingHelloAck')) {
           connection.refusal ??= outOfPlace(input.type);
-          return { type: 'BROKEN' };
+          return { type: 'PROTOCOL_ERROR' };
         }
         const refusal = this.#validateHello(connection, input.hello, input.verdict, nowMs);
         connection.refusal ??= refusal;
@@ -168,14 +168,14 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
         return { type: 'CLOSED' };
       case 'DIAL_FAILED':
       case 'REFUSED':
-      case 'BROKEN':
+      case 'PROTOCOL_ERROR':
         connection.refusal ??= input.refusal;
         return { type: input.type === 'DIAL_FAILED' ? 'STREAM_FAILED' : input.type };
-      case 'QUIET':
+      case 'KEEPALIVE_DUE':
       case 'STALLED':
-      case 'UNUSED':
+      case 'IDLE_TIMEOUT':
       case 'EXHAUSTED':
-      case 'HEARD':
+      case 'DATA_RECEIVED':
       case 'GOAWAY':
       case 'DRAINED':
         return { type: input.type };
@@ -246,7 +246,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     if (this.#state.isStopping || isDrainingKey(key)) return;
     const peer = this.#pool.getOrAdd(key, 'node', nowMs, out);
     if (peer !== null) this.#pool.need(peer, nowMs, out);
-    else out.emit({ type: 'giveUp', peer: key, refusal: tooManyPeers(this.#state.peers.size) });
+    else out.emit({ type: 'failPendingCalls', peer: key, refusal: tooManyPeers(this.#state.peers.size) });
   }
 
   /** Dials a new connection before this one is closed, so that its session continues there. Clients cannot be dialled. */
@@ -273,7 +273,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
     for (const peer of this.#state.peers.values()) {
       if (!peer.session.pendingTimers().some((pending) => pending.timer === timer)) continue;
       const dialing = peer.dialing === null ? undefined : this.#state.connections.get(peer.dialing);
-      if (peer.isExtended || dialing?.machine.in('greeting') !== true) return false;
+      if (peer.isExtended || dialing?.machine.in('awaitingHelloAck') !== true) return false;
       peer.isExtended = true;
       out.emit({ type: 'setTimer', timer, delayMs: this.#config.handshakeTimeoutMs });
       return true;
@@ -296,7 +296,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
       isFull: this.#pool.isFull(hello.line),
       hasShare: key === null || peer !== undefined || this.#pool.hasShare(key),
       peers: this.#state.peers.size,
-      isGreeting: ours?.machine.in('greeting') ?? false,
+      awaitsHelloAck: ours?.machine.in('awaitingHelloAck') ?? false,
       isOvertaken:
         peer?.bootId != null && peer.bootId !== hello.bootId && this.#beganBefore(connection, peer),
     };
@@ -358,7 +358,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
         const peer = this.peer(key);
         if (peer === undefined) return;
         if (action.type === 'probe') peer.entry.send({ type: 'NEEDED' }, nowMs, out);
-        else if (action.type === 'giveUp') this.#pool.giveUp(peer, out);
+        else if (action.type === 'failPendingCalls') this.#pool.failPendingCalls(peer, out);
       }),
       session: new MachineInstance(`session:${key}`, sessionStepper, (action, nowMs, out) => {
         const peer = this.peer(key);
@@ -391,7 +391,7 @@ export class TransportCore implements ProtocolCore<TransportInput, TransportEffe
         return this.#admit(connection, nowMs, out);
       case 'sendRefused':
         return out.emit({ type: 'sendRefused', connection: id, refusal: connection.refusal ?? shutDown });
-      case 'blame':
+      case 'recordCloseReason':
         connection.refusal ??= action.params.refusal;
         return;
       case 'drain':
