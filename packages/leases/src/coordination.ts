@@ -6,7 +6,7 @@ import type { Clock, ClusterError, Done, Logger, TimerHandle, Tracer, WallClock 
 import { asClusterError, guardedLogger } from '@cluster/core/support';
 import type { Reconciler } from './controller/reconciler.ts';
 import { endedLeaseReconciler } from './controller/ended-lease-reconciler.ts';
-import { FormatReconciler } from './controller/format-reconciler.ts';
+import { formatReconciler } from './controller/format-reconciler.ts';
 import type { LeaseControllerCore } from './controller/lease-controller-core.ts';
 import { LeaseController } from './controller/lease-controller.ts';
 import { ClaimReconciler } from './locks/claim-reconciler.ts';
@@ -154,13 +154,7 @@ export class Coordination {
     this.records.onChange(() => this.#updateElection());
     this.addReconciler(new ClaimReconciler(controlStore));
     this.addReconciler(endedLeaseReconciler);
-    this.addReconciler(
-      new FormatReconciler({
-        version: formatVersion,
-        members: options.dataMembers,
-        versionOf: (node, done) => this.#versionOf(node, done),
-      }),
-    );
+    this.addReconciler(formatReconciler);
   }
 
   /** Whether any node uses a lease or the control store, as far as this node knows. */
@@ -308,11 +302,6 @@ export class Coordination {
     for (const node of this.#options.others()) this.#waker.wake(node);
   }
 
-  #versionOf(node: string, done: Done<number>): void {
-    if (node === this.#options.nodeId) done({ ok: true, value: formatVersion });
-    else this.#request(node, { type: 'version' }, this.#options.timings.callMs, done);
-  }
-
   /** Only a node that rejects the request is older. Any other failure, such as a timeout, says nothing about its release. */
   #supportsFenceEra(node: string, done: Done<boolean>): void {
     this.#request(node, { type: 'fenceEra' }, this.#options.timings.callMs, (outcome) => {
@@ -322,7 +311,7 @@ export class Coordination {
     });
   }
 
-  #request<T extends 'beat' | 'pass' | 'version' | 'fenceEra' | 'wakeAll'>(
+  #request<T extends 'beat' | 'pass' | 'fenceEra' | 'wakeAll'>(
     to: string,
     question: Question & { readonly type: T },
     timeoutMs: number,

@@ -15,7 +15,6 @@ export {
   type FailoverWork,
   type ControllerContext,
 } from './controller/reconciler.ts';
-export { commonVersion } from './controller/common-version.ts';
 export { type FailoverNews, watchFailovers } from './controller/failover-events.ts';
 export { LeaseController, type LeaseControllerOptions } from './controller/lease-controller.ts';
 export {

@@ -354,11 +354,15 @@ describe('the lease controller', () => {
     expect(store.records.read([failoverRecord.prefix]).entries).toHaveLength(101);
   });
 
-  test('a lease controller raises the format once every Raft group member can read it', async () => {
-    const made = await cluster('a', 'b');
-    await made.clock.advance(6000);
-    const format = formatRecord.decode(made.store.records.get('format') ?? { key: '', value: '' });
-    expect(format.version).toBe(1);
+  test('a control store starts with the format of 0.10, and an older one is raised', async () => {
+    const { clock, nodes, store } = await cluster('a', 'b');
+    const format = () => formatRecord.decode(store.records.get('format') ?? { key: '', value: '' });
+    expect(format().version).toBe(1);
+    const put = formatRecord.put('', { ...format(), version: 0 });
+    store.controlStore().commit({ if: [], put: [put], remove: [] }, () => undefined);
+    nodes.get('b')?.stop();
+    await clock.advance(6000);
+    expect(format().version).toBe(1);
   });
 });
 

@@ -98,8 +98,6 @@ export interface TransactionParts {
   readonly inDoubt: () => readonly string[];
   /** Whether no known node hosts this database, but one that has just connected may. */
   readonly mayAppear: (participant: string) => boolean;
-  /** Whether every member of the main database's Raft group supports transactions. */
-  readonly mainIsReady: () => boolean;
   /** Whether this database is a shard. Unlike an application's participant, it has a write lock. */
   readonly isShard?: (participant: string) => boolean;
   /** Whether this shard is from an array. Its lock is taken later: see `RetryLock`. */
@@ -113,7 +111,6 @@ export interface TransactionParts {
 }
 
 const pauseMs = { first: 4, longest: 64 };
-const versionPollMs = 50;
 const leasePollMs = 20;
 const invalid = 'MANAGER_ARGUMENT_INVALID';
 const check = argumentCheck(invalid);
@@ -334,8 +331,7 @@ class OpenTransaction implements Transaction {
       const participant =
         target.shardKey === undefined ? (target.name ?? mainParticipant) : await this.#shardOf(target);
       this.databases.add(participant);
-      if (participant === mainParticipant) await this.#mainIsReady();
-      else await this.#isDeclared(participant);
+      if (participant !== mainParticipant) await this.#isDeclared(participant);
       const leftMs = Math.max(1, this.#deadline.leftMs);
       return toPromise<StatementResult>((done) =>
         this.#parts.engine.work(participant, this.id, { sql, params }, leftMs, done),
@@ -399,15 +395,6 @@ class OpenTransaction implements Transaction {
     while (!engine.isStopped && mayAppear(participant)) {
       this.#deadline.check('MANAGER_PARTICIPANT_UNKNOWN');
       await this.#deadline.sleep(leasePollMs);
-    }
-  }
-
-  /** Members of an older release could not read what a transaction puts into the log of the main database. */
-  async #mainIsReady(): Promise<void> {
-    // After the node has stopped, the statement itself is refused.
-    while (!this.#parts.engine.isStopped && !this.#parts.mainIsReady()) {
-      this.#deadline.check('MANAGER_UPGRADE_UNFINISHED');
-      await this.#deadline.sleep(versionPollMs);
     }
   }
 

@@ -13,7 +13,7 @@ import {
 } from '@cluster/core';
 import type { FailureDetails } from '@cluster/core/support';
 import type { ControlStore, Entry } from '../store/control-store.ts';
-import { formatRecord } from '../store/keys.ts';
+import { baselineFormat, formatRecord } from '../store/keys.ts';
 import type { RecordsView } from '../store/records-view.ts';
 import { type FencingFloorEvent, fencingFloorMachine } from './fencing-floor.machine.ts';
 import { currentEra, eraAbove, tokenOf } from './fencing-tokens.ts';
@@ -165,7 +165,11 @@ export class FencingFloor {
     const put = formatRecord.put(
       '',
       format === undefined
-        ? { version: 0, era: Math.max(era, Math.floor(wallClock.nowMs() / 1000)), id: randomId() }
+        ? {
+            version: baselineFormat,
+            era: Math.max(era, Math.floor(wallClock.nowMs() / 1000)),
+            id: randomId(),
+          }
         : { ...format, fenceEra: era },
     );
     const unchanged = { key: put.key, revision: this.#format?.revision ?? 0 };

@@ -22,6 +22,7 @@ import { CommitRetries } from '../store/commit-retries.ts';
 import type { Cancellable, Commit, ControlStore, Entry } from '../store/control-store.ts';
 import {
   failoverRecord,
+  baselineFormat,
   formatRecord,
   type NodeLeaseRecord,
   nodeLeaseRecord,
@@ -305,7 +306,8 @@ export class LeaseKeeper implements NodeLease {
         return retryLater(firstAttemptMs);
       const put = nodeLeaseRecord.put(nodeId, { id, ended: false, version, ...this.#declaredNeeds() });
       const era = Math.floor(wallClock.nowMs() / 1000);
-      const first = format === undefined ? [formatRecord.put('', { version: 0, era, id: randomId() })] : [];
+      const first =
+        format === undefined ? [formatRecord.put('', { version: baselineFormat, era, id: randomId() })] : [];
       const pruned = entries.find((entry) => entry.key === prunedRecord.key());
       // "No record" holds again once this lease has ended and been removed. A delayed write must not bring the lease back then.
       const notPruned =

@@ -93,6 +93,9 @@ export class RecordKind<S extends z.ZodType = z.ZodType> {
 /** The value of a record of this kind. */
 export type RecordOf<K> = K extends RecordKind<infer S> ? z.output<S> : never;
 
+/** The format of 0.10, which every node that can join the cluster reads. A new control store starts with it. */
+export const baselineFormat = 1;
+
 /** The format version that all nodes must support, and the identity of this control store. */
 export const formatRecord = new RecordKind(
   'format',

@@ -7,23 +7,21 @@ import {
   recordsNameOf,
   transactionRecord,
 } from '@cluster/transactions';
-import { mainParticipant, turnOf } from '@cluster/transactions/database';
+import { turnOf } from '@cluster/transactions/database';
 import type { BackupTransactions } from '../../recovery/backup/backup-cut.ts';
 
 /** Stands for the node lease in the ID of a backup's lock, which needs none. */
 export const backupLeaseOf = (nodeId: string): string => `${nodeId}.backup`;
 
-/** @param mainIsReady whether all replicas of the main database support transactions. */
 export function backupTransactions(
   nodeId: string,
   wallClock: WallClock,
   controlStore: Pick<ControlStore, 'read'>,
-  mainIsReady: () => boolean,
 ): BackupTransactions {
   // Unlike a counter from zero, it does not repeat the ID of a lock that an earlier process has left behind.
   let number = Math.floor(Math.abs(wallClock.nowMs())) % 1e9;
   return {
-    mayLock: (database) => database !== mainParticipant || mainIsReady(),
+    mayLock: () => true,
     lockId: () =>
       turnOf(formatTransactionId({ era: 0, lease: backupLeaseOf(nodeId), number: ++number })) as string,
     outcomeOf: async (id) => {

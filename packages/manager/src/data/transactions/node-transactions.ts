@@ -222,9 +222,8 @@ export class NodeTransactions {
       isShard: (name) => shards.some((shard) => shard.name === name),
       isListed: (name) =>
         name !== mainParticipant && shards.some((shard) => shard.name === name && !shard.isCounted),
-      mainIsReady: () => (coordination.records.get(formatRecord)?.value.version ?? 0) >= 1,
     };
-    this.forBackups = backupTransactions(nodeId, options.wallClock, records, this.parts.mainIsReady);
+    this.forBackups = backupTransactions(nodeId, options.wallClock, records);
     coordination.addReconciler(new TransactionReconciler({ clock: this.#timers, records, calls: router }));
     this.#serve();
   }
