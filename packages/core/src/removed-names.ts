@@ -27,6 +27,11 @@ export type RemovedName = {
 export const removedNames: readonly RemovedName[] = [
   { of: 'cluster remove', name: '--bar', use: '--revoke' },
   { of: 'cluster wal', name: '--cut', use: '--truncate' },
+  {
+    of: 'sqlite()',
+    name: 'skipEntries',
+    step: 'delete it, and run `cluster recover --skip-entry` if a replica stops at such an entry again',
+  },
 ];
 
 /** The names that were removed from a call or a command. */

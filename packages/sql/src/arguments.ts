@@ -7,11 +7,6 @@ const hasDirectory = (value: unknown): boolean =>
 
 const clientName = /^[A-Za-z0-9._-]{1,128}$/;
 
-const entries = {
-  accepts: (value: unknown): boolean => Array.isArray(value) && value.every(rules.whole(1).accepts),
-  expected: 'an array of Raft log indexes',
-};
-
 const consistency = {
   accepts: (value: unknown): boolean =>
     value === 'linearizable' || value === 'read-your-writes' || value === 'stale',
@@ -79,7 +74,6 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
       dir: rules.name,
       resultBytesMax: rules.whole(1),
       writeTimeMaxMs: rules.whole(1),
-      skipEntries: entries,
       lightFirst: rules.flag,
       scrubBytesPerSecond: rules.whole(0),
       worker: rules.any,
@@ -96,6 +90,7 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
       expectedDelimiter: delimiter,
       quote: { accepts: (value) => value === 'double' || value === 'none', expected: "'double' or 'none'" },
       decimal: { accepts: (value) => value === '.' || value === ',', expected: "'.' or ','" },
+      lenient: rules.flag,
       nullText: { accepts: (value) => typeof value === 'string', expected: 'a string' },
     },
     libsqlClient: { ...shard, transactionMaxMs: rules.whole(1), consistency, intMode },

@@ -7,7 +7,7 @@
  * 1. Add a feature with the next version to {@link introducedIn}.
  * 2. Where the command is applied, check the command's version with {@link supports}, and keep the behaviour of older ones.
  * 3. Where a write is accepted, check the `ActiveVersion`. The manager raises it once every member of the Raft group supports it. Until
- *    then, reject what needs it.
+ *    then, write what the older version can apply.
  */
 
 /**
@@ -16,41 +16,39 @@
  */
 export const unversioned = 0;
 
+/**
+ * The version of 0.10, which every node that can join the cluster supports. No command is written with a lower one.
+ * Versions 1 and 2 added only kinds of commands: see settings.ts and packed.ts.
+ */
+export const baselineVersion = 4;
+
 export const introducedIn = {
-  /** Writes can have settings: see settings.ts. */
-  settings: 1,
-
-  /** Writes are packed, and several can share an entry: see packed.ts. */
-  packedWrites: 2,
-  /** The settings can leave foreign keys unchecked. */
-  uncheckedKeys: 2,
-
   /** See script.ts. Replicas also track the last write, for the preconditions of scripts. */
   scripts: 3,
   deferredKeys: 3,
   /** `last_insert_rowid()` and `changes()`, and an inserted rowid 0 is reported. */
   counters: 3,
   idempotencyKeys: 3,
-  vacuum: 3,
   /** More forms of `ALTER TABLE`. */
   alterTable: 3,
   /** The authorizer also covers the `temp` schema, column defaults and planner statistics, and ignores the case of names. */
   strictAuthorizer: 3,
   /** Query plans are refreshed after schema changes and `ANALYZE`. */
   freshPlans: 3,
-  /** Stored errors have the current wording: see legacy/error-wording.ts. */
+  /** Stored errors have the current wording: see stored/error-wording.ts. */
   currentWording: 3,
   /** The scan for the replica checksums continues from one block to the next. */
   continuousScan: 3,
-  /** The Raft log is compacted without a snapshot beside it, which earlier releases need. */
-  compactionWithoutSnapshot: 3,
 
   /** 128-bit seeds: see seed.ts. */
   secureSeeds: 4,
   /** The date functions accept `'utc'` after `'now'`. */
   utcModifier: 4,
-  /** Every writer that waits for the database lock says so in the Raft log, so a node may keep an idle lock. */
-  keptLocks: 4,
+
+  /** Results and row checksums have all of a text, and not only the part before its first NUL. */
+  wholeText: 5,
+  /** See group-order.ts. The first such command also corrects the stored views and triggers. */
+  sortedGroups: 5,
 } as const;
 
 export type Feature = keyof typeof introducedIn;

@@ -26,10 +26,7 @@ type Fields = Readonly<Record<string, unknown>>;
 /** The latest time that a Date can hold. */
 const dateMsMax = 8.64e15;
 
-/**
- * A write with an invalid time, which releases without command versions cannot apply. A node of such a release that joins after the
- * version was raised therefore stops its replica here. Otherwise it would apply the command with its old behaviour, and diverge.
- */
+/** The envelope of a versioned command. 0.2 took it for a write with an invalid time, and stopped instead of diverging. */
 const stopsOlderReleases: Statement & { readonly atMs: readonly [] } = { sql: '', params: [], atMs: [] };
 
 /** The bytes of a command. */

@@ -12,12 +12,12 @@ export const sqlErrors = {
   SQL_DISK_FULL:
     'A write was rejected, because the disk of this node is almost full, or the shard is filling the disks of its hosts.',
   SQL_EMPTY: 'The SQL string contains no statement.',
-  SQL_ENTRY_SKIPPED: 'A warning: the deprecated option `skipEntries` has skipped a Raft log entry.',
   SQL_IDEMPOTENCY_KEY_REUSED:
     'The idempotency key was already used for a different statement or different parameters.',
   SQL_MIGRATION_CHANGED: 'A schema migration was edited after it was applied.',
-  SQL_NODES_OUTDATED: 'The cluster has nodes of an older release, which cannot apply this statement.',
+  SQL_NODES_OUTDATED: 'The write must wait until all nodes run the same release.',
   SQL_NOT_ALLOWED: 'The statement is non-deterministic, or accesses something outside the database.',
+  SQL_NO_CONNECTION: 'The statement needs a SQLite connection, which the node does not offer.',
   SQL_PARAMETERS_UNNAMED: 'A multi-statement string needs named or numbered parameters.',
   SQL_PARAMETER_COUNT: 'The number of values does not match the number of parameters.',
   SQL_REJECTED: 'SQLite rejected the statement, in the same way on every replica.',

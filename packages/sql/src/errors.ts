@@ -61,14 +61,13 @@ export const waiting = (cause: ClusterError, entry: number): ClusterError =>
     cause,
   });
 
-/** Rejects a statement that needs a newer command version than the Raft group has agreed on. */
-export const outdated = (): ClusterError =>
+/** Rejects a write until a rolling upgrade has finished. @param why a clause. */
+export const outdated = (why: string): ClusterError =>
   new ClusterError({
     code: 'SQL_NODES_OUTDATED',
     // So that a client does not retry at one node after another until it times out.
     fault: 'caller',
-    message:
-      'The statement needs a newer command version, and at least one node runs an older release or has not responded yet.',
+    message: `The write was rejected: ${why}.`,
     advice: 'Upgrade and start all nodes, or remove the dead ones. Then retry.',
   });
 

@@ -28,8 +28,7 @@ export const isPacked = (bytes: Uint8Array): boolean =>
   bytes[4] === 0x6c;
 
 /**
- * The bytes of a write without settings. A 128-bit seed has a field of its own: older releases check the fields before the command
- * version, so they would skip the write instead of stopping at it.
+ * The bytes of a write without settings. A 128-bit seed has a field of its own.
  * @param keep copies the bytes out of a reused buffer.
  */
 export const packWrite = (

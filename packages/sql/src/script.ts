@@ -1,5 +1,5 @@
 /**
- * Scripts: a whole transaction as one command, since command version 3.
+ * Scripts: a whole transaction as one command.
  *
  * A script travels as the only parameter of a query that ends with a marker, and its outcome as the only value of the result. So it is
  * routed, retried, deduplicated and batched like any other query. The SQL before the marker is only a label, for spans and routing
@@ -15,7 +15,6 @@ import type { Settings } from './settings.ts';
 const markers = { write: '\n-- @cluster/sql write script', read: '\n-- @cluster/sql read script' } as const;
 const labelLength = 4096;
 
-/** Nodes without scripts reject the default label as an unknown statement. */
 export const scriptSql = (kind: 'read' | 'write', label = 'BATCH'): string =>
   label.slice(0, labelLength).toWellFormed() + markers[kind];
 /** The SQL of a script in the Raft log. */

@@ -1,17 +1,32 @@
 /**
- * Converts the parameters of a statement into a form that the SQLite driver stores unchanged. This happens on the node that accepts
+ * Converts a statement into a form that SQLite runs correctly, with parameters that the driver stores unchanged. This happens on the node that accepts
  * the statement. So the Raft log has them in that form, and nodes of every release bind them alike.
  */
 import { argumentError } from '@cluster/core/support';
 import type { Statement } from '@cluster/transactions';
-import { checkedValue, givenName, pathOf } from '@cluster/transactions/database';
+import { checkedValue, givenName } from '@cluster/transactions/database';
 import { sqlTokens } from '@cluster/transactions/thread';
+import { withSortedGroups } from './group-order.ts';
 import { checkCount, parseStatements } from './statements.ts';
 
 /** The driver binds larger integers as REAL: 4937380689 would become '4937380689.0' in a TEXT column. */
 const int32Max = 2 ** 31 - 1;
 /** The driver binds positive numbers below this as 0. */
 const positiveFloatMin = Number.EPSILON;
+
+const encoder = new TextEncoder();
+/** Views are left to the connection, which knows the schema. */
+const subquery = /\(\s*(?:select|with|values|--|\/\*)/i;
+
+/** The driver would bind such a string only up to its first NUL, so it is bound as bytes, within {@link textCast}. */
+export const hasNul = (value: unknown): value is string => typeof value === 'string' && value.includes('\0');
+
+/** The sign removes the affinity of the cast, because a parameter has none. */
+export const textCast = (parameter: string): string => `(+CAST(${parameter} AS TEXT))`;
+
+/** SQLite names a column after its expression. This restores the parameters in such a name. */
+export const withoutTextCasts = (name: string): string =>
+  name.replaceAll(/\(\+CAST\((\?\d*) AS TEXT\)\)/g, '$1');
 
 export const isTiny = (value: unknown): value is number =>
   typeof value === 'number' && value > 0 && value < positiveFloatMin;
@@ -21,39 +36,42 @@ export function withExactValues({ sql, params }: Statement): Statement {
   const statements = parseStatements(sql);
   checkCount(statements, params);
   if (statements.some(({ hasNames }) => hasNames))
-    throw invalid('params must be an object, because the statement has named parameters');
-  /** Numbers of the parameters whose value is bound negated. */
-  const turned = new Set<number>();
+    throw argumentError(
+      'SQL_ARGUMENT_INVALID',
+      'params must be an object, because the statement has named parameters',
+    );
+  /** The expressions that replace parameters, by their numbers. */
+  const expressions = new Map<number, (parameter: string) => string>();
   const values = [...params].map((given, at) => {
-    const name = givenName(params, at);
-    const value = checkedValue(given, 'params', name);
-    if (typeof value === 'string' && value.includes('\0'))
-      throw invalid(
-        `${pathOf('params', name)} contains a NUL character, which would truncate the string`,
-        'Pass it as a Uint8Array.',
-      );
+    const value = checkedValue(given, 'params', givenName(params, at));
+    if (hasNul(value)) {
+      expressions.set(at + 1, textCast);
+      return encoder.encode(value);
+    }
     if (typeof value !== 'number') return value;
     if (Number.isSafeInteger(value)) return Math.abs(value) > int32Max ? BigInt(value) : value;
     if (!isTiny(value)) return value;
-    turned.add(at + 1);
+    // The driver keeps small negative numbers.
+    expressions.set(at + 1, () => `(-?${at + 1})`);
     return -value;
   });
-  return { sql: turned.size === 0 ? sql : withNegatedParameters(sql, turned), params: values };
+  const sorted = subquery.test(sql) ? withSortedGroups(sql) : sql;
+  return { sql: expressions.size === 0 ? sorted : withExpressions(sorted, expressions), params: values };
 }
 
-/** The driver keeps small negative numbers. */
-function withNegatedParameters(sql: string, turned: ReadonlySet<number>): string {
+function withExpressions(
+  sql: string,
+  expressions: ReadonlyMap<number, (parameter: string) => string>,
+): string {
   let [text, copied, last] = ['', 0, 0];
   for (const { kind, start, end } of sqlTokens(sql)) {
     if (kind !== 'parameter') continue;
     const number = end === start + 1 ? last + 1 : Number(sql.slice(start + 1, end));
     last = Math.max(last, number);
-    if (!turned.has(number)) continue;
-    text += `${sql.slice(copied, start)}(-?${number})`;
+    const expression = expressions.get(number);
+    if (expression === undefined) continue;
+    text += sql.slice(copied, start) + expression(sql.slice(start, end));
     copied = end;
   }
   return text + sql.slice(copied);
 }
-
-const invalid = (problem: string, advice?: string): Error =>
-  argumentError('SQL_ARGUMENT_INVALID', problem, undefined, advice);

@@ -90,16 +90,18 @@ it('a result is the same under all command versions', () => {
   expect(unpackPlain(results[1] as Uint8Array)).toEqual(unpackPlain(results[0] as Uint8Array));
 });
 
-it('an entry that the operator skips is not applied, and the next ones are', () => {
-  const applying = { skipEntries: [2], currentEntry: new SharedArrayBuffer(8) };
+it('the empty command of a skipped entry is rejected, and the next ones are applied', () => {
+  const applying = { currentEntry: new SharedArrayBuffer(8) };
   const engine = new SqlEngine(join(folder, 'skips.db'), applying);
   try {
-    const entries = ['CREATE TABLE t (a)', 'DROP TABLE t', 'SELECT count(*) FROM t'].map((sql, i) =>
-      entry(i + 1, { sql, params: [] }),
-    );
+    const entries = [
+      entry(1, { sql: 'CREATE TABLE t (a)', params: [] }),
+      { ...entry(2, statement), command: new Uint8Array() },
+      entry(3, { sql: 'SELECT count(*) FROM t', params: [] }),
+    ];
     const { results } = engine.apply({ entries, sessions: [], lastIndex: 3 });
     const [, skipped, last] = results.map((bytes) => unpackPlain(bytes));
-    expect(skipped).toEqual({ ok: false, error: 'the operator has skipped this entry of the log' });
+    expect(skipped).toEqual({ ok: false, error: 'the command is no statement of SQL' });
     expect(last).toMatchObject({ rows: [[0]] });
     expect(new Float64Array(applying.currentEntry)[0]).toBe(3);
   } finally {

@@ -112,18 +112,14 @@ it('queries run concurrently with a long one, and may call query-only functions'
   expect((await database.read("SELECT name FROM pragma_table_info('sqlite_schema')")).rows).toHaveLength(5);
 });
 
-it.each([
-  undefined,
-  {},
-  { dir: '' },
-  { dir: 'x', resultBytesMax: '8 MiB' },
-  { dir: 'x', resultByteMax: 8 },
-  { dir: 'x', skipEntries: 7 },
-])('invalid options throw a typed error: %j', (options) => {
-  expect(() => sqlite(options as never)).toThrowError(
-    expect.objectContaining({ code: 'SQL_ARGUMENT_INVALID' }) as Error,
-  );
-});
+it.each([undefined, {}, { dir: '' }, { dir: 'x', resultBytesMax: '8 MiB' }, { dir: 'x', resultByteMax: 8 }])(
+  'invalid options throw a typed error: %j',
+  (options) => {
+    expect(() => sqlite(options as never)).toThrowError(
+      expect.objectContaining({ code: 'SQL_ARGUMENT_INVALID' }) as Error,
+    );
+  },
+);
 
 it('other users cannot read the database, whatever the umask', async () => {
   const before = process.umask(0);
@@ -234,12 +230,8 @@ it('a node starts again after a snapshot whose last entries have nothing for the
   expect((await after.query('SELECT count(*) FROM t')).rows).toEqual([[0]]);
 });
 
-it('logs each entry that skipEntries skips', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  onTestFinished(() => warn.mockRestore());
-  const node = new Node('skips', { skipEntries: [2, 9] });
-  await node.write('CREATE TABLE t (a)');
-  await expect(node.write('DROP TABLE t')).rejects.toThrow('skipped');
-  await node.write('INSERT INTO t VALUES (1)');
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('entry 2 of'), { code: 'SQL_ENTRY_SKIPPED' }]]);
+it('refuses skipEntries, and names the command that replaces it', () => {
+  expect(() => new Node('skips', { skipEntries: [2] } as object)).toThrow(
+    /skipEntries was removed: .*--skip-entry/,
+  );
 });

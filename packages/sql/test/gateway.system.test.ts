@@ -5,7 +5,6 @@ import type { DatabaseChannel, DatabaseHost } from '@cluster/transactions/databa
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { type LibsqlClient, libsqlClient, sqlite } from '../src/node.ts';
 import { Connection } from '../src/node/clients/connection.ts';
-import { pack } from '../src/packed.ts';
 import { localReplicas } from '../src/node/transactions/local-replica.ts';
 
 const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }), queryTimeoutMs: 30_000 }));
@@ -22,8 +21,6 @@ beforeAll(async () => {
   ({ nodes } = cluster);
   channel = localReplicas.get(gateway.database as object)?.host?.channel as DatabaseChannel;
   client = libsqlClient(gateway, patient);
-  // It fails until the cluster has agreed on the command version.
-  await vi.waitUntil(() => client.execute('VACUUM').catch(() => false), { timeout: 50_000 });
 });
 afterAll(() => cluster.stop());
 beforeEach(() =>
@@ -83,16 +80,11 @@ it.each([0, 3])('describes statements with the schema of their transaction, at n
   expect(await values()).toEqual([2]);
 });
 
-it('keeps a transaction open when a replica of 0.6 cannot describe within it', async () => {
-  const connection = new Connection(gateway, patient);
-  await connection.executeAll('BEGIN; INSERT INTO t (a) VALUES (1)');
-  const forward = channel.forward.bind(channel);
-  vi.spyOn(channel, 'forward').mockImplementationOnce((nodeId, _, timeoutMs) =>
-    forward(nodeId, pack({ type: 'of a later release' }), timeoutMs),
-  );
-  await connection.describe('SELECT a FROM t');
-  await connection.executeAll('COMMIT');
-  expect(await values()).toEqual([1]);
+it('a node with a custom database refuses a libSQL connection, and sends nothing', async () => {
+  const query = vi.fn<typeof gateway.query>();
+  const custom = libsqlClient({ database: {}, query, transactions: gateway.transactions } as never);
+  await expect(custom.execute('DELETE FROM t')).rejects.toMatchObject({ code: 'SQL_NO_CONNECTION' });
+  expect(query).not.toHaveBeenCalled();
 });
 
 it('a read transaction keeps its snapshot while others write', async () => {

@@ -1,7 +1,7 @@
 import { TestCluster } from '@cluster/manager/testing/cluster';
-import { afterEach, expect, test, vi } from 'vitest';
-import { newestRules } from '../src/command-version.ts';
-import { sqlite } from '../src/node.ts';
+import { afterEach, expect, test } from 'vitest';
+import { baselineVersion, newestRules } from '../src/command-version.ts';
+import { libsqlClient, sqlite } from '../src/node.ts';
 import { entry, Replica } from './support/replica.ts';
 
 const cluster = new TestCluster();
@@ -32,19 +32,24 @@ test('a key deduplicates a write across a restart for 24 hours of log time, and 
   replica.engine.close();
 });
 
-test('a key is rejected while an older node would ignore it', async () => {
-  const database = sqlite({ dir: cluster.path(), worker: null });
-  database.rules.raise(2);
-  await expect(database.encodeIdempotentWrite(insert, ['a'], 'k')).rejects.toMatchObject({
-    code: 'SQL_NODES_OUTDATED',
-  });
+test('a new cluster accepts keys, VACUUM and transactions while a listed voter has never started', async () => {
+  const options = (dir: string) => ({ voters: ['a', 'b', 'c'], database: sqlite({ dir }) });
+  const a = await cluster.startNode('a', options);
+  await cluster.join('b', options);
+  await a.query(table, { idempotencyKey: 'first' });
+  await a.query('VACUUM');
+  const transaction = await libsqlClient(a).transaction('write');
+  await transaction.execute(`INSERT INTO orders VALUES (1, 'a')`);
+  await transaction.commit();
+  await a.transactions.run((one) => one.query(insert, ['b']));
+  expect((await a.query('SELECT cart FROM orders')).rows).toEqual([['a'], ['b']]);
+  expect(a.database?.rules?.current()).toBe(baselineVersion);
 });
 
 test('nodes and clients share keys, and reads ignore them', async () => {
   const database = sqlite({ dir: cluster.path() });
   const node = await cluster.startNode('a', { database });
   await node.query(table);
-  await vi.waitFor(() => expect(database.rules.current()).toBe(newestRules), 10_000);
   const client = await cluster.connect('web');
   const options = { params: ['a'], idempotencyKey: "it's 100%27';\n" };
   expect((await node.query(insert, options)).rows).toEqual([[1]]);

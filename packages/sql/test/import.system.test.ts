@@ -4,7 +4,7 @@ import type { ClusterNetworkManager } from '@cluster/manager/node';
 import { TestCluster } from '@cluster/manager/testing/cluster';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { importSql, migrate, sqlite } from '../src/node.ts';
-import { LegacyImportParts } from '../src/node/legacy/import-parts.ts';
+import { LegacyImportParts } from '../src/node/stored/import-parts.ts';
 import { legacyScripts } from './support/legacy-scripts.ts';
 
 const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));

@@ -10,15 +10,6 @@ import { SqliteDatabase } from '../src/node/database.ts';
 import { migrate, type Querying } from '../src/node/import/migrate.ts';
 import { type LoggedEntry, Replica } from './support/replica.ts';
 
-const pauses = vi.hoisted((): { count: number; onPause: () => void } => ({ count: 0, onPause: () => {} }));
-vi.mock('node:timers/promises', () => ({
-  setTimeout: (): Promise<void> => {
-    pauses.count++;
-    pauses.onPause();
-    return Promise.resolve();
-  },
-}));
-
 /** Handles a statement as a manager does. */
 class Node implements Querying {
   readonly database: SqliteDatabase;
@@ -55,7 +46,6 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'sql-migrate-'));
   node = new Node(join(folder, 'n'));
   node.database.rules.raise(node.database.rules.newest);
-  Object.assign(pauses, { count: 0, onPause: () => {} });
 });
 afterEach(async () => {
   await node.database.released();
@@ -135,22 +125,6 @@ describe('a migration that rebuilds a table', () => {
       rebuild,
     ]);
     expect(await node.rows(counts)).toEqual([[2, 3, 1]]);
-  });
-
-  it('waits for the last node of an older release, and reports when that times out', async () => {
-    const old = new Node(join(folder, 'old'));
-    try {
-      expect(await migrate(old, [first])).toBe(1);
-      await expect(migrate(old, [first, rebuild])).rejects.toMatchObject({ code: 'SQL_NODES_OUTDATED' });
-      expect(pauses.count).toBe(100);
-      // Other writes continue.
-      await old.query("INSERT INTO people VALUES (3, 'cy')");
-      pauses.onPause = () => old.database.rules.raise(1);
-      expect(await migrate(old, [first, rebuild])).toBe(1);
-      expect(await old.rows(counts)).toEqual([[3, 3, 1]]);
-    } finally {
-      await old.database.released();
-    }
   });
 
   it('is a separate transaction, so a replica that fails after it resumes after it', () => {

@@ -20,22 +20,16 @@ import { serveSql, type SqlServer } from '../src/node/server.ts';
 const cluster = new TestCluster();
 const token = 'only for this test';
 let manager: ClusterNetworkManager;
-/** It stays at command version 2, as during a rolling upgrade from 0.3. */
-let upgrading: ClusterNetworkManager;
 let server: SqlServer;
 beforeAll(async () => {
   manager = await cluster.startNode('n', (dir) => ({ voters: ['n'], database: sqlite({ dir }) }));
   server = await serveSql(manager, { bind: '127.0.0.1:0', token });
   cluster.defer(() => server.close());
-  const database = sqlite({ dir: cluster.path('upgrading') });
-  Object.assign(database.rules, { newest: 2 });
-  upgrading = await cluster.startNode('upgrading', { database });
 });
 afterAll(() => cluster.stop());
 
 const clients: Readonly<Record<string, () => Client>> = {
   'in the process': () => libsqlClient(manager),
-  'in a mixed cluster': () => libsqlClient(upgrading),
   'over HTTP': () => createClient({ url: server.url, authToken: token }),
 };
 
@@ -50,6 +44,22 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
         .filter((name) => !name.startsWith('sqlite_'))
         .map((name) => `DROP TABLE "${name}"`),
     );
+  });
+
+  it('gets all of a text with a NUL, from a statement, a batch and a transaction', async () => {
+    const text = 'admin\0x';
+    const insert = { sql: 'INSERT INTO names VALUES (:name) RETURNING name', args: { name: text } };
+    await client.execute('CREATE TABLE names (name)');
+    const results = [await client.execute(insert), ...(await client.batch([insert, 'SELECT * FROM names']))];
+    const transaction = await client.transaction('write');
+    results.push(await transaction.execute(insert));
+    await transaction.commit();
+    for (const { rows } of results) expect(rows[0]?.['name']).toBe(text);
+    const { columns, rows } = await client.execute(
+      'SELECT :name, count(*) FROM names WHERE name = :name',
+      insert.args,
+    );
+    expect([columns[0], rows[0]?.[0], rows[0]?.[1]]).toEqual([':name', text, 3]);
   });
 
   it('gets values back unchanged, by position and by name, with their declared types', async () => {
@@ -316,48 +326,3 @@ it('the manager returns rows as objects, and names the violated constraint', asy
     constraint: { kind: 'unique', table: 'o', columns: ['email'] },
   });
 });
-
-it('in a mixed cluster, foreign keys off neither cascade nor lose updates', async () => {
-  const client = libsqlClient(upgrading);
-  await client.executeMultiple(`CREATE TABLE teams (id INTEGER PRIMARY KEY); CREATE TABLE players (team REFERENCES teams ON DELETE CASCADE);
-    INSERT INTO teams VALUES (1); INSERT INTO players VALUES (1); PRAGMA foreign_keys = OFF; DELETE FROM teams`);
-  expect((await client.execute('SELECT team FROM players')).rows).toHaveLength(1);
-  await expect(client.migrate(['SELECT team FROM players', 'UPDATE players SET team = 2'])).rejects.toThrow(
-    'command version 3',
-  );
-  expect(upgrading.database?.rules?.current()).toBe(2);
-});
-
-it.each(['execute', 'batch', 'transaction'] as const)(
-  'in a mixed cluster, a table rebuild by %s over HTTP keeps the child rows',
-  async (way) => {
-    const served = await serveSql(upgrading, { bind: '127.0.0.1:0' });
-    cluster.defer(() => served.close());
-    const client = createClient({ url: served.url });
-    await client.executeMultiple(`CREATE TABLE ${way}s (id INTEGER PRIMARY KEY); INSERT INTO ${way}s VALUES (1);
-      CREATE TABLE ${way}_notes (id REFERENCES ${way}s ON DELETE CASCADE); INSERT INTO ${way}_notes VALUES (1)`);
-    const rebuild = [
-      'CREATE TABLE next (id INTEGER PRIMARY KEY)',
-      `INSERT INTO next SELECT * FROM ${way}s`,
-      `DROP TABLE ${way}s`,
-      `ALTER TABLE next RENAME TO ${way}s`,
-    ];
-    await client.execute('PRAGMA foreign_keys = OFF');
-    const send = {
-      execute: async () => {
-        for (const sql of rebuild) await client.execute(sql);
-      },
-      batch: () => client.batch(rebuild),
-      transaction: async () => {
-        const transaction = await client.transaction();
-        await transaction.executeMultiple(rebuild.join(';')).finally(() => transaction.close());
-      },
-    };
-    expect(await send[way]().then(() => 'done', String)).toMatch(
-      way === 'transaction' ? 'could not be replayed' : 'done',
-    );
-    expect((await client.execute(`SELECT id FROM ${way}_notes JOIN ${way}s USING (id)`)).rows).toHaveLength(
-      1,
-    );
-  },
-);

@@ -61,18 +61,15 @@ it('a script with a 128-bit seed fails, as in older releases, until the log has 
   ]);
 });
 
-it('a packed write keeps a number where older releases expect the seed, so that they reach the version check', () => {
-  const write = { rules: 4, sql: 'SELECT 1', params: [], atMs, seed: timeAndSeed(ports, 4).seed };
+it('a packed write has its 128-bit seed in a field of its own', () => {
+  const write = { rules: 4, sql: 'SELECT 1', params: [], atMs, seed: timeAndSeed(ports).seed };
   expect((unpack(packWrite(write)) as unknown[]).slice(1, 6)).toEqual([4, 'SELECT 1', [], atMs, 0]);
   expect(readCommand(packWrite(write))).toEqual(write);
 });
 
-it('writes get distinct 128-bit seeds once the cluster has reached command version 4', () => {
+it('the first writes of a new cluster get distinct 128-bit seeds', () => {
   const database = sqlite({ dir: join(directory, 'unopened') });
   const seed = (): unknown => (readCommand(database.encodeWrite('DELETE FROM t')) as Write).seed;
-  database.rules.raise(3);
-  expect(seed()).toBeTypeOf('number');
-  database.rules.raise(4);
   const seeds = new Set(Array.from({ length: 1000 }, seed));
   expect(seeds.size).toBe(1000);
   for (const one of seeds) expect(Buffer.from(one as string, 'base64url')).toHaveLength(16);

@@ -6,7 +6,6 @@ import { toPromise } from '@cluster/core';
 import { DatabaseSync } from '@photostructure/sqlite';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { newestRules } from '../src/command-version.ts';
-import { readCommand } from '../src/commands.ts';
 import { forbiddenKey } from '../src/node/admission/worker/schema-simulation.ts';
 import { Executor } from '../src/node/apply/worker/executor.ts';
 import { sqlite } from '../src/node/database.ts';
@@ -206,12 +205,6 @@ describe('a foreign key that a temporary table hides', () => {
     rehearsal.end();
     executor.close();
     expect(shown(results[0])).toMatch(/shadow tables/);
-  });
-
-  it('needs no command version that 0.8 lacks', () => {
-    const database = sqlite({ dir: join(folder, 'unopened') });
-    database.rules.raise(database.rules.newest);
-    expect(readCommand(database.encodeWrite(hidden(fullText)))).toMatchObject({ rules: 4 });
   });
 });
 

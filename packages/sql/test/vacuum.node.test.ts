@@ -9,7 +9,6 @@ const contents = `SELECT (SELECT group_concat(rowid || ':' || a) FROM plain), (S
 async function withGaps(name: string): Promise<StoredReplica> {
   const replica = replicaIn(name);
   await replica.restore();
-  replica.database.rules.raise(3);
   await replica.write(`CREATE TABLE plain (a); CREATE TABLE indexed (a); CREATE INDEX i ON indexed (date(a));
     CREATE VIRTUAL TABLE words USING fts5(a); CREATE TABLE ids (id INTEGER PRIMARY KEY AUTOINCREMENT);
     INSERT INTO plain VALUES ('a'), ('b'), ('c'); INSERT INTO indexed SELECT a FROM plain; INSERT INTO words SELECT a FROM plain;
@@ -30,10 +29,7 @@ it('a replica that runs VACUUM again after a crash, or installs a snapshot inste
   expect(await installed.rows(contents)).toEqual(after);
 });
 
-it('VACUUM is refused while a node of an older release could not apply it, or the disk is too small', async () => {
-  const old = replicaIn('old');
-  await old.restore();
-  await expect(old.write('VACUUM')).rejects.toMatchObject({ code: 'SQL_NODES_OUTDATED' });
+it('VACUUM is refused if the disk is too small', async () => {
   const { database } = await withGaps('small');
   await database.admitWrite('VACUUM');
   const free = vi.spyOn(DiskSpace.prototype, 'freeBytes', 'get').mockReturnValue(20e6);

@@ -17,6 +17,7 @@ let index = 0;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'sql-values-'));
   database = new SqliteDatabase({ dir: folder });
+  database.rules.raise(database.rules.newest);
   index = 0;
 });
 afterEach(async () => {
@@ -70,7 +71,8 @@ it.each<readonly [SqlValue, string, SqlValue, string | null]>([
   [Number.EPSILON, 'real', Number.EPSILON, '2.2204460492503131e-16'],
   [Infinity, 'real', Infinity, 'Inf'],
   ['Zürich 漢字 👍', 'text', 'Zürich 漢字 👍', 'Zürich 漢字 👍'],
-  [Uint8Array.of(97, 0, 98), 'blob', Uint8Array.of(97, 0, 98), 'a'],
+  [Uint8Array.of(97, 0, 98), 'blob', Uint8Array.of(97, 0, 98), 'a\0b'],
+  ['a\0b', 'text', 'a\0b', 'a\0b'],
 ])('%o is stored as %s', async (given, type, back, text) => {
   const sql = "SELECT typeof(?2), ?2, CAST(?2 AS TEXT), '?2', ?1, typeof((SELECT ?2))";
   const expected = { rows: [[type, back, text, '?2', 'first', type]] };
@@ -89,7 +91,6 @@ it.each<readonly [unknown, RegExp]>([
   [Symbol('x'), /params\[1\].*Symbol\(x\)/],
   [2n ** 63n, /params\[1\].*64-bit/],
   [NaN, /params\[1\] is NaN/],
-  ['a\0b', /params\[1\].*NUL character/],
   ['👍'.slice(0, 1), /params\[1\] contains a lone surrogate/],
 ])('%o is rejected with its position, in every call, and nothing is applied', async (given, why) => {
   await apply(database.encodeWrite('CREATE TABLE t (a, b)'));
@@ -109,7 +110,8 @@ const anyValue = fc.oneof(
   fc.double({ noNaN: true, min: -1e-15, max: 1e-15 }),
   fc.maxSafeInteger(),
   fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
-  fc.string({ unit: 'binary' }).map((text) => text.replaceAll('\0', '')),
+  fc.string({ unit: 'binary' }),
+  fc.string({ unit: fc.constantFrom('\0', 'a', 'é') }),
   fc.uint8Array(),
 );
 

@@ -1,40 +1,35 @@
 import { tmpdir } from 'node:os';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, test } from 'vitest';
-import { sqlite } from '@cluster/sql';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { sqliteOn } from '../src/node/database.ts';
+import { systemPorts } from '../src/node/system-ports.ts';
+import { fakeableClock as clock } from './support/ports.ts';
 
-/** A database whose manager reports a pending agreement, and a write that waits for it. No file is opened. */
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** A database whose manager reports a pending agreement, and a write whose result depends on it. No file is opened. */
 async function waitingWrite() {
-  const database = sqlite({ dir: `${tmpdir()}/never-opened`, worker: null });
-  const [state, abort] = [{ isPending: true, polls: 0, isAdmitted: false }, new AbortController()];
-  database.rules.watchAgreement?.(() => (state.polls++, state.isPending));
-  const admission = { signal: abort.signal, isIdempotent: true, catchUp: async () => {}, started: () => {} };
-  const admitted = Promise.resolve(database.admitWrite('DELETE FROM t', [], 'node/a', admission)).then(
-    () => (state.isAdmitted = true),
-  );
-  while (state.polls < 3 && !state.isAdmitted) await sleep(10);
+  const database = sqliteOn({ ...systemPorts(null), clock }, { dir: `${tmpdir()}/never-opened` });
+  const [state, abort] = [{ isPending: true, isAdmitted: false }, new AbortController()];
+  database.rules.watchAgreement?.(() => state.isPending);
+  const admission = { signal: abort.signal, catchUp: async () => {}, started: () => {} };
+  expect(database.admitWrite('DELETE FROM t', [], 'node/a', admission)).toBeUndefined();
+  void database
+    .admitWrite('DELETE FROM t RETURNING a', [], 'node/a', admission)
+    ?.then(() => (state.isAdmitted = true));
+  await vi.advanceTimersByTimeAsync(1000);
   expect(state.isAdmitted).toBe(false);
-  return { abort, admitted, database, state };
+  return { abort, database, state };
 }
 
-test('an idempotent write waits while the command version is pending', async () => {
-  const { admitted, database } = await waitingWrite();
-  database.rules.raise(database.rules.newest);
-  await admitted;
-  await expect(database.encodeIdempotentWrite('DELETE FROM t', [], 'k')).resolves.toBeInstanceOf(Uint8Array);
-});
-
-test('it is rejected once a member is known to be older or down', async () => {
-  const { admitted, database, state } = await waitingWrite();
-  state.isPending = false;
-  await admitted;
-  await expect(database.encodeIdempotentWrite('DELETE FROM t', [], 'k')).rejects.toMatchObject({
-    code: 'SQL_NODES_OUTDATED',
-  });
-});
-
-test('its wait ends with its caller', async () => {
-  const { abort, admitted } = await waitingWrite();
-  abort.abort();
-  await expect(admitted).resolves.toBe(true);
+test.each<[string, (write: Awaited<ReturnType<typeof waitingWrite>>) => unknown]>([
+  ['the version is raised', ({ database: { rules } }) => rules.raise(rules.newest)],
+  ['a member is known to be older or down', ({ state }) => (state.isPending = false)],
+  ['its caller cancels it', ({ abort }) => abort.abort()],
+  ['a member has not started for 2 s', () => vi.advanceTimersByTimeAsync(1000)],
+])('a write that returns rows waits for the newest command version until %s', async (_, end) => {
+  const write = await waitingWrite();
+  await end(write);
+  await vi.advanceTimersByTimeAsync(50);
+  expect(write.state.isAdmitted).toBe(true);
 });

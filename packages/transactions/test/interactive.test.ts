@@ -25,7 +25,6 @@ function replica() {
         counts.barriers++;
         done({ ok: true, value: undefined });
       },
-      mayKeepLock: () => true,
     });
     instances.push(instance);
     return instance;

@@ -5,7 +5,7 @@ import { transactionsError } from '../src/errors.ts';
 import { type WriteGrant, WriteQueue } from '../src/write-queue/write-queue.ts';
 
 /** A queue whose lock requests the test answers. Locks are numbered from 1. */
-function queueOf(waitMaxMs = 30_000, mayKeep = false) {
+function queueOf(waitMaxMs = 30_000) {
   const clock = new ManualClock();
   const requests: Done<number>[] = [];
   const events: string[] = [];
@@ -15,7 +15,6 @@ function queueOf(waitMaxMs = 30_000, mayKeep = false) {
     nodeId: 'n1',
     clock,
     waitMaxMs,
-    mayKeep: () => mayKeep,
     acquire: (done) => void requests.push(done),
     release: (lock) => void events.push(`release ${lock}`),
   });
@@ -108,7 +107,7 @@ it('takes the lock from a transaction that idles for two seconds, and ignores it
 });
 
 it('keeps an uncontended lock for half a second after each commit, and gives the next transaction two seconds', async () => {
-  const { clock, enter, events, grant, lock } = queueOf(30_000, true);
+  const { clock, enter, events, grant, lock } = queueOf();
   enter('a');
   lock();
   grant('a').end('committed');
@@ -123,7 +122,7 @@ it('keeps an uncontended lock for half a second after each commit, and gives the
 });
 
 it('releases a kept lock for another writer, and then keeps none for a pause that doubles', async () => {
-  const { clock, enter, events, grant, lock, queue } = queueOf(30_000, true);
+  const { clock, enter, events, grant, lock, queue } = queueOf();
   const isKeptAfter = async (waitMs: number): Promise<boolean> => {
     await clock.advance(waitMs);
     enter('a');
@@ -140,7 +139,7 @@ it('releases a kept lock for another writer, and then keeps none for a pause tha
 });
 
 it.each(['a rollback', 'a waiting writer', 'its loss'])('does not keep the lock after %s', (reason) => {
-  const { enter, events, grant, lock, queue } = queueOf(30_000, true);
+  const { enter, events, grant, lock, queue } = queueOf();
   enter('a');
   lock();
   if (reason === 'a waiting writer') queue.contended();

@@ -2,12 +2,11 @@
 import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type ClusterError, Prng, toPromise } from '@cluster/core';
+import { type ClusterError, Prng } from '@cluster/core';
 import { simulatedManager } from '@cluster/manager/simulated';
 import { nemesis, type NodePorts, type OwnWorld, type World } from '@cluster/sim';
 import type { SqliteDatabase } from '@cluster/sql';
-import { SimulatedPorts, sqliteOn } from '@cluster/sql/internal';
-import { releasedVersion } from './targets/sql-version.ts';
+import { baselineVersion, SimulatedPorts, sqliteOn } from '@cluster/sql/internal';
 
 export type Manager = ReturnType<typeof simulatedManager>;
 
@@ -16,14 +15,12 @@ export const voters = ['n1', 'n2', 'n3'];
 export class SqlNodes {
   readonly managers = new Map<string, Manager>();
   readonly databases = new Map<string, SqliteDatabase>();
-  /** The nodes whose next database is that of an old release. */
+  /** The nodes whose next database supports only the command version of 0.10. */
   readonly old = new Set<string>();
   readonly #world: World;
   readonly #names: readonly string[];
   readonly #skipsEntries: boolean;
   readonly #folder = mkdtempSync(join(tmpdir(), 'sql-world-'));
-  /** The open databases of the old release, which has no ports. */
-  readonly #released = new Map<string, SqliteDatabase>();
   readonly #ports = new Map<string, SimulatedPorts>();
 
   /** @param names those that are not {@link voters} are gateways. @param skipsEntries an injected bug of n1. */
@@ -34,22 +31,13 @@ export class SqlNodes {
     for (const name of names) world.spawn(name, (ports) => this.#boot(ports), { down: true });
   }
 
-  async start(name: string): Promise<void> {
+  start(name: string): void {
     // At its end, the nemesis restarts all nodes that are down.
     if (this.#world.isUp(name)) this.#world.crash(name);
-    await this.#released.get(name)?.released();
-    this.#released.delete(name);
-    const version = this.old.has(name) ? await releasedVersion() : null;
-    if (version !== null) {
-      const database = version.sqlite({ ...this.#optionsOf(name), worker: null });
-      // Virtual time stands still while it opens its files.
-      await toPromise((done) => database.stateMachine.restore(done));
-      this.#released.set(name, database);
-    }
     this.#world.restart(name);
   }
 
-  /** Schedules faults of the network and the disks. Crashes are left to the caller, since {@link start} may have to wait. */
+  /** Schedules faults of the network and the disks. Crashes are left to the caller. */
   disturb(durationMs: number, everyMs: number): void {
     const world = this.#world;
     const weights = { crash: 0, crashAtDisk: 0, crashTwice: 0, blackout: 0 };
@@ -63,15 +51,14 @@ export class SqlNodes {
     world.schedule(script.map((fault) => ({ ...fault, atMs: fault.atMs + world.nowMs })));
   }
 
-  async close(): Promise<void> {
+  close(): void {
     for (const ports of this.#ports.values()) ports.dispose();
-    for (const database of this.#released.values()) await database.released();
     rmSync(this.#folder, { recursive: true });
   }
 
   #boot(ports: NodePorts): object {
     const world = this.#world;
-    const database = this.#released.get(ports.name) ?? this.#open(ports);
+    const database = this.#open(ports);
     const seeds = this.#names.map((other) => `${world.addressOf(other)}:7946`);
     const manager = simulatedManager(ports, { database, config: { voters, join: seeds } });
     this.databases.set(ports.name, database);
@@ -81,7 +68,7 @@ export class SqlNodes {
   }
 
   #open({ name, clock, wallClock, seed }: NodePorts): SqliteDatabase {
-    const options = this.#optionsOf(name);
+    const options = { dir: join(this.#folder, name) };
     const crashed = this.#ports.get(name);
     if (crashed !== undefined) {
       // Closing its connections would checkpoint the files, which a crash does not.
@@ -101,16 +88,22 @@ export class SqlNodes {
       warn: () => undefined,
     });
     this.#ports.set(name, ports);
-    return sqliteOn(ports, options);
+    const database = sqliteOn(ports, options);
+    if (this.old.has(name)) Object.assign(database.rules, { newest: baselineVersion });
+    if (this.#skipsEntries && name === 'n1') skipEntries(database);
+    return database;
   }
+}
 
-  #optionsOf(name: string): { readonly dir: string; readonly skipEntries: readonly number[] } {
-    const skipped = this.#skipsEntries && name === 'n1' ? 20 : 0;
-    return {
-      dir: join(this.#folder, name),
-      skipEntries: Array.from({ length: skipped }, (_, at) => 10 + at),
-    };
-  }
+/** Replaces the commands of twenty early entries by empty ones. */
+function skipEntries({ stateMachine }: SqliteDatabase): void {
+  const apply = stateMachine.apply.bind(stateMachine);
+  stateMachine.apply = (batch, done) => {
+    const entries = batch.entries.map((entry) =>
+      entry.index >= 10 && entry.index < 30 ? { ...entry, command: new Uint8Array() } : entry,
+    );
+    return apply({ ...batch, entries }, done);
+  };
 }
 
 /** Runs a scenario on new nodes, and removes their files afterwards. */
@@ -125,6 +118,6 @@ export const onSqlNodes =
     try {
       await run(world, nodes);
     } finally {
-      await nodes.close();
+      nodes.close();
     }
   };

@@ -2,15 +2,13 @@
  * Interactive transactions on real SQLite, in whole simulated nodes: `pnpm sim ./tools/fuzz/src/sql-world.ts --seeds 1..100`.
  *
  * Programs move money in transactions of several statements, think between them, and die. So do the nodes. In half of the seeds, some nodes
- * begin with the database of the last release, and may return from a crash with that of today. It lies here, and not among the worlds,
- * because it needs files and the history of the repository.
+ * begin with the command version of 0.10, and may return from a crash with the newest. It lies here, and not among the worlds,
+ * because it needs files.
  */
 import { ClusterError } from '@cluster/core';
 import type { OwnWorld, World } from '@cluster/sim';
 import { libsqlClient } from '@cluster/sql';
-import { newestRules } from '@cluster/sql/internal';
 import { type Manager, onSqlNodes, type SqlNodes, voters as names } from './sql-nodes.ts';
-import { releasedVersion } from './targets/sql-version.ts';
 
 /** Injected bugs, which the checks must find. */
 export type SqlWorldBug = 'statementOutside' | 'entriesSkipped';
@@ -40,8 +38,7 @@ async function transfer(world: World, manager: Manager, name: string, told: Outc
     await manager.query(`${pay}; ${insert}; ${receive}`);
     return void told.committed.add(name);
   }
-  if (manager.database?.rules?.current() === newestRules && prng.chance(0.6))
-    return speculate(world, manager, name, told);
+  if (prng.chance(0.6)) return speculate(world, manager, name, told);
   const transaction = await manager.transactions.begin({ timeoutMs: 2000 });
   try {
     for (const sql of [pay, insert, 'SELECT count(*) FROM transfers', receive]) {
@@ -112,9 +109,8 @@ async function problemOf({ databases }: SqlNodes, told: Outcomes): Promise<strin
 
 async function run(world: World, nodes: SqlNodes, bug?: SqlWorldBug): Promise<void> {
   const { prng, counters } = world;
-  if (prng.chance(0.5) && (await releasedVersion()) !== null)
-    for (const name of names.slice(prng.chance(0.5) ? 1 : 2)) nodes.old.add(name);
-  for (const name of names) await nodes.start(name);
+  if (prng.chance(0.5)) for (const name of names.slice(prng.chance(0.5) ? 1 : 2)) nodes.old.add(name);
+  for (const name of names) nodes.start(name);
   await world.pass(3000);
   await world.settle((nodes.managers.get('n1') as Manager).query(schema));
 
@@ -143,7 +139,7 @@ async function run(world: World, nodes: SqlNodes, bug?: SqlWorldBug): Promise<vo
     world.crash(name);
     await world.pass(prng.exponential(500));
     if (prng.chance(0.5) && nodes.old.delete(name)) counters.add('upgrades');
-    await nodes.start(name);
+    nodes.start(name);
   }
   if (nodes.old.size > 0) counters.add('endedWithTwoVersions');
 

@@ -1,7 +1,7 @@
 /** The manager's `Database` port on SQLite, with one writer thread and a pool of readers. */
 import { join } from 'node:path';
 import { type ClusterError, type Done, toPromise } from '@cluster/core';
-import { type Ticket, ticketOf, withTicket } from '@cluster/core/support';
+import { argumentError, refuseRemoved, type Ticket, ticketOf, withTicket } from '@cluster/core/support';
 import type {
   Database,
   DatabaseLoad,
@@ -12,7 +12,6 @@ import type {
   ReplicaChecksums,
   SqlParams,
   SqlValue,
-  StateImages,
   StateMachine,
   StatementResult,
   WriteAdmission,
@@ -33,7 +32,7 @@ import type { SqlColumn } from '../results.ts';
 import { initialCounters, packOutcome, readScript, type Script, scriptKind } from '../script.ts';
 import { takeSettings } from '../declared-settings.ts';
 import { parseStatements } from '../statements.ts';
-import { withExactValues } from '../values.ts';
+import { hasNul, withExactValues } from '../values.ts';
 import { ActiveVersion } from './active-version.ts';
 import { DepthAdmission, mayExtendChain } from './admission/depth-admission.ts';
 import { type DryRunCall, DryRuns } from './admission/dry-runs.ts';
@@ -52,7 +51,8 @@ import { serveGateways } from './clients/gateway-service.ts';
 import { type Open, ReplicaFiles } from './files/replica-files.ts';
 import { BlockChecksums, endOfBlock } from './integrity/block-checksums.ts';
 import { StaleIndexes } from './integrity/stale-indexes.ts';
-import { inCurrentWording } from './legacy/error-wording.ts';
+import { StoredViews } from './integrity/stored-views.ts';
+import { inCurrentWording } from './stored/error-wording.ts';
 import { NodeResources } from './node-resources.ts';
 import type { SqlPorts } from './ports.ts';
 import type { ReaderThread } from './reads/read-pool.ts';
@@ -92,12 +92,6 @@ export interface SqliteOptions {
    */
   readonly scrubBytesPerSecond?: number;
   /**
-   * Indexes of Raft log entries that are not applied. Each skip is logged.
-   * @deprecated Use `cluster recover --skip-entry`. With this option, replicas diverge if one has applied the entry, and every database
-   * that gets the list skips its own entry at that index.
-   */
-  readonly skipEntries?: readonly number[];
-  /**
    * The script of the database's worker threads. A bundled program must pass the URL of its build of `@cluster/sql/worker`. Without it, as
    * with `null`, statements run on the main thread, and a long one blocks the event loop.
    */
@@ -107,9 +101,8 @@ export interface SqliteOptions {
 const fileName = 'data.db';
 /** A transaction that executes statements keeps the database lock for so many times the limit of its dry runs. */
 const lockFactor = 10;
-/** Statements that older command versions reject in some cases, or give weak random numbers. */
-const needsNewestRules =
-  /\b(?:alter\s+table|virtual\s+table|deferred|last_insert_rowid|random|randomblob|utc)\b/i;
+/** Writes that older command versions can give a wrong result. */
+const needsNewestVersion = /\b(?:returning|select)\b/i;
 
 /**
  * A replicated SQLite database: `create({ database: sqlite({ dir: 'data/sql' }) })`. It opens and closes with its manager.
@@ -170,11 +163,11 @@ export class SqliteDatabase implements Database {
   readonly #encoder: WriteEncoder;
   readonly #version = new ActiveVersion();
   readonly #staleIndexes = new StaleIndexes(this);
+  readonly #storedViews = new StoredViews(this);
   #schemaEpoch = 0;
   #hasAppliedElsewhere: (index: number) => Promise<boolean> = () => Promise.resolve(false);
   readonly #disk: DiskSpace;
   readonly #pause: DiskPause;
-  readonly #skipEntries: readonly number[];
   #obstacle: ClusterError | null = null;
   readonly #retry: Retry = (step, only, writer) => {
     const isLocked = this.#files.watchLock();
@@ -185,21 +178,20 @@ export class SqliteDatabase implements Database {
 
   /** @throws ClusterError `SQL_ARGUMENT_INVALID` */
   constructor(options: SqliteOptions) {
+    refuseRemoved('sqlite()', Object(options) as object, 'SQL_ARGUMENT_INVALID');
     calls.check('sqlite', { options }, options);
     const {
       dir,
       resultBytesMax = sqliteDefaults.resultBytesMax,
       writeTimeMaxMs: timeMaxMs = sqliteDefaults.writeTimeMaxMs,
-      skipEntries = [],
       lightFirst = sqliteDefaults.lightFirst,
       scrubBytesPerSecond,
     } = options;
     const ports = (this.#ports = givenPorts.get(options) ?? systemPorts(options.worker));
     const node = (this.#node = new NodeResources(ports, givenPorts.get(options) ?? String(options.worker)));
     const { startProcess } = ports;
-    const applying = { skipEntries, currentEntry: new SharedArrayBuffer(8) };
+    const applying = { currentEntry: new SharedArrayBuffer(8) };
     this.#dir = dir;
-    this.#skipEntries = skipEntries;
     this.#disk = new DiskSpace(dir, ports);
     this.#pause = new DiskPause(dir, ports.clock, node);
     this.logDir = join(dir, 'log');
@@ -216,7 +208,10 @@ export class SqliteDatabase implements Database {
       mayOpen: () => this.#local.host?.mayOpenFiles?.() !== false,
       onClosing: () => this.#local.closed(),
     });
-    this.#checksums = new BlockChecksums(this.#files, this.#staleIndexes);
+    this.#checksums = new BlockChecksums(this.#files, {
+      isDue: () => this.#storedViews.isDue() || this.#staleIndexes.isDue(),
+      run: (host) => this.#storedViews.run(host).then(() => this.#staleIndexes.run(host)),
+    });
     this.#writer = new WriterQueue(this.#files);
     this.#encoder = new WriteEncoder(ports, this.#version, this.#checksums);
     this.#depth = new DepthAdmission(ports.clock, path, () => this.#open !== null);
@@ -249,8 +244,7 @@ export class SqliteDatabase implements Database {
       reads: () =>
         this.#open === null ? Promise.reject(this.#files.unavailable) : Promise.resolve(this.#open.reading),
       dryRuns: this.#dryRuns,
-      supportsScripts: () => this.#open !== null && this.#version.supports('scripts'),
-      rules: () => this.#version.current,
+      isOpen: () => this.#open !== null,
       lockHolder: () => this.#open?.writer.holder?.id ?? null,
     });
     localReplicas.set(this, this.#local);
@@ -294,22 +288,28 @@ export class SqliteDatabase implements Database {
     const { error } = this.#files.corruption;
     if (error !== null) return Promise.reject(error);
     const call = { caller, admission };
+    const isScript = scriptKind(sql) !== null;
     const admit = (): Promise<void> | undefined => {
-      if (scriptKind(sql) !== null) return this.#admitScript(readScript(params), call);
+      if (isScript) return this.#admitScript(readScript(params), call);
       return isVacuum(sql) ? this.#checkVacuumSpace() : this.#admit(scriptOfString(sql, params), call);
     };
-    return this.#versionFor(sql, admission)?.then(admit) ?? admit();
+    const waits = this.#version.isPending && (isScript || needsNewestVersion.test(sql));
+    return waits ? this.#version.agreed(this.#ports.clock, admission?.signal).then(admit) : admit();
   }
 
-  /** @throws ClusterError `SQL_NODES_OUTDATED`, `SQL_NOT_ALLOWED`, and those of {@link withExactValues} */
+  /** @throws ClusterError `SQL_NOT_ALLOWED`, and those of {@link withExactValues} */
   encodeWrite(text: string, params: readonly SqlValue[] = []): Uint8Array {
     return this.#encoder.encode(text, params);
   }
 
-  /** @throws ClusterError `SQL_NODES_OUTDATED` while a node of an older release would ignore the key, and those of `encodeWrite` */
+  /** @throws ClusterError `SQL_ARGUMENT_INVALID`, and those of `encodeWrite` */
   async encodeIdempotentWrite(text: string, params: readonly SqlValue[], key: string): Promise<Uint8Array> {
-    await this.#versionGrace();
-    this.#version.require('idempotencyKeys');
+    // Replicas would store another key, which other writes may share.
+    if (!key.isWellFormed() || hasNul(key))
+      throw argumentError(
+        'SQL_ARGUMENT_INVALID',
+        'idempotencyKey must not contain a NUL character or a lone surrogate',
+      );
     return this.#encoder.encode(text, params, key);
   }
 
@@ -345,11 +345,6 @@ export class SqliteDatabase implements Database {
   ): Promise<QueryRows> {
     const isScript = scriptKind(sql) !== null;
     const query = isScript ? { sql, params } : withExactValues({ sql, params });
-    // Clients send an empty script to ask whether the cluster supports scripts.
-    if (isScript && readScript(params).steps.length === 0 && !this.#version.supports('scripts')) {
-      await this.#version.agreed(this.#ports.clock, signal);
-      this.#version.require('scripts');
-    }
     const { reading } = await this.#files.ready();
     const short = isScript ? null : reading.queryNow(query, this.#resultBytesMax);
     const result = await (short instanceof Promise ? withTicket(short, ticketOf(signal)) : short);
@@ -450,6 +445,7 @@ export class SqliteDatabase implements Database {
         if (!outcome.ok) return done(outcome);
         const { comparison, hasComputedIndexes, ...restored } = outcome.value;
         this.#staleIndexes.opened(hasComputedIndexes);
+        this.#storedViews.opened(restored.rules, restored.appliedIndex === 0);
         this.#version.restored(restored.rules);
         this.#checksums.engine.comparison = comparison;
         this.#depth.schemaChanged();
@@ -474,11 +470,14 @@ export class SqliteDatabase implements Database {
             this.#files.corruption.report('SQLite finds it malformed');
           if (!outcome.ok) return done(outcome);
           this.#handleApplied(outcome.value);
-          if (this.#skipEntries.length > 0) this.#warnOfSkips(batch);
           done({ ok: true, value: outcome.value.results });
         },
       ),
-    images: this.#images(),
+    images: {
+      take: (done) => this.#snapshots.take(done),
+      install: (meta, image, done) => this.#snapshots.install(meta, image, done),
+      flush: (done) => this.#writer.callNow('flush', [], done),
+    },
     onCorruption: (listener) => this.#files.corruption.listen(listener),
   };
 
@@ -533,18 +532,6 @@ export class SqliteDatabase implements Database {
     return this.#files.discardIfDeleted();
   }
 
-  #images(): StateImages {
-    const flush = (done: Done<void>): void => this.#writer.callNow('flush', [], done);
-    const mayFlush = (): boolean => this.#version.hasApplied('compactionWithoutSnapshot');
-    return {
-      take: (done) => this.#snapshots.take(done),
-      install: (meta, image, done) => this.#snapshots.install(meta, image, done),
-      get flush() {
-        return mayFlush() ? flush : undefined;
-      },
-    };
-  }
-
   get #open(): Open | null {
     return this.#files.open;
   }
@@ -566,6 +553,7 @@ export class SqliteDatabase implements Database {
     this.#checksums.engine.comparison = comparison;
     this.#staleIndexes.opened(hasComputedIndexes);
     this.#local.applied(['write']);
+    this.#storedViews.opened(rules, false);
     this.#version.restored(rules);
   }
 
@@ -604,26 +592,12 @@ export class SqliteDatabase implements Database {
     return checkVacuumSpace({ usedBytes, freeBytes: this.#disk.freeBytes }, this.#local.host?.channel);
   }
 
-  /** Waits for the newest command version, if the write depends on it. */
-  #versionFor(sql: string, admission: WriteAdmission | undefined): Promise<void> | undefined {
-    if (this.#version.isNewest) return undefined;
-    const agreed = (): Promise<void> => this.#version.agreed(this.#ports.clock, admission?.signal);
-    const isScript = scriptKind(sql) !== null;
-    if (!isScript && (isVacuum(sql) || needsNewestRules.test(sql))) return this.#versionGrace().then(agreed);
-    const needsVersion = isScript || admission?.isIdempotent === true || takeSettings(sql).settings !== null;
-    return needsVersion && this.#version.isPending ? agreed() : undefined;
-  }
-
-  #versionGrace(): Promise<void> {
-    return this.#ports.startProcess === null ? Promise.resolve() : this.#version.grace(this.#ports.clock);
-  }
-
   #handleApplied(applied: Applied): void {
     const { rules, schemaEpoch } = applied;
     this.#open?.reading.applied();
     if (schemaEpoch !== this.#schemaEpoch) this.#schemaChanged();
     this.#schemaEpoch = schemaEpoch;
-    this.#version.applied(rules);
+    this.rules.raise(rules);
     this.#lockOutcomes = applied.lockOutcomes;
     this.#local.applied(applied.lockOutcomes);
     this.#checksums.applied(applied);
@@ -634,14 +608,6 @@ export class SqliteDatabase implements Database {
     this.#obstacle = cause && waiting(cause, this.#longWork.currentEntry);
     if (isNew && this.#obstacle !== null)
       this.#ports.warn(`${this.#obstacle.message} ${this.#obstacle.advice}`, 'SQL_WRITES_WAIT');
-  }
-
-  #warnOfSkips({ entries }: Batch): void {
-    for (const { index } of entries.filter((entry) => this.#skipEntries.includes(entry.index)))
-      this.#ports.warn(
-        `Skipped Raft log entry ${index} of ${this.#dir}, because of the deprecated option \`skipEntries\`. If another replica has applied it, the replicas have diverged.`,
-        'SQL_ENTRY_SKIPPED',
-      );
   }
 
   #apply(batch: Batch, done: Done<Applied>): void {

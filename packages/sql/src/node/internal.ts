@@ -2,7 +2,7 @@
 export type { Batch } from './apply/batch-parts.ts';
 export { type Applied, SqlEngine } from './apply/worker/engine.ts';
 export { Reader } from './reads/worker/read-worker.ts';
-export { newestRules } from '../command-version.ts';
+export { baselineVersion, newestRules } from '../command-version.ts';
 export { type Command, encodeCommand, readCommand, type Write } from '../commands.ts';
 export { isPacked, packWrite } from '../packed.ts';
 export type { Querying } from './import/migrate.ts';

@@ -1,14 +1,16 @@
-/** Validates a write, and encodes it as a deterministic command in the form that the active command version allows. */
+/** Validates a write, and encodes it as a deterministic command of the active command version. */
 import { BlockCopier } from '@cluster/core/support';
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { checkClockIndexes } from '../clock-indexes.ts';
+import { supports } from '../command-version.ts';
 import { encodeCommand } from '../commands.ts';
 import { takeSettings } from '../declared-settings.ts';
+import { outdated } from '../errors.ts';
 import { mayShareEntry, packWrite } from '../packed.ts';
 import { readScript, scriptKind, settingsOf, writeScriptSql } from '../script.ts';
 import type { Settings } from '../settings.ts';
-import { checkCount, checkDeferredKeys, parseStatements } from '../statements.ts';
-import { withExactValues } from '../values.ts';
+import { checkCount, parseStatements } from '../statements.ts';
+import { withExactValues, withoutTextCasts } from '../values.ts';
 import type { ActiveVersion } from './active-version.ts';
 import { isVacuum, vacuumSettings, vacuumSql } from './apply/vacuum.ts';
 import type { BlockChecksums } from './integrity/block-checksums.ts';
@@ -40,27 +42,37 @@ export class WriteEncoder {
   /** @param key the idempotency key. */
   encode(text: string, params: readonly SqlValue[], key?: string): Uint8Array {
     if (scriptKind(text) !== null) {
-      this.#version.require('scripts');
-      return this.#pack({ sql: writeScriptSql, params }, settingsOf(readScript(params)), true, key);
+      const script = readScript(params);
+      if (script.precondition === undefined)
+        this.#checkWholeText(script.steps.filter((step) => step.kind === 'sql'));
+      return this.#pack({ sql: writeScriptSql, params }, settingsOf(script), true, key);
     }
     if (isVacuum(text)) {
-      this.#version.require('vacuum');
       checkCount([], params);
       return this.#pack({ sql: vacuumSql, params }, vacuumSettings, false, key);
     }
     const { sql, settings } = takeSettings(text);
     const statement = withExactValues({ sql, params });
     checkClockIndexes(parseStatements(sql));
-    if (!this.#version.supports('deferredKeys')) checkDeferredKeys(parseStatements(sql));
-    if (settings !== null)
-      this.#version.require(settings.keysUnchecked === true ? 'uncheckedKeys' : 'settings');
+    this.#checkWholeText([statement]);
     return this.#pack(statement, settings, mayShareEntry(sql), key);
+  }
+
+  /** @throws ClusterError `SQL_NODES_OUTDATED` if the result may have a parameter with a NUL, which the replicas would cut there. */
+  #checkWholeText(statements: readonly Statement[]): void {
+    if (supports(this.#version.current, 'wholeText')) return;
+    const mayReturnRows = ({ sql }: Statement): boolean =>
+      /\breturning\b/i.test(sql) || parseStatements(sql).some(({ readOnly }) => readOnly);
+    if (statements.some(({ sql }) => withoutTextCasts(sql) !== sql) && statements.some(mayReturnRows))
+      throw outdated(
+        'it returns rows and has a NUL character in a parameter, which needs 0.11 on every replica',
+      );
   }
 
   #pack(statement: Statement, settings: Settings | null, mayShare: boolean, key?: string): Uint8Array {
     const mark = this.#checksums.takeMark();
     const copy = mark === null ? {} : { copy: mark };
-    const { atMs, seed } = timeAndSeed(this.#ports, this.#version.current);
+    const { atMs, seed } = timeAndSeed(this.#ports);
     const ruled = {
       rules: this.#version.current,
       sql: statement.sql,
@@ -69,8 +81,7 @@ export class WriteEncoder {
       seed,
       ...copy,
     };
-    // Releases without packed writes would skip them. They stop at the first versioned command, which is never packed.
-    if (settings !== null || key !== undefined || !this.#version.hasApplied('packedWrites'))
+    if (settings !== null || key !== undefined)
       return encodeCommand({
         ...ruled,
         ...(settings && { settings }),

@@ -2,7 +2,7 @@
 import type { SqlValue } from '@cluster/transactions';
 import { encodeCommand, type SingleCommand, type Write } from '../../src/commands.ts';
 import { type Applied, SqlEngine } from '../../src/node/apply/worker/engine.ts';
-import { inCurrentWording } from '../../src/node/legacy/error-wording.ts';
+import { inCurrentWording } from '../../src/node/stored/error-wording.ts';
 import { readResult } from '../../src/packed.ts';
 import type { SqlResult } from '../../src/results.ts';
 

@@ -38,8 +38,6 @@ export interface InteractiveTransactionsOptions {
   readonly lockHolder: () => string | null;
   /** Completes when this replica has applied every write that was acknowledged before the call. */
   readonly barrier: (done: Done<void>) => void;
-  /** See {@link WriteQueueOptions.mayKeep}. */
-  readonly mayKeepLock: () => boolean;
   /** How long a transaction waits for the lock, in milliseconds. */
   readonly waitMaxMs: number;
   /** Another instance whose transactions run on the same connection, so that each may see the other's pending commits. */
@@ -77,7 +75,7 @@ export class InteractiveTransactions {
 
   constructor(options: InteractiveTransactionsOptions) {
     this.#options = options;
-    const { nodeId, clock, tracer, waitMaxMs, mayKeepLock, onBug = rethrow, machines = {} } = options;
+    const { nodeId, clock, tracer, waitMaxMs, onBug = rethrow, machines = {} } = options;
     this.#queue = new WriteQueue({
       nodeId,
       clock,
@@ -85,7 +83,6 @@ export class InteractiveTransactions {
       waitMaxMs,
       onBug,
       machine: machines.writeQueue,
-      mayKeep: mayKeepLock,
       acquire: (done) => this.#acquire(done),
       release: (lock) => lock.release(),
     });

@@ -35,7 +35,7 @@ export interface DatabaseRules {
   readonly newest: number;
   /**
    * The version of the commands that `encodeWrite` creates now. It is at least the highest that this replica has applied, so it never
-   * decreases, even across a restart. 0 in a new replica.
+   * decreases, even across a restart. A new replica starts at the newest version that every node of a supported release has.
    */
   current(): number;
   /** Called when every member of the Raft group supports this version. */

@@ -27,8 +27,6 @@ export interface WriteQueueOptions<Lock> {
   readonly release: (lock: Lock) => void;
   /** How long a transaction waits before it fails with `MANAGER_DATA_HELD`, in milliseconds. */
   readonly waitMaxMs: number;
-  /** Whether the node may keep the lock after a commit. Then report every other writer that waits with `contended()`. Default: never. */
-  readonly mayKeep?: (() => boolean) | undefined;
   /** Called after an internal error, which has stopped the queue. Default: the error is thrown. */
   readonly onBug?: ((error: unknown) => void) | undefined;
   /** A machine with an injected bug, for testing the invariant checkers. */
@@ -206,12 +204,10 @@ export class WriteQueue<Lock> {
   }
 
   #mayKeep({ isRenewed, sinceMs }: Tenure<Lock>): boolean {
-    const { clock, mayKeep } = this.#options;
+    const { clock } = this.#options;
     const nowMs = clock.nowMs();
     const isPaused = nowMs < this.#pause.sinceMs + this.#pause.forMs;
-    return (
-      isRenewed && !this.#isContended && !isPaused && nowMs < sinceMs + keptMaxMs && mayKeep?.() === true
-    );
+    return isRenewed && !this.#isContended && !isPaused && nowMs < sinceMs + keptMaxMs;
   }
 
   /** A group is as large as the queue at most. Then the queued transactions keep the database busy while the group is replicated. */

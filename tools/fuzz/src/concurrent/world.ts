@@ -26,7 +26,7 @@ async function run(world: World, nodes: SqlNodes): Promise<void> {
       () => world.isUp(name) && nodes.managers.get(name) === manager,
     );
   };
-  for (const name of names) await nodes.start(name);
+  for (const name of names) nodes.start(name);
   await world.pass(3000);
   await world.settle((nodes.managers.get('n1') as Manager).query(schema));
 
@@ -47,7 +47,7 @@ async function run(world: World, nodes: SqlNodes): Promise<void> {
     if (name === leader) counters.add('failovers');
     world.crash(name);
     await world.pass(prng.exponential(700));
-    await nodes.start(name);
+    nodes.start(name);
     await world.pass(300);
     startClients(name);
   }

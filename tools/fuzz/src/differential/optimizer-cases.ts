@@ -64,9 +64,7 @@ export class OptimizerCases {
     switch (this.#prng.below(7)) {
       case 0: {
         const key = this.#column([x]);
-        // The `+` avoids the known bug of SQLite that the README of `@cluster/sql` describes.
-        const order = from.startsWith('FROM (') ? `+${key}` : key;
-        return `SELECT ${key}, count(*), sum(${x}.b) ${from} GROUP BY 1 ORDER BY ${order}${this.#limit()}`;
+        return `SELECT ${key}, count(*), sum(${x}.b) ${from} GROUP BY 1 ORDER BY ${key}${this.#limit()}`;
       }
       case 1:
         return `SELECT DISTINCT ${this.#column([x])} ${from} ORDER BY 1${this.#limit()}`;

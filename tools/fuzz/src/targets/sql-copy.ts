@@ -30,7 +30,13 @@ export function digestOf(path: string, { Reader }: SqlVersion = today): string {
   );
   for (const [type, name, sql] of schema) {
     hash.update(`${String(name)} ${String(sql)}`);
-    if (type === 'table') hash.update(packPlain(read(`SELECT * FROM "${String(name)}" NOT INDEXED`)));
+    const rows = type === 'table' ? read(`SELECT * FROM "${String(name)}" NOT INDEXED`) : [];
+    // 0.2 reads text only up to a NUL.
+    hash.update(
+      packPlain(
+        rows.map((row) => row.map((value) => (typeof value === 'string' ? value.split('\0', 1)[0] : value))),
+      ),
+    );
   }
   reader.close();
   return hash.digest('hex');

@@ -86,7 +86,7 @@ const refusedValues: readonly unknown[] = [
   NaN,
   2n ** 64n,
   -(2n ** 63n) - 1n,
-  'cut\0here',
+  '\ude00 the other half',
   'half a pair \ud83d',
   new Date(0),
   new Date(NaN),

@@ -1,7 +1,7 @@
 /**
  * The replicated database, used as programs use it. Whatever the statements and their values, all replicas give the same results and
  * hold the same data, including replicas that batch the log differently, restart, restore from a snapshot, run out of file
- * descriptors, or run the last release. Values must round-trip.
+ * descriptors, or run 0.2, which shows how unversioned entries apply. Values must round-trip.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -114,7 +114,7 @@ class World {
   readonly #own: OwnCopy;
   /** It applies batches, restarts, and restores from a snapshot. */
   readonly #other: Copy;
-  /** It is of the last release. After its upgrade it takes part until the next comparison. */
+  /** It is of 0.2. After its upgrade it takes part until the next comparison. */
   #released: Copy | null;
   readonly #migrations: Migrations;
   readonly #codec: InstanceType<SqlVersion['MessageCodec']>;
@@ -125,7 +125,7 @@ class World {
   /** The last writes that may share an entry. They come again with the next one. */
   readonly #sharing: Uint8Array[] = [];
   #prng: Prng;
-  /** Whether all replicas use the current command version. */
+  /** Whether all replicas use the current command version. Until then, the log gets the entries that 0.2 would write. */
   #isUpgraded = false;
   index = 0;
 
@@ -185,6 +185,8 @@ class World {
     // The same seed makes the same inputs.
     const moment = { atMs: 1_767_225_600_000 + this.index * 977, seed: this.#prng.u32() };
     const write = { rules: 0, ...(readCommand(encoded) as Write), ...moment };
+    if (!this.#isUpgraded)
+      return database.decodeResult(await this.#append(encodeCommand({ ...write, rules: 0 }), sql));
     const command = isPacked(encoded) ? packWrite(write) : encodeCommand(write);
     const { sharing } = database;
     if (!sharing?.mayShare(encoded)) return database.decodeResult(await this.#append(command, sql));
@@ -303,7 +305,7 @@ class World {
   }
 
   async refuseWrite(prng: Prng): Promise<Verdict> {
-    // The last release accepts them.
+    // 0.2 accepts them.
     if (!this.#isUpgraded) return 'rejected';
     this.#reached.refusedWrites++;
     const { sql, why } = prng.pick(refusedWrites) as (typeof refusedWrites)[number];
@@ -398,8 +400,11 @@ class World {
     }
     this.#reached.transactions++;
     const id = `t${this.index}`;
-    const append = (entry: TransactionEntry): Promise<Uint8Array> =>
-      this.#append(transactions.encode(entry), `${entry.kind} ${id}`);
+    const append = (entry: TransactionEntry): Promise<Uint8Array> => {
+      const encoded = transactions.encode(entry);
+      const old = (): Uint8Array => encodeCommand({ ...(readCommand(encoded) as Write), rules: 0 });
+      return this.#append(this.#isUpgraded ? encoded : old(), `${entry.kind} ${id}`);
+    };
     await append({ kind: 'prepare', id, timeoutMs: 1000, statements });
     if (prng.chance(0.3)) await this.statement(prng);
     await append({ kind: 'finish', id, outcome: prng.chance(0.7) ? 'committed' : 'aborted' });
@@ -451,7 +456,7 @@ class SqlSubject implements FuzzSubject {
   }
 }
 
-/** Replicas of the current version, with one of the last release. */
+/** Replicas of the current version, with one of 0.2. */
 export const sqlTarget: FuzzTarget = {
   name: 'sql',
   mustReach: Object.keys(reached),

@@ -22,7 +22,6 @@ export class SqlCluster extends FaultyCluster<ToSqlNode, FromSqlNode, SqlNodeSta
   async startLoad({ history }: { readonly history: string }): Promise<void> {
     this.#history = history;
     this.#open();
-    // In a new cluster, transactions wait until every member has reported its command version once.
     const hasCommitted = (): boolean => this.#unusedPaths?.includes('process interactive write') === false;
     await this.until('an interactive transaction has committed', hasCommitted, boundsMs.finish);
   }

@@ -103,7 +103,6 @@ export class ListNode {
       acquire: (done) => this.#acquire(done),
       lockHolder: () => replica.state.holder?.id ?? null,
       barrier: (done) => (isBarrierSkipped ? done(ok) : calls.barrier(times.callMs, done)),
-      mayKeepLock: () => true,
     });
     replica.onEntry = () => this.#transactions.applied(replica.transactions.lockOutcomes?.() ?? []);
     this.#expireLocks(null, 0);

@@ -8,7 +8,7 @@ const mebibyte = 1024 * 1024;
 const responseMaxMs = 3000;
 
 /**
- * A replica that is down, or runs an older release, is not checked.
+ * A replica that is down is not checked.
  * @param own the pages in use, and the free space of this node.
  * @throws ClusterError `SQL_DISK_FULL`
  */

@@ -63,18 +63,12 @@ export function parameterNames(sql: string): readonly (string | null)[] {
 
 /**
  * The statement with numbered parameters, as in `?1`, unless it has only `?`. The numbers are those that SQLite assigns.
- * @param first the number of the first parameter, if the statement becomes part of a longer string.
  * @throws SqliteError for a parameter without a value, and a value without a parameter.
  */
-export function numbered(
-  sql: string,
-  { args = [], named = {} }: GivenValues,
-  first?: number,
-): BoundStatement {
+export function numbered(sql: string, { args = [], named = {} }: GivenValues): BoundStatement {
   const isPlain = (values: readonly GivenValue[]): values is readonly SqlValue[] =>
     !values.some((value) => value instanceof WholeReal || isTiny(value));
-  if (first === undefined && !/[:@$]/.test(sql) && Object.keys(named).length === 0 && isPlain(args))
-    return { sql, params: args };
+  if (!/[:@$]/.test(sql) && Object.keys(named).length === 0 && isPlain(args)) return { sql, params: args };
   const values = [...args];
   const params: SqlValue[] = [];
   const spellings: string[] = [];
@@ -82,8 +76,7 @@ export function numbered(
   let [text, copied] = ['', 0];
   const parameters = [...parametersOf(sql)];
   // SQLite finds a numbered parameter by a linear search. A string with several statements needs the numbers.
-  const isAnonymous =
-    first === undefined && parameters.every(({ sign }) => sign === '?') && !hasSeveralStatements(sql);
+  const isAnonymous = parameters.every(({ sign }) => sign === '?') && !hasSeveralStatements(sql);
   for (const { sign, number, start, end } of parameters) {
     const name = [sign, sign.slice(1)].find((one) => Object.hasOwn(named, one));
     const value = name === undefined ? values[number - 1] : named[name];
@@ -94,7 +87,7 @@ export function numbered(
       );
     if (name !== undefined) used.add(name);
     values[number - 1] = value;
-    const [expression, bound] = exactly(isAnonymous ? '?' : `?${number + (first ?? 1) - 1}`, value);
+    const [expression, bound] = exactly(isAnonymous ? '?' : `?${number}`, value);
     params[number - 1] = bound;
     spellings[number - 1] ??= sign;
     text += sql.slice(copied, start) + expression;

@@ -10,7 +10,6 @@ import {
   InteractiveTransactions,
   turnOf,
 } from '@cluster/transactions/database';
-import { supports } from '../../command-version.ts';
 import { mayShareEntry } from '../../packed.ts';
 import { noRows, type SqlColumn } from '../../results.ts';
 import {
@@ -22,13 +21,11 @@ import {
   type SqlStep,
   scriptSql,
 } from '../../script.ts';
-import { ScriptSupport } from '../legacy/script-support.ts';
 import { type LocalReplica, localReplicas } from '../transactions/local-replica.ts';
-import { whenUpToDate } from '../import/migrate.ts';
 import { Gateway } from './gateway.ts';
 import type { Store } from './rebuilds/control-entries.ts';
 import { PragmaRecords } from './rebuilds/pragma-records.ts';
-import { sleep, type SqlPorts } from '../ports.ts';
+import type { SqlPorts } from '../ports.ts';
 import { systemPorts } from '../system-ports.ts';
 
 /** Which writes a read sees; see `QueryOptions.consistency` of the manager. */
@@ -70,7 +67,8 @@ export class ClusterAccess {
   readonly spans: DatabaseSpans | undefined;
   readonly pragmas: PragmaRecords;
   #bound: { readonly local: LocalReplica | undefined; readonly transactions: InteractiveTransactions };
-  readonly #scripts: ScriptSupport<ReadConsistency>;
+  /** Whether the cluster is known to have been bootstrapped, so that a closed database means that this node has no replica. */
+  #isBootstrapped = false;
   #replicaSeenMs = -Infinity;
 
   static of(cluster: SqlCluster): ClusterAccess {
@@ -83,8 +81,7 @@ export class ClusterAccess {
     const local = localReplicas.get(cluster.database as object);
     this.cluster = cluster;
     this.ports = local?.ports ?? systemPorts(null);
-    const clock = (this.clock = this.ports.clock);
-    this.#scripts = new ScriptSupport<ReadConsistency>(cluster, () => this.#local, clock);
+    this.clock = this.ports.clock;
     this.spans = local?.host?.spans;
     this.pragmas = new PragmaRecords(() => this.controlStore(), this.ports, cluster.shard?.group);
     this.#bound = { local, transactions: this.#transactionsOn(local) };
@@ -114,7 +111,6 @@ export class ClusterAccess {
       acquire: (done) => void complete(() => this.#acquire(), done),
       lockHolder: () => local?.lockHolder ?? null,
       barrier: (done) => void complete(() => this.barrier().catch(replicaLost), done),
-      mayKeepLock: () => supports(local?.rules ?? 0, 'keptLocks'),
     });
     local?.writeQueues.push(transactions);
     local?.onApplied((outcomes) => transactions.applied(outcomes));
@@ -126,25 +122,18 @@ export class ClusterAccess {
     return this.#local?.host?.controlStore?.() ?? null;
   }
 
-  /** False for a custom database. */
-  get isSqlite(): boolean {
-    return this.#local !== undefined;
+  /** @throws ClusterError `SQL_NO_CONNECTION` for a custom database, which cannot run scripts. */
+  checkDatabase(): void {
+    if (this.cluster.database && this.#local === undefined) throw needsSqlite('A libSQL connection');
   }
 
-  /**
-   * Whether the cluster has reached the command version of scripts. It never goes back.
-   * @param consistency of the read that needs to know.
-   * @throws ClusterError if no replica tells.
-   */
-  supportsScripts(consistency: ReadConsistency = 'linearizable'): true | Promise<boolean> {
-    return this.#scripts.check(consistency);
-  }
-
-  /** This node's replica, if it can run transactions; null on a gateway and in a mixed cluster. */
+  /** This node's replica, if it can run transactions; null on a gateway. */
   async localReplica(): Promise<LocalReplica | null> {
     const local = this.#local;
-    if (!(await this.supportsScripts()) || local?.supportsScripts !== true || this.cluster.read === undefined)
-      return null;
+    if (local === undefined || this.cluster.read === undefined) return null;
+    if (!this.#isBootstrapped && !local.isOpen) await this.query('SELECT 1', { consistency: 'linearizable' });
+    this.#isBootstrapped = true;
+    if (!local.isOpen) return null;
     try {
       // A node that was removed from the Raft group keeps its data.
       const isRecent = this.clock.nowMs() <= this.#replicaSeenMs + replicaCheckedMs;
@@ -156,10 +145,11 @@ export class ClusterAccess {
     }
   }
 
-  /** What a node without a replica uses instead; null in a mixed cluster. */
-  async gateway(): Promise<Gateway | null> {
+  /** What a node without a replica uses instead. @throws ClusterError `SQL_NO_CONNECTION` */
+  gateway(): Gateway {
     const host = this.#local?.host ?? null;
-    return host !== null && (await this.supportsScripts()) ? new Gateway(host, this.ports) : null;
+    if (host === null) throw needsSqlite('An interactive transaction');
+    return new Gateway(host, this.ports);
   }
 
   /** Resolves when this node's replica has applied every write that was acknowledged before. */
@@ -171,12 +161,12 @@ export class ClusterAccess {
   /** The result columns of a statement. @throws ClusterError `SQL_REJECTED` if it does not compile. */
   async describe(sql: string): Promise<readonly SqlColumn[]> {
     const replica = await this.localReplica();
-    if (replica === null) return (await this.gateway())?.describe(sql) ?? this.columnsOf(sql);
+    if (replica === null) return this.#local === undefined ? [] : this.gateway().describe(sql);
     try {
       await this.barrier();
     } catch (error) {
       if (!isNotVoter(error)) throw error;
-      return (await this.gateway())?.describe(sql) ?? [];
+      return this.gateway().describe(sql);
     }
     return replica.describe(sql);
   }
@@ -208,7 +198,7 @@ export class ClusterAccess {
    * counters.
    */
   write(script: Script): Promise<Served> {
-    const step = this.#local?.supportsScripts === true ? plainWriteOf(script) : null;
+    const step = plainWriteOf(script);
     if (step === null) return this.#writeScript(script);
     return this.query(step.sql, { params: step.params }).then(
       (result) => outcomeOfPlainWrite(script, result),
@@ -220,14 +210,7 @@ export class ClusterAccess {
   }
 
   #writeScript(script: Script): Promise<Served> {
-    const [sql, params] = [scriptSql('write', labelOf(script)), [packScript(script)]];
-    const send = (): Promise<QueryResult> => this.query(sql, { params });
-    // A gateway may reach a node that has not learned the new command version yet.
-    return (
-      this.#local?.supportsScripts === true
-        ? send()
-        : whenUpToDate(send, (delayMs) => sleep(this.clock, delayMs))
-    ).then(outcomeOf);
+    return this.query(scriptSql('write', labelOf(script)), { params: [packScript(script)] }).then(outcomeOf);
   }
 
   /** Writes the script of an interactive transaction. */
@@ -260,6 +243,14 @@ export class ClusterAccess {
     return { id, release: () => void transaction.abort('the node released the database lock') };
   }
 }
+
+const needsSqlite = (what: string): ClusterError =>
+  new ClusterError({
+    code: 'SQL_NO_CONNECTION',
+    fault: 'caller',
+    message: `${what} needs a node whose database was created by sqlite().`,
+    advice: 'Pass `database: sqlite({ dir })` to create(), or use query() and transactions.run().',
+  });
 
 const outcomeOf = (result: QueryResult): Served => ({ nodeId: result.nodeId, ...readOutcome(result) });
 

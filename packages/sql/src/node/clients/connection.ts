@@ -21,7 +21,6 @@ import {
   type Step,
   strictAlterTable,
 } from '../../script.ts';
-import { outdated } from '../../errors.ts';
 import { dropsTable } from '../../declared-settings.ts';
 import { splitStatements } from '../../split.ts';
 import { checkClockIndexes } from '../../clock-indexes.ts';
@@ -36,13 +35,12 @@ import {
   type Pragma,
   savepointStatement,
 } from '../sqlite/control-statements.ts';
-import { beginEmulated, runAlone } from '../legacy/emulated-transactions.ts';
-import { namesIn } from '../sqlite/identifiers.ts';
+import { namesIn } from '../../identifiers.ts';
 import { typedValue } from '../sqlite/rows.ts';
 import { type BoundStatement, columnName } from './bind.ts';
 import { ClusterAccess, type ReadConsistency, type SqlCluster } from './cluster.ts';
 import { isRead, isWrite, type OpenTransaction, type TransactionOptions } from './open-transaction.ts';
-import { defaultFlags, dependsOnScripts, meaningOf, type PragmaMeaning } from './pragmas.ts';
+import { defaultFlags, meaningOf } from './pragmas.ts';
 import {
   type BatchMode,
   ForeignKeyPolicy,
@@ -199,7 +197,7 @@ export class Connection {
     return this.#inOrder(async () => {
       this.#checkPermission('read');
       const control = controlStatement(sql);
-      const meaning = control?.kind === 'pragma' ? await this.#meaningOf(control) : null;
+      const meaning = control?.kind === 'pragma' ? meaningOf(control, this.state.flags) : null;
       if (meaning?.kind === 'answer') return meaning.result.columns.map((name) => ({ name, type: null }));
       const query = meaning?.kind === 'step' && meaning.step.kind === 'sql' ? meaning.step.sql : null;
       if (control !== null && query === null) return [];
@@ -246,6 +244,7 @@ export class Connection {
   #call<T>(work: () => Promise<T>, statements?: readonly { readonly sql: string }[]): Promise<T> {
     const run = async (): Promise<T> => {
       try {
+        this.#access.checkDatabase();
         return await work();
       } catch (error) {
         throw SqliteError.from(error);
@@ -315,7 +314,7 @@ export class Connection {
   async #describeInTransaction(sql: string): Promise<readonly SqlColumn[]> {
     if (this.#loss !== null) throw this.#loss;
     try {
-      return (await this.#open?.transaction.describe?.(sql)) ?? (await this.#access.columnsOf(sql));
+      return (await this.#open?.transaction.describe(sql)) ?? [];
     } catch (error) {
       // These may run although they do not compile now: libSQL's `ALTER COLUMN`, and a statement that needs an earlier one of its string.
       if (splitStatements(sql).length > 1 || parseStatements(sql)[0]?.verb === 'alter') return [];
@@ -347,7 +346,6 @@ export class Connection {
         if (!this.isAutocommit)
           throw new SqliteError('SQLITE_ERROR', 'cannot VACUUM from within a transaction');
         this.#checkPermission('write');
-        if (!(await this.#access.supportsScripts())) throw outdated();
         await this.#access.query('VACUUM');
         return noRows;
     }
@@ -412,11 +410,6 @@ export class Connection {
   async #inspect(sql: string, ...params: SqlStep['params']): Promise<SqlSuccess['rows']> {
     const step: SqlStep = { kind: 'sql', sql, params };
     this.#checkPermission('write');
-    // The policy sees no tables of a custom database, and so follows the connection's own setting.
-    if (!this.#access.isSqlite) return [];
-    // An emulated transaction would log the query, so it sees only what is committed.
-    if (!(await this.#access.supportsScripts()))
-      return (await runAlone(this.#access, step, true, 'linearizable')).rows;
     if (this.#open !== null) return (await this.#open.transaction.run(step)).rows;
     const script: Script = { steps: [step], counters: initialCounters, foreignKeys: 'on' };
     const { results } = await this.#access.read(script, 'linearizable');
@@ -446,11 +439,6 @@ export class Connection {
       await this.#loadSharedFlags();
       await this.#shared.check(step, this.#inspect.bind(this));
     }
-    if (!(await this.#access.supportsScripts(writes ? 'linearizable' : this.#consistency))) {
-      // As in a transaction, there is no dry run, and foreign keys stay on unless rows are at stake.
-      const checksKeys = !writes || (await this.#policy.forStatement(step, true)).foreignKeys === 'on';
-      return runAlone(this.#access, step, checksKeys, this.#consistency);
-    }
     const alone = step.kind === 'sql' ? { ...step, mayFail: true } : step;
     const run = async (foreignKeys: ForeignKeys): Promise<SqlResult> =>
       (await this.#runScript([alone], foreignKeys)).results.at(-1) ?? noRows;
@@ -474,7 +462,6 @@ export class Connection {
   async #loadSharedFlags(): Promise<void> {
     if (this.#shared === null) return;
     this.#checkPermission('read');
-    if (!(await this.#access.supportsScripts())) throw outdated();
     await this.#shared.load(
       this.isAutocommit ? ['foreign_keys', 'legacy_alter_table'] : ['legacy_alter_table'],
     );
@@ -552,8 +539,6 @@ export class Connection {
     if (steps.some((step) => this.#shared?.mayRefuse(step) === true && isWrite(step))) return null;
     let outcome: ScriptOutcome;
     try {
-      if (!(await this.#access.supportsScripts(steps.every(isRead) ? this.#consistency : 'linearizable')))
-        return null;
       outcome = await this.#runScript(steps, foreignKeys);
     } catch (error) {
       const wasNotAdmitted =
@@ -624,16 +609,8 @@ export class Connection {
     const options = { ...given, client: this.client, timeoutMs: this.#transactionMaxMs };
     const replica = await this.#access.localReplica();
     const local = replica && LocalTransaction.on(this.#access, replica, options);
-    const gateway = local === null ? await this.#access.gateway() : null;
-    let transaction: OpenTransaction;
-    if (gateway !== null) transaction = await gateway.begin(isImmediate, options);
-    else if (local === null) {
-      const emulated = this.state.flags.defer_foreign_keys ? 'rebuild' : given.foreignKeys;
-      transaction = await beginEmulated(this.#access, isImmediate, { ...options, foreignKeys: emulated });
-    } else {
-      transaction = local;
-      await local.begin(isImmediate);
-    }
+    await local?.begin(isImmediate);
+    const transaction = local ?? (await this.#access.gateway().begin(isImmediate, options));
     try {
       for (const step of this.#flagSteps()) await transaction.run(step);
     } catch (error) {
@@ -695,7 +672,7 @@ export class Connection {
     const { flags } = this.state;
     if (pragma.value === null && /^(?:foreign_keys|legacy_alter_table)$/.test(pragma.name))
       await this.#loadSharedFlags();
-    const meaning = await this.#meaningOf(pragma);
+    const meaning = meaningOf(pragma, flags);
     if (meaning.kind === 'answer') return meaning.result;
     if (meaning.kind === 'step') return this.#run(meaning.step);
     const { name, isOn } = meaning;
@@ -710,11 +687,6 @@ export class Connection {
     flags[name] = isOn;
     if (this.#refusal('write') === null) await this.#policy.pragmaSent(name, isOn);
     return noRows;
-  }
-
-  async #meaningOf(pragma: Pragma): Promise<PragmaMeaning> {
-    const hasScripts = !dependsOnScripts(pragma) || (await this.#access.supportsScripts(this.#consistency));
-    return meaningOf(pragma, this.state.flags, hasScripts);
   }
 
   #flagSteps(): readonly Step[] {

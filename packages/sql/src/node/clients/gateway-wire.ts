@@ -23,9 +23,8 @@ const request = z.discriminatedUnion('type', [
   z.object({ type: z.literal('run'), id, script }),
   z.object({ type: z.enum(['commit', 'rollback']), id }),
   z.object({ type: z.literal('describe'), sql: z.string() }),
-  /** Since 0.7. */
   z.object({ type: z.literal('describeInTransaction'), id, sql: z.string() }),
-  /** Since 0.9. Raises the statement limit of a transaction; null: it has none. */
+  /** Raises the statement limit of a transaction; null: it has none. */
   z.object({ type: z.literal('limit'), id, statementsMax: z.number().nullable() }),
   /** From any node, before a `VACUUM`. */
   z.object({ type: z.literal('space') }),

@@ -123,9 +123,9 @@ class ForwardedTransaction implements OpenTransaction {
     return (await this.#call({ type: 'run', id: this.#id, script })).result ?? noRows;
   }
 
-  async describe(sql: string): Promise<readonly SqlColumn[] | null> {
+  async describe(sql: string): Promise<readonly SqlColumn[]> {
     this.#isProvisional ||= this.#isImmediate;
-    return (await this.#call({ type: 'describeInTransaction', id: this.#id, sql })).columns ?? null;
+    return (await this.#call({ type: 'describeInTransaction', id: this.#id, sql })).columns ?? [];
   }
 
   async commit(): Promise<void> {
@@ -154,9 +154,6 @@ class ForwardedTransaction implements OpenTransaction {
     try {
       response = await call(this.#host, this.#nodeId, request);
     } catch (cause) {
-      // A handler that predates these requests throws, and the transaction stays open.
-      const hasThrown = ClusterError.is(cause) && cause.code === 'TRANSPORT_REMOTE_ERROR';
-      if (hasThrown && (request.type === 'describeInTransaction' || request.type === 'limit')) return {};
       this.abandon();
       throw this.#lost(request, cause);
     }

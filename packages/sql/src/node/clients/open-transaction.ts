@@ -8,8 +8,8 @@ export interface OpenTransaction {
   /** False once it is committed or rolled back. */
   readonly isOpen: boolean;
   run(step: Step): Promise<SqlSuccess>;
-  /** The result columns of SQL under the transaction's schema. Null, or no such method: a node of 0.6 or older cannot tell. */
-  describe?(sql: string): Promise<readonly SqlColumn[] | null>;
+  /** The result columns of SQL under the transaction's schema. */
+  describe(sql: string): Promise<readonly SqlColumn[]>;
   commit(): Promise<void>;
   /** Resolves once the writes that it saw are committed. Fails if one of them was discarded. Either way it is rolled back. */
   rollback(): Promise<void>;
@@ -23,7 +23,7 @@ export interface TransactionOptions {
   readonly client: string | null;
   readonly foreignKeys: ForeignKeys;
   readonly timeoutMs: number;
-  /** Default 10,000. A replica before 0.9 allows no more to a gateway. */
+  /** Default 10,000. */
   readonly statementsMax?: number | undefined;
   /** Of the connection. The transaction updates them. */
   readonly state: { counters: Counters };

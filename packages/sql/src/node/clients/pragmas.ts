@@ -35,12 +35,6 @@ const fixed = new Map<string, SqlValue>([
   ['ignore_check_constraints', 0n],
   ['recursive_triggers', 0n],
 ]);
-/** Replicas before command version 3 cannot read these, and cannot have other values. */
-const constantsBeforeScripts = new Map<string, Answer>([
-  ['application_id', { columns: ['application_id'], rows: [[0n]] }],
-  ['foreign_key_check', { columns: ['table', 'rowid', 'parent', 'fkid'], rows: [] }],
-  ['user_version', { columns: ['user_version'], rows: [[0n]] }],
-]);
 /**
  * Each node tunes these itself. They change no result, so setting them is ignored. Reading returns the value that comes closest, if there
  * is one.
@@ -75,21 +69,14 @@ const answer = (rows: Partial<Answer> = {}): PragmaMeaning => ({
   result: { ...noRows, ...rows },
 });
 
-/** Whether {@link meaningOf} needs the right `hasScripts`. The other PRAGMAs must not wait for a replica to tell. */
-export const dependsOnScripts = ({ name }: Pragma): boolean => constantsBeforeScripts.has(name);
-
 /** @throws SqliteError for an unsupported PRAGMA */
-export function meaningOf(
-  { name, value }: Pragma,
-  flags: Readonly<Flags>,
-  hasScripts: boolean,
-): PragmaMeaning {
+export function meaningOf({ name, value }: Pragma, flags: Readonly<Flags>): PragmaMeaning {
   if (isFlag(name))
     return value === null
       ? answer({ columns: [name], rows: [[BigInt(flags[name])]] })
       : { kind: 'flag', name, isOn: isTrue(value) };
-  const constant = constants.get(name) ?? (hasScripts ? undefined : constantsBeforeScripts.get(name));
-  if (constant !== undefined && (value === null || constants.has(name))) return answer(constant);
+  const constant = constants.get(name);
+  if (constant !== undefined) return answer(constant);
   const setting = fixed.get(name) ?? tuning.get(name) ?? null;
   if (setting !== null && value === null)
     return answer({ columns: [name === 'busy_timeout' ? 'timeout' : name], rows: [[setting]] });

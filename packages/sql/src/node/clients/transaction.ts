@@ -180,7 +180,7 @@ export class LocalTransaction implements OpenTransaction {
   }
 
   #stamped(step: SqlStep): SqlStep {
-    return { ...timeAndSeed(this.#replica.ports, this.#replica.rules), ...step, mayFail: true };
+    return { ...timeAndSeed(this.#replica.ports), ...step, mayFail: true };
   }
 
   get #signal(): AbortSignal {

@@ -1,7 +1,7 @@
 /** Imports a SQL script into the cluster, such as the dump of a SQLite database. */
 import { importDefaults } from '../../defaults.ts';
 import { calls } from '../../arguments.ts';
-import { LegacyImportParts } from '../legacy/import-parts.ts';
+import { LegacyImportParts } from '../stored/import-parts.ts';
 import { decodeText, type TextInput } from './decode-text.ts';
 import { type ImportPart, ImportParts } from './import-parts.ts';
 import { schemaWarnings } from './import-warnings.ts';

@@ -4,9 +4,7 @@ import { ClusterError } from '@cluster/core';
 import { onAbort } from '@cluster/core/support';
 import type { DatabaseManager, QueryResult, SqlValue } from '@cluster/transactions';
 import { calls } from '../../arguments.ts';
-import { outdated } from '../../errors.ts';
-import { dropsTable, takeSettings } from '../../declared-settings.ts';
-import { parseStatements } from '../../statements.ts';
+import { dropsTable } from '../../declared-settings.ts';
 import { selectedManager, selectorIn, type ShardOptions } from '../clients/selected-database.ts';
 import { localReplicas } from '../transactions/local-replica.ts';
 import { controlStatement } from '../sqlite/control-statements.ts';
@@ -67,7 +65,6 @@ export interface MigrateOptions extends ShardOptions {
 }
 
 /** Within a second of startup, a cluster detects that all its nodes can apply a migration. */
-const upgradeWaitMs = 10_000;
 const retryMs = 100;
 const progressMs = 1000;
 
@@ -80,7 +77,7 @@ const progressMs = 1000;
  * `VACUUM` in a migration runs after its other statements have committed.
  * @param changes scripts, as strings or as the bytes of their files: UTF-8, or UTF-16 with a byte order mark.
  * @returns how many migrations this call has applied.
- * @throws ClusterError `SQL_MIGRATION_CHANGED`, `SQL_NODES_OUTDATED`, `MANAGER_ABORTED`, or the error of the database for a migration.
+ * @throws ClusterError `SQL_MIGRATION_CHANGED`, `MANAGER_ABORTED`, or the error of the database for a migration.
  */
 export async function migrate(
   cluster: Querying,
@@ -172,15 +169,13 @@ class MigrationRun {
       vacuums = statements.some(({ sql }) => isVacuum(sql));
       const sql = joined(statements.filter((one) => !isVacuum(one.sql)));
       const text = `${dropsTable(sql) ? 'PRAGMA foreign_keys = OFF; ' : ''}${recordVersion} ${sql}`;
-      // An error that this release raises itself is not caused by outdated nodes.
-      parseStatements(takeSettings(text).sql);
-      await whenUpToDate(() => this.#write(text, [version, given]));
+      await this.#write(text, [version, given]);
     } catch (error) {
       if (this.#cancel.signal.aborted) throw error;
       if ((await this.#versions()).length < version) throw migrationError(error, version);
       isMine = false;
     }
-    if (vacuums && isMine) await whenUpToDate(() => this.#write(vacuumSql));
+    if (vacuums && isMine) await this.#write(vacuumSql);
     this.report('done');
     this.#phase = 'waiting';
     return isMine;
@@ -252,31 +247,6 @@ function isBeginOrCommit(sql: string): boolean {
     return false;
   }
 }
-
-/**
- * Retries a write while the cluster agrees on the command version that it needs.
- * @throws ClusterError `SQL_NODES_OUTDATED`, or the error of the write
- */
-export async function whenUpToDate<T>(
-  write: () => Promise<T>,
-  pause: (delayMs: number) => Promise<void> = sleep,
-): Promise<T> {
-  for (let waitedMs = 0; ; waitedMs += retryMs) {
-    try {
-      return await write();
-    } catch (error) {
-      if (!isOutdated(error)) throw error;
-      if (waitedMs >= upgradeWaitMs) throw outdated();
-      await pause(retryMs);
-    }
-  }
-}
-
-/** Nodes of older releases refuse every setting. */
-const isOutdated = (error: unknown): boolean =>
-  ClusterError.is(error) &&
-  (error.code === 'SQL_NODES_OUTDATED' ||
-    (error.code === 'SQL_NOT_ALLOWED' && error.message === 'A statement cannot begin with PRAGMA.'));
 
 /** Adds the number of the failed migration to the error. */
 function migrationError(error: unknown, version: number): unknown {

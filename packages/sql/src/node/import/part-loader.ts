@@ -8,7 +8,7 @@ import { succeeded } from '../clients/sqlite-error.ts';
 import { type InputKind, invalidInput, reworded } from './import-errors.ts';
 import { type ImportPart, joined, keysOff } from './import-parts.ts';
 import { foreignKeyWarnings } from './import-warnings.ts';
-import { type Querying, whenUpToDate } from './migrate.ts';
+import type { Querying } from './migrate.ts';
 import { isRecordConflict, partRecord, ProgressStore, type UnfinishedImport } from './progress-store.ts';
 import { type NextPart, type Partitioner, Resumption } from './resume.ts';
 import { ResumeGuard } from './resume-guard.ts';
@@ -149,9 +149,7 @@ export class PartLoader {
   async setHeader(steps: readonly PragmaStep[]): Promise<void> {
     if (steps.length === 0) return;
     const params = [packScript({ steps, counters: initialCounters, foreignKeys: 'on' })];
-    const outcome = readOutcome(
-      await whenUpToDate(() => this.#cluster.query(scriptSql('write'), { params })),
-    );
+    const outcome = readOutcome(await this.#cluster.query(scriptSql('write'), { params }));
     for (const result of outcome.results) succeeded(result);
   }
 
@@ -246,7 +244,7 @@ export class PartLoader {
     this.#mayViolateKeys ||= settings.includes(keysOff);
     for (let attempt = 1, isInDoubt = false; ; attempt++) {
       try {
-        await whenUpToDate(() => this.#cluster.query(text, { params }));
+        await this.#cluster.query(text, { params });
         return;
       } catch (error) {
         // The response to an earlier attempt was lost, or another call loads the same script.

@@ -1,6 +1,6 @@
 /**
- * The connection of `cluster sql`. A statement that needs no connection state is an ordinary query, which survives a failover and works on
- * nodes of every release. The others run on a connection at one node: see `shell-service.ts`.
+ * The connection of `cluster sql`. A statement that needs no connection state is an ordinary query, which survives a failover.
+ * The others run on a connection at one node: see `shell-service.ts`.
  */
 import { ClusterError } from '@cluster/core';
 import { type QueryResult, transactionsError } from '@cluster/transactions';
@@ -162,10 +162,10 @@ export class ShellConnection {
 
 const noConnection = (): ClusterError =>
   new ClusterError({
-    code: 'SQL_NODES_OUTDATED',
+    code: 'SQL_NO_CONNECTION',
     fault: 'caller',
     message: 'The statement needs a connection, and the node offers none to this client.',
-    advice: 'Upgrade the node. A custom database and a custom Query handler have no connections.',
+    advice: 'Send it to a node that has a sqlite() database and no custom Query handler.',
   });
 
 /** A request that may have reached its node must not look like one that can be retried. */

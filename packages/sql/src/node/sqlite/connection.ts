@@ -2,6 +2,7 @@
 import { describeError } from '@cluster/core/thread';
 import type { SqlValue } from '@cluster/transactions';
 import { newestRules, predates, supports } from '../../command-version.ts';
+import { mayGroup, withSortedGroups } from '../../group-order.ts';
 import { noRows, type SqlColumn, type SqlFailure, type SqlResult } from '../../results.ts';
 import type { Counters } from '../../script.ts';
 import { type Settings, usualSettings } from '../../settings.ts';
@@ -15,6 +16,7 @@ import {
   replicaSpecific,
   statistics,
 } from './authorizer.ts';
+import { cutAtNul } from './conversions.ts';
 import { DepthGuard } from './depth/depth-guard.ts';
 import { DepthError } from './depth/limits.ts';
 import { schemaReaderOf } from './depth/stored-schema.ts';
@@ -120,6 +122,9 @@ export class Connection {
   /** Whether statements run only for their errors. */
   #isForErrors = false;
   #rules = newestRules;
+  #isApplyingLog = false;
+  /** The results of {@link withSortedGroups}, under one schema. */
+  #sorted = { version: NaN, texts: new Map<string, string>() };
 
   constructor(path: string, purpose: 'write' | 'query', ports: WorkerPorts, longestValue = valueBytesMax) {
     this.ports = ports;
@@ -168,6 +173,40 @@ export class Connection {
     if (plainRename !== this.#settings.plainRename)
       this.database.exec(`PRAGMA legacy_alter_table = ${plainRename}`);
     this.#settings = settings;
+  }
+
+  /** Applies Raft log entries, whose results all replicas must agree on. */
+  applyingLog<T>(work: () => T): T {
+    this.#isApplyingLog = true;
+    try {
+      return this.depth.committed(work);
+    } finally {
+      this.#isApplyingLog = false;
+    }
+  }
+
+  /** The SQL in a form that SQLite orders correctly under the current schema: see `group-order.ts`. */
+  withSortedGroups(sql: string): string {
+    if (!mayGroup(sql)) return sql;
+    const version = this.#schemaVersion();
+    if (version !== this.#sorted.version) this.#sorted = { version, texts: new Map() };
+    const sort = (): string => {
+      const { graph } = this.depth.schema();
+      return withSortedGroups(sql, (name) =>
+        graph.definitionsOf(name).flatMap(({ type, body = '' }) => (type === 'view' ? body : [])),
+      );
+    };
+    return sql.length > keptTextLength ? sort() : cached(this.#sorted.texts, sql, sort);
+  }
+
+  /** Runs work that may update `sqlite_schema`, and makes all connections reload the schema. */
+  editSchema(work?: () => void): void {
+    const [row] = this.all<{ schema_version: number }>('PRAGMA schema_version');
+    this.database.editSchema(() => {
+      work?.();
+      this.database.exec(`PRAGMA schema_version = ${(row?.schema_version ?? 0) + 1}`);
+    });
+    this.#plansChanged = true;
   }
 
   /** Runs a statement of ours. */
@@ -449,13 +488,21 @@ export class Connection {
   }
 
   /** Compiles a user's statement that changes nothing. @throws DepthError */
-  #compile(sql: string, prefix = ''): PreparedStatement {
+  #compile(given: string, prefix = ''): PreparedStatement {
+    const sql = this.#corrected(given);
     this.depth.before(sql, false);
     try {
       return this.database.prepare(prefix + sql);
     } finally {
       this.depth.after();
     }
+  }
+
+  /** A write of an older command version runs as it is. */
+  #corrected(sql: string): string {
+    return this.#purpose === 'query' || supports(this.#rules, 'sortedGroups')
+      ? this.withSortedGroups(sql)
+      : sql;
   }
 
   #readSchema(condition: string): readonly string[] {
@@ -537,11 +584,12 @@ export class Connection {
   #collect(statement: PreparedStatement, values: readonly SqlValue[], resultBytesMax: number): SqlResult {
     if (this.#isForErrors) return this.#firstRowError(statement, values);
     const isTyped = this.output === 'typed';
+    const cutsText = this.#isApplyingLog && predates(this.#rules, 'wholeText');
     const collector = new RowCollector(resultBytesMax, isTyped);
     const rows = statement.rows(values.map(bound));
     try {
       for (const row of rows)
-        if (!collector.add(row))
+        if (!collector.add(cutsText ? cutAtNul(row) : row))
           return {
             ok: false,
             tooLarge: true,
@@ -554,7 +602,8 @@ export class Connection {
     }
     // Read the columns now: SQLite recompiles a statement that is older than its tables.
     const typed = statement.typedColumns;
-    const result = { ...noRows, columns: typed.map(({ name }) => name), rows: collector.rows };
+    const columns = cutsText ? statement.columns : typed.map(({ name }) => name);
+    const result = { ...noRows, columns, rows: collector.rows };
     return isTyped ? { ...result, types: typed.map(({ type }) => type) } : result;
   }
 
@@ -611,7 +660,8 @@ export class Connection {
     return cached(this.#own, sql, () => this.database.prepare(sql));
   }
 
-  #find(sql: string, purpose: Purpose): Prepared {
+  #find(given: string, purpose: Purpose): Prepared {
+    const sql = this.#corrected(given);
     this.depth.before(sql);
     this.#effects = noEffects();
     const prepare = (): Prepared => ({ statement: this.database.prepare(sql), effects: this.#effects });
@@ -656,7 +706,7 @@ function purposeOf({ verb, changesRows, readOnly }: Statement): Purpose {
   return verb === 'create' ? 'create' : 'alter';
 }
 
-/** SQLite stores booleans as 1 and 0. The driver would truncate a string at its first NUL. */
+/** SQLite stores booleans as 1 and 0. `withExactValues` replaces a string with a NUL, which the driver would truncate. */
 export function bound(value: SqlValue): SqlValue {
   if (typeof value === 'boolean') return Number(value);
   if (typeof value === 'string' && value.includes('\0'))

@@ -35,8 +35,8 @@ function toParameter(value: SqlValue = unbindable): SqlValue {
   return isInteger ? BigInt(Math.trunc(value)) : value;
 }
 
-/** Ends each text at its first NUL, in place. */
-export function toRow(row: SqlValue[]): SqlValue[] {
+/** Ends each text at its first NUL, in place, as command versions before `wholeText` do. */
+export function cutAtNul(row: SqlValue[]): SqlValue[] {
   for (let at = 0; at < row.length; at++) {
     const value = row[at];
     if (typeof value === 'string' && value.includes('\0')) row[at] = value.slice(0, value.indexOf('\0'));

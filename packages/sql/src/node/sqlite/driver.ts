@@ -1,9 +1,10 @@
 /** The only module that uses the SQLite driver. It works around the driver's bugs. */
 import type { SqlValue } from '@cluster/transactions';
 import type { SqlColumn } from '../../results.ts';
+import { withoutTextCasts } from '../../values.ts';
 import { parkIfExiting } from '../threads/exit-gate.ts';
 import { backup, constants, DatabaseSync } from './binding.ts';
-import { toParameters, toReadError, toRow } from './conversions.ts';
+import { toParameters, toReadError } from './conversions.ts';
 
 type Database = InstanceType<typeof DatabaseSync>;
 type Statement = ReturnType<Database['prepare']>;
@@ -143,8 +144,9 @@ export class PreparedStatement {
     return this.#statement.columns().map(({ name }) => name);
   }
 
+  /** As a client expects them. */
   get typedColumns(): readonly SqlColumn[] {
-    return this.#statement.columns().map(({ name, type }) => ({ name, type }));
+    return this.#statement.columns().map(({ name, type }) => ({ name: withoutTextCasts(name), type }));
   }
 
   /** @returns the number of changed rows, and the last rowid that this connection has inserted. */
@@ -158,13 +160,12 @@ export class PreparedStatement {
 
   /** The first row. */
   first(values: readonly SqlValue[] = []): readonly SqlValue[] | undefined {
-    const row = this.#statement.get(...toParameters(values)) as SqlValue[] | undefined;
-    return row && toRow(row);
+    return this.#statement.get(...toParameters(values)) as SqlValue[] | undefined;
   }
 
   all(values: readonly SqlValue[] = []): readonly (readonly SqlValue[])[] {
     try {
-      return (this.#statement.all(...toParameters(values)) as SqlValue[][]).map(toRow);
+      return this.#statement.all(...toParameters(values)) as SqlValue[][];
     } catch (error) {
       throw toReadError(error);
     }
@@ -189,9 +190,7 @@ class Rows implements IterableIterator<SqlValue[]> {
 
   next(): IteratorResult<SqlValue[]> {
     try {
-      const next = this.#rows.next();
-      if (next.done !== true) toRow(next.value);
-      return next;
+      return this.#rows.next();
     } catch (error) {
       throw toReadError(error);
     }

@@ -27,10 +27,7 @@ export interface LocalReplicaParts {
   /** Null without child processes: then nothing can be stopped, and every statement is admitted. */
   readonly dryRuns: DryRuns | null;
   readonly longWork: LongWork;
-  /** Whether it is open, and the cluster has reached the command version of scripts. */
-  readonly supportsScripts: () => boolean;
-  /** The command version in use. */
-  readonly rules: () => number;
+  readonly isOpen: () => boolean;
   readonly lockHolder: () => string | null;
 }
 
@@ -63,13 +60,8 @@ export class LocalReplica {
     return this.#parts.resultBytesMax;
   }
 
-  get supportsScripts(): boolean {
-    return this.#parts.supportsScripts();
-  }
-
-  /** The command version in use. */
-  get rules(): number {
-    return this.#parts.rules();
+  get isOpen(): boolean {
+    return this.#parts.isOpen();
   }
 
   /** Whether a migration of `migrate()` is in its dry run here. */

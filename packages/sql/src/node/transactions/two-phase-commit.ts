@@ -6,11 +6,9 @@ import { type ClusterError, toPromise } from '@cluster/core';
 import type { DatabaseTransactions, Statement, StatementResult } from '@cluster/transactions';
 import type { LockOutcome } from '@cluster/transactions/database';
 import { checkClockIndexes } from '../../clock-indexes.ts';
-import { introducedIn } from '../../command-version.ts';
 import { encodeCommand, type Write } from '../../commands.ts';
 import { accepted } from '../../errors.ts';
 import { initialCounters, type Script } from '../../script.ts';
-import { hasSecureSeed } from '../../seed.ts';
 import { parseStatements } from '../../statements.ts';
 import { withExactValues } from '../../values.ts';
 import type { ActiveVersion } from '../active-version.ts';
@@ -94,17 +92,13 @@ export function twoPhaseCommit(options: TwoPhaseCommitOptions): DatabaseTransact
     accept: (statement) => {
       if (savepointStatement(statement.sql) !== null) return statement;
       checkClockIndexes(parseStatements(statement.sql));
-      return { ...withExactValues(statement), ...timeAndSeed(ports, version.current) };
+      return { ...withExactValues(statement), ...timeAndSeed(ports) };
     },
     rehearse: (statements, done) => void settle(rehearse(statements), done),
     isRollback: (error) => rollbacks.has(error),
     encode: (transaction) =>
       encodeCommand({
-        // Installing a snapshot may have lowered the version since the statements were accepted.
-        rules:
-          transaction.kind === 'prepare' && transaction.statements.some(hasSecureSeed)
-            ? Math.max(version.current, introducedIn.secureSeeds)
-            : version.current,
+        rules: version.current,
         transaction:
           transaction.kind === 'finish'
             ? transaction

@@ -6,7 +6,7 @@
 import type { SqlFailure, SqlResult } from '../../../results.ts';
 import type { Connection } from '../../sqlite/connection.ts';
 import { outlineOf } from '../../sqlite/depth/outline.ts';
-import { namesIn } from '../../sqlite/identifiers.ts';
+import { namesIn } from '../../../identifiers.ts';
 
 export const isBlocked = ({ error }: SqlFailure): boolean =>
   /^error in (view|trigger) .*no such table/.test(error);

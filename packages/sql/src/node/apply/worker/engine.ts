@@ -13,7 +13,7 @@ import {
 } from '@cluster/transactions/thread';
 import { checkRules, predates, supports, unversioned } from '../../../command-version.ts';
 import type { CopyMark, SingleCommand, TransactionCommand, Write } from '../../../commands.ts';
-import { inStoredWording } from '../../legacy/error-wording.ts';
+import { inStoredWording } from '../../stored/error-wording.ts';
 import { isPacked, packResult, packResults } from '../../../packed.ts';
 import { noRows, type SqlResult } from '../../../results.ts';
 import { packOutcome, readScript, type Script, writeScriptSql } from '../../../script.ts';
@@ -27,6 +27,7 @@ import { FullComparison } from '../../integrity/worker/full-comparison.ts';
 import { Executor } from './executor.ts';
 import { FaultRecovery } from './fault-recovery.ts';
 import { writeOnce } from './idempotency-keys.ts';
+import { sortStoredGroups } from './stored-groups.ts';
 import {
   metaValue,
   openInternalTables,
@@ -54,8 +55,6 @@ export interface SessionRow {
 
 /** How the writer thread applies the Raft log. */
 export interface ApplyOptions {
-  /** Entries that are not applied. */
-  readonly skipEntries: readonly number[];
   /** Tells the main thread which entry is being applied, also while a statement runs: 8 bytes. 0: it runs a transaction. */
   readonly currentEntry: SharedArrayBuffer;
 }
@@ -93,8 +92,6 @@ const resultsRemoved = 32;
 /** The transaction that holds the database lock, and the command version of its statements. */
 type RuledHolder = Holder & Pick<TransactionCommand, 'rules'>;
 
-const skipped: SqlResult = { ok: false, error: 'the Raft log entry was skipped by skipEntries' };
-
 /** What earlier attempts have found out about the commands of a part, by their position among all its commands. */
 interface Findings {
   /** Results of commands that roll back the whole SQLite transaction, as `INSERT OR ROLLBACK` does. They are not executed again. */
@@ -126,7 +123,6 @@ export class SqlEngine {
   #vacuumed: SqlResult | null = null;
   /** Of the current entry. If several writes share it, a refusal counts. */
   #lockOutcome: LockOutcome = null;
-  readonly #skipped: ReadonlySet<number>;
   readonly #currentEntry: Float64Array;
   /** Results are removed up to this sequence, by client. */
   readonly #removedUpTo = new Map<number, number>();
@@ -137,13 +133,12 @@ export class SqlEngine {
    */
   constructor(
     path: string,
-    { skipEntries, currentEntry }: ApplyOptions = { skipEntries: [], currentEntry: new SharedArrayBuffer(8) },
+    { currentEntry }: ApplyOptions = { currentEntry: new SharedArrayBuffer(8) },
     pageChecksums?: PageChecksums,
     ports: WorkerPorts = systemWorkerPorts,
     state?: EngineState,
   ) {
     this.#appliedParts = new Map(state?.appliedParts);
-    this.#skipped = new Set(skipEntries);
     this.#currentEntry = new Float64Array(currentEntry);
     if (state === undefined) mkdirSync(dirname(path), { recursive: true });
     this.#connection = new Connection(path, 'write', ports);
@@ -232,7 +227,7 @@ export class SqlEngine {
     for (const part of partsOf(batch)) {
       let next = this.#appliedParts.get(part.lastIndex);
       if (next === undefined) {
-        next = this.#connection.depth.committed(() => this.#applyWithSettings(part));
+        next = this.#connection.applyingLog(() => this.#applyWithSettings(part));
         this.#appliedParts.set(part.lastIndex, next);
         this.wal.committed(part.lastIndex);
         if (part.settings.vacuum === true) this.wal.truncate();
@@ -318,8 +313,7 @@ export class SqlEngine {
 
   #applyWithSettings(part: Part): Applied {
     if (this.#faults.disk.isTooLarge(part.lastIndex)) throw new Error(full);
-    const vacuums =
-      part.settings.vacuum === true && this.#holder === null && !this.#skipped.has(part.lastIndex);
+    const vacuums = part.settings.vacuum === true && this.#holder === null;
     this.#currentEntry[0] = part.entries[0]?.entry.index ?? 0;
     this.#vacuumed = vacuums ? this.#withFaultRecovery(part, () => vacuum(this.#connection), false) : null;
     this.#connection.settings = part.settings;
@@ -372,7 +366,7 @@ export class SqlEngine {
       if (mark !== undefined && !this.#divergence.agrees(mark)) differsIn = mark.block;
       const rules = command?.rules ?? 0;
       this.#raiseRules(rules, index);
-      const result = this.#skipped.has(index) ? skipped : this.#performOnce(command, index, ++at, findings);
+      const result = this.#performOnce(command, index, ++at, findings);
       return predates(rules, 'currentWording') ? inStoredWording(result) : result;
     };
     for (const change of part.sessions) this.#changeSession(change);
@@ -517,6 +511,10 @@ export class SqlEngine {
 
   #raiseRules(rules: number, index: number): void {
     if (rules <= this.#rules) return;
+    if (predates(this.#rules, 'sortedGroups') && supports(rules, 'sortedGroups')) {
+      sortStoredGroups(this.#connection);
+      this.#connection.refreshPlans();
+    }
     this.#rules = rules;
     this.#setVersion(index);
     setMetaValue(this.#connection, 'rules', rules);

@@ -29,6 +29,7 @@ import { reserved, reservedName } from '../../sqlite/authorizer.ts';
 import { isBlocked, leavesReferences, withLegacyRename } from './blocked-rename.ts';
 import { CommitChecks, probeName } from './commit-checks.ts';
 import type { Connection, Output } from '../../sqlite/connection.ts';
+import { outlineOf } from '../../sqlite/depth/outline.ts';
 import { DeterministicFunctions } from './deterministic-functions.ts';
 import { generalError, isSqliteError, triggerError } from '../../sqlite/driver.ts';
 import { foreignKeyViolations, newViolation } from './foreign-key-check.ts';
@@ -37,6 +38,7 @@ import { quotedName } from '../../sqlite/row-ids.ts';
 import { RowMeter } from '../../sqlite/row-meter.ts';
 import { bytesOf } from '../../sqlite/rows.ts';
 import { guardSchemaChange } from './schema-guard.ts';
+import { sortStoredGroups } from './stored-groups.ts';
 
 /** Maximum result of a write. Every replica stores it for deduplication. */
 const writeResultBytesMax = 1024 * 1024;
@@ -399,6 +401,7 @@ export class Executor {
       () => {
         if (change !== null) return this.#alterColumn(statement, change);
         const result = run();
+        if (result.ok && statement.verb === 'create') this.#created(statement);
         const { keysAtEnd, keysUnchecked } = connection.settings;
         const isRebuild =
           keysAtEnd &&
@@ -416,12 +419,16 @@ export class Executor {
     );
   }
 
+  /** A view can be created after the views and triggers that read it. */
+  #created({ sql }: Statement): void {
+    if (predates(this.connection.rules, 'sortedGroups') || !/\bview\b/i.test(sql)) return;
+    const { type, name } = outlineOf(sql);
+    if (type === 'view') sortStoredGroups(this.connection, name);
+  }
+
   /** SQLite reloads statistics only with the schema, so the read connections would keep their old plans after `ANALYZE`. */
   #withNewSchemaVersion(result: SqlResult): SqlResult {
-    if (!result.ok) return result;
-    const [row] = this.connection.all<{ schema_version: number }>('PRAGMA schema_version');
-    const { database } = this.connection;
-    database.editSchema(() => database.exec(`PRAGMA schema_version = ${(row?.schema_version ?? 0) + 1}`));
+    if (result.ok) this.connection.editSchema();
     return result;
   }
 

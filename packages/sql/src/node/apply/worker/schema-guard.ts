@@ -85,7 +85,7 @@ export function guardSchemaChange(
 /**
  * Whether a foreign key refers to a shadow table that this statement would create and write to. If that write fails, SQLite reports
  * corruption and refuses the rest of the transaction, so the check cannot follow the statement. It must reject only what the counts would
- * reject afterwards, because replicas of older releases apply the same entries.
+ * reject afterwards, because old entries must apply as before.
  */
 function writesReferencedShadow(
   connection: Connection,

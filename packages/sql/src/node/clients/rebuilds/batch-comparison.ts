@@ -3,7 +3,6 @@
  * first with them on and then off, and the tables that remain are compared.
  */
 import type { Statement } from '@cluster/transactions';
-import { introducedIn } from '../../../command-version.ts';
 import type { ForeignKeys, Step } from '../../../script.ts';
 import { splitStatements } from '../../../split.ts';
 import { parseStatements } from '../../../statements.ts';
@@ -121,7 +120,7 @@ function stepsOf(statement: Statement, ports: SqlPorts): readonly Step[] {
     return parts.flatMap((sql) => stepsOf({ sql, params: [] }, ports));
   const control = controlStatement(statement.sql);
   if (control?.kind === 'pragma') {
-    const meaning = meaningOf(control, defaultFlags, true);
+    const meaning = meaningOf(control, defaultFlags);
     if (meaning.kind !== 'flag' || meaning.name === 'foreign_keys') return [];
     return [{ kind: 'pragma', name: meaning.name, value: Number(meaning.isOn) }];
   }
@@ -130,7 +129,7 @@ function stepsOf(statement: Statement, ports: SqlPorts): readonly Step[] {
   return parseStatements(text)
     .filter(({ readOnly }) => !readOnly)
     .map(({ sql, paramCount }) => {
-      const { atMs, seed } = timeAndSeed(ports, introducedIn.scripts);
+      const { atMs, seed } = timeAndSeed(ports);
       return { kind: 'sql', sql, params: params.slice(0, paramCount), atMs, seed };
     });
 }

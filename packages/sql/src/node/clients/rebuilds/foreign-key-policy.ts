@@ -155,7 +155,7 @@ export class ForeignKeyPolicy {
       isInDoubt = false,
     } = this.own === 'on' ? await this.#assess(statements) : keysOff;
     if (!needsKeysOff) {
-      const isGuarded = isInDoubt && statements.length > 1 && (await access.supportsScripts());
+      const isGuarded = isInDoubt && statements.length > 1;
       const cascade =
         isGuarded && !isInTransaction
           ? await compareBatch(batch, { ports: access.ports, begin, suspected })

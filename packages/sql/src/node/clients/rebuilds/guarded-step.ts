@@ -2,7 +2,8 @@
 import { noRows, type SqlSuccess } from '../../../results.ts';
 import type { SqlStep } from '../../../script.ts';
 import { parseStatements } from '../../../statements.ts';
-import { namesIn } from '../../sqlite/identifiers.ts';
+import { withExactValues } from '../../../values.ts';
+import { namesIn } from '../../../identifiers.ts';
 import type { OpenTransaction } from '../open-transaction.ts';
 import { childrenOf, type Query, withDependents } from './schema-queries.ts';
 import { tableStatements } from './table-statements.ts';
@@ -16,7 +17,7 @@ export interface Cascade {
 export const queryIn =
   (transaction: OpenTransaction): Query =>
   async (sql, ...params) =>
-    (await transaction.run({ kind: 'sql', sql, params })).rows;
+    (await transaction.run({ kind: 'sql', ...withExactValues({ sql, params }) })).rows;
 
 /** Those that one statement would cause now. */
 export async function cascadesOf(query: Query, sql: string): Promise<readonly Cascade[]> {

@@ -9,7 +9,7 @@ const refusalId = 'refusal';
 
 /** A stream that has set the PRAGMA, and has not reset it. It leaves doubt until `untilMs`. */
 const stream = z.object({ id: z.string(), atMs: z.number(), isUnused: z.boolean(), untilMs: z.number() });
-/** Nodes of 0.6 read and write only the first two fields. */
+/** Records of 0.6 have only the first two fields. */
 const stored = z.object({ atMs: z.number(), isReset: z.boolean(), streams: z.array(stream).optional() });
 export type PragmaRecord = Required<z.infer<typeof stored>> & { streams: z.infer<typeof stream>[] };
 
@@ -58,7 +58,7 @@ export function withEvent(record: PragmaRecord | null, event: TimedEvent): Pragm
   const streams = record?.streams.filter(({ untilMs }) => atMs < untilMs) ?? [];
   if (event.kind === 'refusal') {
     const untilMs = Math.max(atMs + rememberedMs, streams.find(({ id }) => id === refusalId)?.untilMs ?? 0);
-    // Tools send `ON` after a failure. A reset leaves later entries alone, also at a node of 0.7, so this one is dated at its end.
+    // Tools send `ON` after a failure. A reset leaves later entries alone, so this one is dated at its end.
     const refusal = { id: refusalId, atMs: untilMs, isUnused: false, untilMs };
     return {
       atMs: 0,

@@ -14,7 +14,7 @@ const rememberedMs = 24 * 3_600_000;
 const stored = z.object({
   foreign_keys: z.boolean(),
   legacy_alter_table: z.boolean(),
-  /** The PRAGMAs that no reset has matched, oldest first. Null: a reset may have been meant for it. A node of 0.8 drops the list. */
+  /** The PRAGMAs that no reset has matched, oldest first. Null: a reset may have been meant for it. Records of 0.8 lack the list. */
   setters: z
     .array(z.object({ name: z.string(), stream: z.string().nullable(), atMs: z.number() }))
     .default([]),

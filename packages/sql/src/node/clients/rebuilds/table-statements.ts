@@ -1,7 +1,7 @@
 /** Finds the statements of a table rebuild in SQL strings. Table names are unquoted and folded. */
 import { sqlTokens } from '@cluster/transactions/thread';
 import { splitStatements } from '../../../split.ts';
-import { folded, unquoted } from '../../sqlite/identifiers.ts';
+import { folded, unquoted } from '../../../identifiers.ts';
 
 export interface TableStatement {
   readonly kind: 'create' | 'copy' | 'drop' | 'rename' | 'other';

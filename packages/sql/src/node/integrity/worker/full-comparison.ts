@@ -92,7 +92,7 @@ export class FullComparison {
     for (let left = scansPerStep; left > 0; left--) {
       const { at_table: table, after_row: row } = scan;
       scanRows(this.#connection, scan);
-      // A key such as text with a NUL changes when it is read, so the scan could read the same rows for ever.
+      // A key such as text that is not UTF-8 changes when it is read, so the scan could read the same rows for ever.
       if (scan.at_table === table && isSameKey(row, scan.after_row)) skipTable(scan);
       if (scan.at_table === '' && scan.after_row === 0) return true;
       // Otherwise the same rows in another table would have the same checksum.

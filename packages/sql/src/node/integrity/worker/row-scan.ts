@@ -2,8 +2,12 @@
 import { crc32 } from 'node:zlib';
 import { packPlain, unpackPlain } from '@cluster/core/thread';
 import type { DataSample, SqlValue } from '@cluster/transactions';
+import { supports } from '../../../command-version.ts';
+import { hasNul, textCast } from '../../../values.ts';
 import { reserved } from '../../sqlite/authorizer.ts';
 import { Connection } from '../../sqlite/connection.ts';
+import { cutAtNul } from '../../sqlite/conversions.ts';
+import { metaValue } from '../../sqlite/internal-schema.ts';
 import { isNodeFailure } from '../../sqlite/node-failures.ts';
 import { quotedName, rowIdOf } from '../../sqlite/row-ids.ts';
 import type { WorkerPorts } from '../../worker-ports.ts';
@@ -85,12 +89,15 @@ function sumRows(connection: Connection, progress: Scan, table: string): boolean
   const { key, stored } = columnsOf(connection, table);
   if (key.length === 0) return true;
   const after = progress.after_row === 0 ? [] : (unpackPlain(progress.after_row) as SqlValue[]);
-  const where = after.length === 0 ? '' : `WHERE (${key.join()}) > (${key.map(() => '?').join()})`;
+  const isWhole = supports(metaValue(connection, 'rules'), 'wholeText');
+  const parameters = key.map((_, at) => (hasNul(after[at]) ? textCast('?') : '?'));
+  const where = after.length === 0 ? '' : `WHERE (${key.join()}) > (${parameters.join()})`;
   const statement = connection.database.prepare(
     `SELECT ${[...key, ...stored].join()} FROM ${quotedName(table)} ${where} ORDER BY ${key.join()} LIMIT ${rowsPerStep}`,
   );
   let [rows, bytes] = [0, 0];
-  for (const row of statement.rows(after)) {
+  for (const row of statement.rows(after.map((value) => (hasNul(value) ? Buffer.from(value) : value)))) {
+    if (!isWhole) cutAtNul(row);
     for (const value of row) {
       progress.sum = sumOf(value, progress.sum);
       bytes += typeof value === 'string' || value instanceof Uint8Array ? value.length : 8;

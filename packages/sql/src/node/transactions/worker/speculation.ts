@@ -9,7 +9,7 @@
  * it if the data has another. Safety therefore depends on neither the lock nor a clock. If the data changes under an open transaction, its
  * statements run again, and it continues only if their results are the ones that the client has seen.
  */
-import { introducedIn } from '../../../command-version.ts';
+import { baselineVersion } from '../../../command-version.ts';
 import { mayBeLong, type SqlFailure, type SqlResult } from '../../../results.ts';
 import {
   type Counters,
@@ -238,7 +238,7 @@ export class Speculation {
     // One SQLite transaction has one setting of `foreign_keys`. Leaving scripts out is safe: it can only cause a conflict.
     this.#pending = this.#pending[next]?.foreignKeys === foreignKeys ? this.#pending.slice(next) : [];
     // A new command version also changes the data version, so a script is applied under the one that it ran with here.
-    connection.rules = Math.max(introducedIn.scripts, this.#appliedRules());
+    connection.rules = Math.max(baselineVersion, this.#appliedRules());
     connection.settings = settingsOf({ foreignKeys }) ?? usualSettings;
     const loaded = (this.#loaded = { foreignKeys, top: null });
     connection.begin();

@@ -24,7 +24,6 @@ const wordings = [
   ['a table has reached the maximum rowid, {}', 'a table has used up its numbers, which end with {}'],
   ['the result exceeds the limit of {} bytes', 'its result has more than {} bytes'],
   ['a string cannot contain NUL: pass it as a blob', 'a text cannot hold the character 0: give it as bytes'],
-  ['the Raft log entry was skipped by skipEntries', 'the operator has skipped this entry of the log'],
   ['the command is not a SQL statement', 'the command is no statement of SQL'],
   ['the database is locked by transaction {}', 'transaction {} holds the data'],
   [

@@ -1,5 +1,5 @@
 /**
- * How the first release of `importCsv()` converted CSV fields. It only finishes an import that began so, which is recognised by its SQL:
+ * How 0.4 converted CSV fields. It only finishes an import that began so, which is recognised by its SQL:
  * that must never change.
  */
 import {
