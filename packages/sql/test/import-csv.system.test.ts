@@ -54,9 +54,10 @@ it('creates a missing table with TEXT columns, and keeps the text as it is', asy
   });
 });
 
-it('warns about a title and a surplus column, which it skips', async () => {
+it('skips a title, and a surplus column only if it is lenient', async () => {
   const csv = `Prices,,,,,\n\n${plain.replaceAll('\n', ',extra\n')}`;
-  expect((await importCsv(manager, 't', csv)).warnings).toEqual([
+  await expect(importCsv(manager, 't', csv)).rejects.toThrow(/^Line 3 .*no column extra/);
+  expect((await importCsv(manager, 't', csv, { lenient: true })).warnings).toEqual([
     expect.stringContaining('header is on line 3'),
     expect.stringContaining('no column extra'),
   ]);
@@ -74,6 +75,8 @@ it.each([
   [/^Line 4 of the CSV file: .*UNIQUE/, `${plain}1,again,,,\n`],
   [/^Line 1 .*limit of 20000 columns/, `a${','.repeat(100_000)}`],
   [/^Line 2 .*joins 2 lines/, 'id\tname\n1\t"Open\n2\t12"\n'],
+  [/^Line 2 .*joins 2 lines/, 'id\tname\n1\t"a\tb\nc"\n'],
+  [/^Line 2 .*may have escapes/, 'id\tname\n1\ta\\nb\n'],
   [/is empty/, '\n'],
 ])('rejects a file with %s', async (message, csv) => {
   await expect(importCsv(manager, 't', csv)).rejects.toThrow(message);
@@ -90,9 +93,13 @@ it('resumes after a bad row is corrected, without loading a row twice', async ()
   expect(await count()).toBe(901);
 });
 
-async function importValue(type: string, field: string): Promise<readonly string[] | undefined> {
-  await manager.query(`CREATE TABLE fresh (id, v ${type})`);
-  return (await importCsv(manager, 'fresh', `id;v\n1;${field}\n2;${field}\n`)).warnings;
+async function importValue(
+  type: string,
+  field: string,
+  options?: CsvImportOptions,
+): Promise<readonly string[] | undefined> {
+  await manager.query(`CREATE TABLE IF NOT EXISTS fresh (id, v ${type})`);
+  return (await importCsv(manager, 'fresh', `id;v\n1;${field}\n2;${field}\n`, options)).warnings;
 }
 
 it.each([
@@ -102,6 +109,12 @@ it.each([
   ['TIMESTAMP', '2024-01-31 10:00:00 UTC', 'datetime(v)', '2024-01-31 10:00:00'],
   ['DATETIME', '2024-01-31T11:00:00+0130', 'datetime(v)', '2024-01-31 09:30:00'],
   ['DATETIME', '2024-02-29T11:00:00Z', 'v', '2024-02-29T11:00:00Z'],
+  ['TIMESTAMP', '2024-01-31 10:00:00 -0600 CST', 'datetime(v)', '2024-01-31 16:00:00'],
+  ['TIMESTAMP', '2024-01-31 10:00:00,123', 'v', '2024-01-31 10:00:00.123'],
+  ['TEXT', ' a\0b ', 'v', ' a\0b '],
+  ['STRING', ' a ', 'v', ' a '],
+  ['DATE', ' 2024-01-31 ', 'v', '2024-01-31'],
+  ['INTEGER', ' ', 'v', null],
   ['TIMETZ', '10:00:00+02', 'time(v)', '08:00:00'],
   ['MONEY', '-$1,234.50', 'v', -1234.5],
   ['MONEY', '$1234.50', 'v', 1234.5],
@@ -117,31 +130,54 @@ it.each([
 });
 
 it.each([
-  ['REAL', '45.000', 'thousands separator'],
-  ['DECIMAL(30,2)', '12345678901234567.89', 'rounded'],
-  ['REAL', '1e999', 'rounded'],
-  ['BOOLEAN', 'WAHR', 'not a boolean'],
-  ['DATE', '20240131', 'YYYYMMDD'],
-  ['TIME', '1:30 PM', 'not a time'],
-  ['STRING', '007', 'stored as a number'],
-  ['TEXT', '\\N', '--null'],
-])('a %s column warns once about %s', async (type, field, cause) => {
-  expect(await importValue(type, field)).toEqual([expect.stringContaining(cause)]);
+  ['REAL', '45.000', 'thousands separator', 45],
+  ['DECIMAL(30,2)', '12345678901234567.89', 'loses digits', 12345678901234568n],
+  ['REAL', '1e999', 'loses digits', Infinity],
+  ['BOOLEAN', 'WAHR', 'not a boolean', 'WAHR'],
+  ['DATE', '20240131', 'without separators', 20240131],
+  ['DATE', '01022024', 'without separators', 1022024],
+  ['TIME', '1:30 PM', 'not a time', '1:30 PM'],
+  ['TIME', '10.30', 'becomes the number 10.3', 10.3],
+  ['STRING', '007', 'becomes the number 7', 7],
+  ['ANY', '007', 'becomes the number 7', 7],
+  ['BYTEA', '0012', 'becomes the number 12', 12],
+  ['TEXT', '\\N', 'may mean NULL', '\\N'],
+  ['TIMESTAMP', '2024-01-31 10:00 PM', 'not a date', '2024-01-31 10:00 PM'],
+  ['SMALLDATETIME', 'Jan 31 2024 10:00AM', 'not a date', 'Jan 31 2024 10:00AM'],
+  ['MONEY', '12,50 €', 'not a number', '12,50 €'],
+])('a %s column refuses %s, and a lenient import warns once', async (type, field, cause, value) => {
+  await expect(importValue(type, field)).rejects.toMatchObject({
+    code: 'SQL_ARGUMENT_INVALID',
+    message: expect.stringMatching(`^Line 2 of the CSV file: ".+" in column v .*${cause}`) as string,
+    advice: expect.stringContaining('--lenient') as string,
+  });
+  expect(await rowsOf('fresh')).toEqual([]);
+  expect(await importValue(type, field, { lenient: true })).toEqual([expect.stringContaining(cause)]);
+  expect((await manager.query('SELECT DISTINCT v FROM fresh')).rows).toEqual([[value]]);
 });
 
 it.each([
-  ['DATETIME', '0000-00-00 00:00:00'],
-  ['DATE', '1990-05-00'],
-  ['TIMESTAMP', '2024-01-31 10:00:00 -0600 CST'],
-  ['TIMESTAMP', '2024-01-31 10:00:00,123'],
-  ['TIMESTAMP', '2024-01-31 10:00 PM'],
-  ['TIMESTAMP', '2024-01-31T10:00+01:00[Europe/Paris]'],
-  ['SMALLDATETIME', 'Jan 31 2024 10:00AM'],
-  ['MONEY', '12,50 €'],
-  ['SERIAL', 'SN-1'],
-])('a %s column stores %s unchanged, as 0.4 did, and warns', async (type, field) => {
-  expect(await importValue(type, field)).toEqual([expect.stringContaining(field)]);
-  expect((await manager.query('SELECT v FROM fresh')).rows).toEqual([[field], [field]]);
+  [',', 45_000],
+  ['.', 45],
+] as const)('the decimal separator %s decides what 45.000 means', async (decimal, value) => {
+  expect(await importValue('INTEGER', '45.000', { decimal })).toBeUndefined();
+  expect((await manager.query('SELECT DISTINCT v FROM fresh')).rows).toEqual([[value]]);
+});
+
+it.each(['0000-00-00 00:00:00', '1990-05-00'])(
+  "stores MySQL's date %s unchanged, and warns",
+  async (field) => {
+    expect(await importValue('DATETIME', field)).toEqual([expect.stringContaining(field)]);
+    expect((await manager.query('SELECT v FROM fresh')).rows).toEqual([[field], [field]]);
+  },
+);
+
+it.each<[string, CsvImportOptions]>([
+  ['a,b;c\nx,y;z\n', {}],
+  ['a,b\nx,y\n', { expectedDelimiter: '\t' }],
+])('refuses to guess the delimiter of %j', async (csv, options) => {
+  await expect(importCsv(manager, 'fresh', csv, options)).rejects.toThrow('the delimiter may be');
+  expect(await importCsv(manager, 'fresh', csv, { ...options, delimiter: ',' })).toMatchObject({ rows: 1 });
 });
 
 it.each([
@@ -156,7 +192,11 @@ it.each([
 const layouts: [name: string, csv: string, table: string, options?: CsvImportOptions][] = [
   ['tabs between text with commas', 'a, b\tc\nx, y\tz\n', 'a, b|c / x, y|z'],
   ['a TSV file with one column', 'a\nx,y\nv,w\n', 'a / x,y / v,w', { expectedDelimiter: '\t' }],
-  ['a TSV file that has only commas', 'a,b\nx,y\n', 'a|b / x|y', { expectedDelimiter: '\t' }],
+  ['spaces around text', 'a,b\r\n x ,\t\r\n" y ", z\r\n', 'a|b /  x |\t /  y | z'],
+  ['spaces around quotes', 'a,b\nx, "y, z"\n "u" ,v \n', 'a|b / x|y, z / u|v '],
+  ['a padded header', 'a, b\n x , " y "\n', 'a|b / x| y '],
+  ['a space at the end of each line', 'a,b \nx ,y \n', 'a|b / x |y'],
+  ['spaces where NULL is empty', 'a,b\n, \n x,\n', 'a|b / null|  /  x|null', { nullText: '' }],
   ['quotes as characters', 'a\tb\n1\t"x\n2\ty"\n', 'a|b / 1|"x / 2|y"', { quote: 'none' }],
   ['quotes around rows', 'a\tb\n1\t"x\n2\ty"\n', 'a|b / 1|x\n2\ty', { quote: 'double' }],
   ['a line break in quoted TSV', 'a\tb\n1\t"x\ny"\n', 'a|b / 1|x\ny'],
@@ -211,7 +251,9 @@ it('skips a title as wide as the header if the table has the columns', async () 
 it('picks the columns of a table from a very wide file, and creates no table from it', async () => {
   const surplus = Array.from({ length: 16_000 }, (_, at) => `,c${at}`).join('');
   const csv = plain.replaceAll('\n', `${surplus}\n`);
-  expect((await importCsv(manager, 't', csv)).warnings).toEqual([expect.stringContaining('15980 more')]);
+  expect((await importCsv(manager, 't', csv, { lenient: true })).warnings).toEqual([
+    expect.stringContaining('15980 more'),
+  ]);
   expect(await rowsOf('t')).toEqual(expected);
   await expect(importCsv(manager, 'fresh', csv)).rejects.toThrow('limit of a table is 2000');
 });

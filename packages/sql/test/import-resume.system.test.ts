@@ -108,9 +108,10 @@ describe.each<[string, Load]>([
     await expect(manager.query('SELECT * FROM sql_imports')).rejects.toThrow('no such table');
   });
 
-  it('lets other data into the table, with a warning, and still resumes', async () => {
+  it('lets other data into the table only when it is told to, and still resumes', async () => {
     await interrupt(load);
-    expect((await load({}, 'NA', 1000)).warnings).toEqual([expect.stringContaining('unfinished')]);
+    await expect(load({}, 'NA', 1000)).rejects.toThrow('may have had the same data');
+    await load({ unfinished: 'resume' }, 'NA', 1000);
     await load();
     expect(await counts()).toEqual([1200, 1200]);
   });
@@ -233,17 +234,24 @@ it('notices that a large blob of the loaded input has changed', async () => {
   await expect(importSql(manager, withBlob('01'))).rejects.toThrow('differs');
 });
 
-it('finishes the CSV import of an earlier release with its conversions, and says so', async () => {
-  const earlier = `CREATE TABLE IF NOT EXISTS "u" ("n" TEXT, "note" TEXT, "text" TEXT)\n${lines((n) => `INSERT INTO "u" ("n","note","text") VALUES('${n}','t','${text}')`)}`;
-  const [{ sql } = { sql: '' }] = new ImportParts(false).add(
-    earlier.split('\n').map((one) => ({ sql: one, line: 1 })),
-  );
-  const digest = createHash('sha256').update(sql).digest('hex');
-  await manager.query(`CREATE TABLE u (n INTEGER, note BOOLEAN, text TEXT); ${sql};
+it.each([
+  ['0.4', "'t'", 't'],
+  ['0.5 to 0.10', '1', 1],
+])(
+  'finishes a CSV import of %s with the rules of that release, and says so',
+  async (release, literal, note) => {
+    const earlier = `CREATE TABLE IF NOT EXISTS "u" ("n" TEXT, "note" TEXT, "text" TEXT)\n${lines((n) => `INSERT INTO "u" ("n","note","text") VALUES('${n}',${literal},'${text}')`)}`;
+    const [{ sql } = { sql: '' }] = new ImportParts(false).add(
+      earlier.split('\n').map((one) => ({ sql: one, line: 1 })),
+    );
+    const digest = createHash('sha256').update(sql).digest('hex');
+    await manager.query(`CREATE TABLE u (n INTEGER, note BOOLEAN, text TEXT); ${sql};
     CREATE TABLE sql_imports (script TEXT, part INTEGER, digest TEXT, PRIMARY KEY (script, part));
     INSERT INTO sql_imports VALUES ('${digest}', 0, '${digest}')`);
-  expect((await importCsv(manager, 'u', csv('t'))).warnings).toEqual([
-    expect.stringContaining('earlier release'),
-  ]);
-  expect((await manager.query('SELECT count(*), count(DISTINCT n) FROM u')).rows).toEqual([[600, 600]]);
-});
+    // Only the part that is not loaded yet has values that this release reads differently.
+    const { warnings } = await importCsv(manager, 'u', `${csv('t')}\n-1,t, last \n-2.000,t,${text}\n`);
+    expect(warnings).toContainEqual(expect.stringContaining(`rules of ${release}`));
+    expect((await manager.query('SELECT count(*), count(DISTINCT n) FROM u')).rows).toEqual([[602, 602]]);
+    expect((await manager.query('SELECT note, text FROM u WHERE n = -1')).rows).toEqual([[note, 'last']]);
+  },
+);

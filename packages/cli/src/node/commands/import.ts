@@ -10,7 +10,9 @@ import { usageError } from '../usage.ts';
 import { atCluster, type ClusterOptions, withCluster } from './sql.ts';
 
 interface ImportFlags
-  extends ClusterOptions, Pick<CsvImportOptions, 'foreignKeys' | 'delimiter' | 'decimal' | 'quote'> {
+  extends
+    ClusterOptions,
+    Pick<CsvImportOptions, 'foreignKeys' | 'delimiter' | 'decimal' | 'quote' | 'lenient'> {
   readonly table?: string;
   readonly null?: string;
   readonly resume?: boolean;
@@ -49,6 +51,7 @@ export const importCommand: MakeCommand = ({ out, err, input }, done) =>
     .addOption(
       new Option('--quote <style>', 'whether double quotes enclose CSV fields').choices(['double', 'none']),
     )
+    .option('--lenient', 'import ambiguous or lossy CSV values with a warning, instead of refusing the file')
     .option('--resume', 'resume an unfinished import even if rows that it loaded are missing')
     .addOption(
       new Option('--restart', 'forget an unfinished import and load everything; deletes no rows').conflicts(
@@ -119,12 +122,13 @@ export const importCommand: MakeCommand = ({ out, err, input }, done) =>
 
 const formatOf = (
   file: string,
-  { delimiter, decimal, quote, null: nullText }: ImportFlags,
+  { delimiter, decimal, quote, lenient, null: nullText }: ImportFlags,
 ): CsvImportOptions => ({
   delimiter: /^(?:tab|\\t)$/.test(delimiter ?? '') ? '\t' : delimiter,
   expectedDelimiter: /\.tsv(?:\.gz)?$/i.test(file) ? '\t' : undefined,
   decimal,
   quote,
+  lenient,
   nullText,
 });
 
@@ -132,8 +136,14 @@ const formatOf = (
 function tableOf(file: string, isDatabase: boolean, flags: ImportFlags): string | null {
   const isCsv = !isDatabase && csvExtension.test(file);
   const table = flags.table ?? (isCsv ? basename(file).replace(csvExtension, '') : null);
-  if (table === null && (flags.delimiter ?? flags.decimal ?? flags.quote ?? flags.null) !== undefined)
-    throw usageError('--delimiter, --decimal, --quote and --null are for CSV, which needs --table', 'import');
+  if (
+    table === null &&
+    (flags.delimiter ?? flags.decimal ?? flags.quote ?? flags.lenient ?? flags.null) !== undefined
+  )
+    throw usageError(
+      '--delimiter, --decimal, --quote, --lenient and --null are for CSV, which needs --table',
+      'import',
+    );
   if (table !== null && isDatabase)
     throw usageError(`--table is for CSV, and ${file} is a SQLite database`, 'import');
   return table;

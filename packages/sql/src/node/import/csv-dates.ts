@@ -25,6 +25,10 @@ export function sqliteDate(text: string): string | null {
   return time === null ? null : `${year}-${month}-${day}${separator}${time}`;
 }
 
+/** Rewrites what Go (`10:00:00 -0600 CST`) and Python's logging (`10:00:00,123`) print. */
+export const withPlainTime = (text: string): string =>
+  text.replace(/(:\d\d),(\d)/, '$1.$2').replace(/( [-+]\d{4}) (?:[A-Z]{2,5}|[-+]\d{2,4})$/i, '$1');
+
 /** Whether it begins with an ISO date that exists or has MySQL's zeros, and has no ambiguous time zone such as `CST`. */
 export function isUnambiguousDate(text: string): boolean {
   // It would sort and compare as the same year AD.

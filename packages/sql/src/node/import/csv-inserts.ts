@@ -1,9 +1,10 @@
 /** Turns the rows of a CSV file into statements. They are the same before and after the table is created, so that an import can resume. */
 import type { SqlValue } from '@cluster/transactions';
+import { hasNul } from '../../values.ts';
 import { quotedName } from '../sqlite/row-ids.ts';
-import { columnKey, isFilled, isValue, widthOf } from './csv-layout.ts';
+import { columnKey, type Fields, isFilled, isValue, type LayoutDoubt, widthOf } from './csv-layout.ts';
 import type { CsvRow } from './csv-rows.ts';
-import { type Conversion, type CsvColumn, InvalidValue } from './csv-values.ts';
+import { type Conversion, type CsvColumn, InvalidValue, keepsSpaces } from './csv-values.ts';
 import { invalidLine } from './import-errors.ts';
 import { quotedText } from './progress-store.ts';
 
@@ -20,6 +21,19 @@ export interface CsvTable {
   readonly columns: readonly TableColumn[];
 }
 
+/** How an import reads its rows. Each release that changes the resulting statements needs its own, to finish what it began. */
+export interface CsvRules {
+  /** Makes the first statement differ from that of other rules, so that an unfinished import shows which it has. */
+  readonly mark: string;
+  conversionOf(column: CsvColumn): Conversion;
+  /** Whether spaces around the fields in this position are data, if their column can store them. */
+  keepsSpaces(at: number): boolean;
+  untrimmed(row: CsvRow): Fields;
+  /** @throws ClusterError `SQL_ARGUMENT_INVALID`, unless the import is lenient */
+  doubt(doubt: LayoutDoubt): void;
+  warn(warning: string): void;
+}
+
 /** SQLite's limit. */
 const columnsMax = 2000;
 const excerptLength = 40;
@@ -31,16 +45,11 @@ export class CsvInserts {
   readonly takesNullRow: boolean;
   readonly #head: string;
   readonly #width: number;
-  readonly #values: readonly ((row: CsvRow) => string)[];
-  readonly #warn: (warning: string) => void;
+  readonly #values: readonly ((row: CsvRow, spaced: Fields) => string)[];
+  readonly #rules: CsvRules;
 
-  constructor(
-    { name: table, columns: existing }: CsvTable,
-    header: CsvRow,
-    conversionOf: (column: CsvColumn) => Conversion,
-    warn: (warning: string) => void,
-  ) {
-    this.#warn = warn;
+  constructor({ name: table, columns: existing }: CsvTable, header: CsvRow, rules: CsvRules) {
+    this.#rules = rules;
     const names = namesOf(header);
     const columns = existing.length > 0 ? existing : this.#newColumns(header, names);
     const byKey = new Map(columns.map((column) => [columnKey(column.name), column]));
@@ -59,13 +68,18 @@ export class CsvInserts {
         `the table ${table} has no column ${unknown}.`,
         `The file needs a header with names from: ${listed(columns.map(({ name }) => name))}.`,
       );
-    if (unknown !== '') warn(`The table ${table} has no column ${unknown}. Those values were skipped.`);
+    if (unknown !== '')
+      rules.doubt({
+        line: header.line,
+        problem: `the table ${table} has no column ${unknown}`,
+        advice: 'Add it to the table, or its values are skipped.',
+      });
     const quoted = matched.map(({ column }) => quotedName(column.name));
-    this.create = `CREATE TABLE IF NOT EXISTS ${quotedName(table)} (${quoted.map((name) => `${name} TEXT`).join(', ')})`;
+    this.create = `CREATE TABLE IF NOT EXISTS ${rules.mark}${quotedName(table)} (${quoted.map((name) => `${name} TEXT`).join(', ')})`;
     this.takesNullRow = matched.every(({ column }) => column.isNullable);
     this.#head = `INSERT INTO ${quotedName(table)} (${quoted.join()}) VALUES`;
     this.#width = names.length;
-    this.#values = matched.map(({ column, at }) => this.#literals(column.name, at, conversionOf(column)));
+    this.#values = matched.map(({ column, at }) => this.#literals(column, at));
   }
 
   /** @throws ClusterError `SQL_ARGUMENT_INVALID` */
@@ -78,7 +92,8 @@ export class CsvInserts {
         `the row has ${fields.length} fields, and the header has ${this.#width}.`,
         'Check that the file is complete, that fields with a delimiter are in quotes, and that only the table is in it. Or pass `--delimiter` or `--quote none`.',
       );
-    return `${this.#head}(${this.#values.map((value) => value(row)).join()})`;
+    const spaced = this.#rules.untrimmed(row);
+    return `${this.#head}(${this.#values.map((value) => value(row, spaced)).join()})`;
   }
 
   #newColumns({ fields, line }: CsvRow, names: readonly string[]): readonly TableColumn[] {
@@ -90,30 +105,41 @@ export class CsvInserts {
         'Check the delimiter and the line endings, or create the table with the columns that you need.',
       );
     if (fields.some(isValue) || !fields.slice(1, names.length).every(isFilled))
-      this.#warn(`Line ${line} was taken as the header, although it has a number, a date or an empty name.`);
+      this.#rules.warn(
+        `Line ${line} was taken as the header, although it has a number, a date or an empty name.`,
+      );
     return names.map((name) => ({ name, type: 'TEXT', hasDefault: false, isNullable: true }));
   }
 
   /** Each problem of a column is reported once. */
-  #literals(name: string, at: number, convert: Conversion): (row: CsvRow) => string {
+  #literals(column: CsvColumn, at: number): (row: CsvRow, spaced: Fields) => string {
+    const rules = this.#rules;
+    const [convert, isSpaced] = [
+      rules.conversionOf(column),
+      keepsSpaces(column.type) && rules.keepsSpaces(at),
+    ];
     const reported = new Set<string>();
-    const shown = (field: string): string =>
-      `${JSON.stringify(field.slice(0, excerptLength))} in column ${name}`;
-    return ({ fields, line }) => {
-      const field = fields[at] ?? null;
+    return ({ fields, line }, spaced) => {
+      const field = (isSpaced ? spaced : fields)[at] ?? null;
       if (field === null) return 'NULL';
-      const value = convert(field, (problem) => {
-        if (!reported.has(problem)) this.#warn(`First on line ${line}: ${shown(field)} ${problem}.`);
-        reported.add(problem);
-      });
+      const about = (problem: string): string =>
+        `${JSON.stringify(field.slice(0, excerptLength))} in column ${column.name} ${problem}`;
+      const isNew = (advice: string): boolean => reported.size < reported.add(advice).size;
+      const value = convert(
+        field,
+        (problem, advice) => isNew(advice) && rules.doubt({ line, problem: about(problem), advice }),
+        (problem, advice) =>
+          isNew(problem) && rules.warn(`First on line ${line}: ${about(problem)}. ${advice}`),
+      );
       if (value instanceof InvalidValue)
-        throw invalidLine('CSV file', line, `${shown(field)} ${value.problem}.`, value.advice);
+        throw invalidLine('CSV file', line, `${about(value.problem)}.`, value.advice);
       return literalOf(value);
     };
   }
 }
 
 function literalOf(value: SqlValue): string {
+  if (hasNul(value)) return `CAST(${literalOf(Buffer.from(value))} AS TEXT)`;
   if (typeof value === 'string') return quotedText(value);
   if (value instanceof Uint8Array) return `X'${Buffer.from(value).toString('hex')}'`;
   return value === null ? 'NULL' : String(value).replace('Infinity', '9e999');

@@ -10,6 +10,13 @@ export interface LayoutHints {
   readonly warn: (warning: string) => void;
 }
 
+/** A guess about the layout. The import refuses the file, unless it is lenient. */
+export interface LayoutDoubt {
+  readonly line: number;
+  readonly problem: string;
+  readonly advice: string;
+}
+
 const delimiters = [',', ';', '\t', '|'];
 
 export const columnKey = (name: string): string => name.trim().normalize().toLowerCase();
@@ -27,18 +34,18 @@ const isAligned = (fields: Fields): boolean => fields.length > 1 && /[,;|]$/.tes
 /** Likewise: whether every tab is next to another delimiter, or at an end of the line. */
 const isPadded = (fields: Fields): boolean => !/[^,;|]\t[^,;|]/.test(fields.filter(isFilled).join('\t'));
 
-/** The delimiter that gives the table's column names, or else the one with which most records have the same number of fields. */
+/** The delimiter that gives the table's column names, or else the one with which most records have the same number of fields, and its rivals. */
 export function delimiterOf(
   recordsWith: (delimiter: string) => readonly Fields[],
   hints: LayoutHints,
-): string {
+): readonly [string, ...string[]] {
   const scores: { readonly delimiter: string; readonly count: number; readonly width: number }[] = [];
   // Other delimiters trim a tab after the only name, and would seem to fit.
   const isSingle = hints.columns.size === 1 && recordsWith('\t')[0]?.length === 1;
   for (const delimiter of delimiters) {
     const records = recordsWith(delimiter).filter((fields) => fields.some(isFilled));
     const [first = []] = records;
-    if (known(first, hints) === first.length && first.length > (isSingle ? 0 : 1)) return delimiter;
+    if (known(first, hints) === first.length && first.length > (isSingle ? 0 : 1)) return [delimiter];
     const widths = records.map(({ length }) => length);
     const singles = widths.filter((width) => width === 1).length;
     // A file with one column may have a delimiter in some of its values, or in all but its header.
@@ -52,12 +59,10 @@ export function delimiterOf(
   const [best] = scores.sort((a, b) => b.count - a.count || b.width - a.width);
   const tied = new Set(scores.flatMap(({ delimiter, count }) => (count === best?.count ? delimiter : [])));
   // Text often has commas, and rarely tabs.
-  if (tied.has('\t') && !recordsWith('\t').every(isPadded)) return '\t';
-  if (tied.size > 1)
-    hints.warn(
-      `The delimiter is ambiguous, and "${best?.delimiter}" was used. Name it with \`--delimiter\`.`,
-    );
-  return best?.delimiter ?? ',';
+  if (tied.has('\t') && !recordsWith('\t').every(isPadded)) return ['\t'];
+  const found = best?.delimiter ?? ',';
+  // These tabs only pad the fields.
+  return [found, ...tied.difference(new Set([found, '\t']))];
 }
 
 /** The index of the header among records that are not blank; -1 if there are none. */

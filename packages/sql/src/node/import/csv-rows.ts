@@ -2,11 +2,21 @@
 import { pipeline } from 'node:stream';
 import { CsvError, type Options, parse } from 'csv-parse';
 import { parse as parseAll } from 'csv-parse/sync';
-import { delimiterOf, type Fields, headerIndex, isFilled, type LayoutHints } from './csv-layout.ts';
+import {
+  delimiterOf,
+  type Fields,
+  headerIndex,
+  isFilled,
+  type LayoutDoubt,
+  type LayoutHints,
+} from './csv-layout.ts';
 import { invalidInput, invalidLine } from './import-errors.ts';
 
 export interface CsvRow {
+  /** Without the spaces around them. */
   readonly fields: Fields;
+  /** Its text in the file. */
+  readonly raw: string;
   /** The line on which it begins. */
   readonly line: number;
 }
@@ -16,6 +26,7 @@ export interface CsvBatch {
   readonly delimiter: string;
   readonly header: CsvRow;
   readonly rows: readonly CsvRow[];
+  readonly doubts: readonly LayoutDoubt[];
 }
 
 export interface CsvFormat {
@@ -24,8 +35,8 @@ export interface CsvFormat {
   /** The delimiter that the file's name suggests, such as a tab for `.tsv`. It is used if the first lines contain it. */
   readonly expectedDelimiter?: string | undefined;
   /**
-   * `none`: a double quote is an ordinary character. `double`: it encloses fields. By default it does, and quotes that seem to merge rows
-   * are reported.
+   * `none`: a double quote is an ordinary character. `double`: it encloses fields. By default it does, and quotes that seem to merge the rows
+   * of a TSV file are refused.
    */
   readonly quote?: 'double' | 'none' | undefined;
   /**
@@ -73,8 +84,9 @@ export async function* csvBatches(
   // Excel's way to declare the delimiter. Its line break stays, so that lines keep their numbers.
   const [declaration = '', declared] = /^sep=(.)(?=[\r\n])/i.exec(head) ?? [];
   const body = head.slice(declaration.length);
+  const doubts: LayoutDoubt[] = [];
   const delimiter =
-    format.delimiter ?? declared ?? detectDelimiter(body.slice(0, sample.length), format, hints);
+    format.delimiter ?? declared ?? detectDelimiter(body.slice(0, sample.length), format, hints, doubts);
   const all = records(followedBy([body], text), delimiter, format);
   const hasText = ({ fields }: CsvRow): boolean => fields.some(isFilled);
   const first = await take(all, ({ length }) => length >= sample.records);
@@ -87,7 +99,7 @@ export async function* csvBatches(
   if (found === undefined) throw invalidInput('The CSV file is empty.', 'It needs at least a header line.');
   if (at > 0) hints.warn(`The header is on line ${found.line}. The lines above it were skipped.`);
   const header = { ...found, fields: found.fields.map((name) => name ?? format.nullText ?? '') };
-  const checkQuotes = format.quote === undefined ? strayQuoteCheck(header, delimiter, hints) : null;
+  const checkQuotes = format.quote === undefined ? strayQuoteCheck(header, delimiter, hints, doubts) : null;
   let rows: CsvRow[] = [];
   let length = 0;
   for await (const row of followedBy(first.slice(first.indexOf(found) + 1), all)) {
@@ -95,28 +107,64 @@ export async function* csvBatches(
     checkQuotes?.(row);
     for (const field of row.fields) length += field?.length ?? 0;
     if (rows.push(row) < batchMax.rows && length < batchMax.length) continue;
-    yield { delimiter, header, rows };
+    yield { delimiter, header, rows, doubts: doubts.splice(0) };
     [rows, length] = [[], 0];
   }
-  yield { delimiter, header, rows };
+  yield { delimiter, header, rows, doubts };
 }
 
-function detectDelimiter(text: string, format: CsvFormat, hints: LayoutHints): string {
+/** The fields of a row with the spaces around them, except for spaces outside quotes. */
+export function untrimmed({ fields, raw }: CsvRow, delimiter: string, format: CsvFormat): Fields {
+  const line = raw.replaceAll(/^[\r\n]+|[\r\n]{1,2}$/g, '');
+  const parts = line.split(delimiter);
+  if (parts.every((part) => part === part.trim())) return fields;
+  const [spaced = []] = line.includes('"')
+    ? parseAll(line, { ...optionsOf(delimiter, format), trim: false })
+    : [parts];
+  // Without trimming, a quote after a space does not begin a quoted field.
+  if (spaced.length !== fields.length) return fields;
+  return fields.map((field, at) => {
+    const [whole = '', text = ''] = [spaced[at], field ?? format.nullText];
+    return whole !== text && whole.trim() === text.trim() ? whole : field;
+  });
+}
+
+/** For each column: whether the header shows that the spaces around its fields only align them. */
+export function paddedColumns({ fields, raw }: CsvRow, delimiter: string): readonly boolean[] {
+  const names = raw
+    .replaceAll(/^[\r\n]+|[\r\n]{1,2}$/g, '')
+    .replaceAll(/"[^"]*"/g, 'name')
+    .split(delimiter);
+  const gaps = names.slice(1).filter((name, at) => /^\s/.test(name) || /\s$/.test(names[at] ?? '')).length;
+  const isAligned = gaps > 0 && 2 * gaps >= names.length - 1;
+  return fields.map((_, at) => isAligned || /^\s|\s$/.test(names[at] ?? ''));
+}
+
+function detectDelimiter(text: string, format: CsvFormat, hints: LayoutHints, doubts: LayoutDoubt[]): string {
   const { expectedDelimiter: expected } = format;
   if (expected !== undefined && text.includes(expected)) return expected;
   const recordsWith = (delimiter: string): readonly Fields[] =>
     parseAll(text, { ...optionsOf(delimiter, format), skip_records_with_error: true, to: sample.records });
-  const found = delimiterOf(recordsWith, hints);
-  if (expected === undefined) return found;
-  if (!/^.*/.exec(text)?.[0].includes(found)) return expected;
-  hints.warn(
-    `The file has no ${JSON.stringify(expected)}, so it was split at "${found}". \`--delimiter\` overrides that.`,
-  );
+  const [found, rival] = delimiterOf(recordsWith, hints);
+  if (expected !== undefined && !/^.*/.exec(text)?.[0].includes(found)) return expected;
+  // The names of an existing table confirm the guess, or refuse the file.
+  const other = rival ?? (hints.columns.size === 0 ? expected : undefined);
+  if (other !== undefined)
+    doubts.push({
+      line: 1,
+      problem: `the delimiter may be ${JSON.stringify(found)} or ${JSON.stringify(other)}`,
+      advice: 'Name it with `--delimiter`.',
+    });
   return found;
 }
 
 /** Many programs write TSV without quoting. A field that begins with a quote then swallows the rows up to the next quote. */
-function strayQuoteCheck(header: CsvRow, delimiter: string, { warn }: LayoutHints): (row: CsvRow) => void {
+function strayQuoteCheck(
+  header: CsvRow,
+  delimiter: string,
+  { warn }: LayoutHints,
+  doubts: LayoutDoubt[],
+): (row: CsvRow) => void {
   const [width, isTsv] = [header.fields.length, delimiter === '\t'];
   const isSuspect = (field: string | null): boolean =>
     field !== null && (field.includes(delimiter) || (isTsv && width === 1)) && /[\r\n]/.test(field);
@@ -125,12 +173,13 @@ function strayQuoteCheck(header: CsvRow, delimiter: string, { warn }: LayoutHint
     if (!fields.some(isSuspect)) return;
     const lines = fields.join(delimiter).split(lineBreak);
     const areRows = width > 1 && lines.every((one) => one === '' || one.split(delimiter).length === width);
-    const problem = `a pair of quotes joins ${lines.length} lines that look like separate rows.`;
-    if (areRows && isTsv)
-      throw invalidLine('CSV file', line, problem, `${plainQuotes} Otherwise pass \`--quote double\`.`);
+    const problem = `a pair of quotes joins ${lines.length} lines that look like separate rows`;
+    const advice = `${plainQuotes} Otherwise pass \`--quote double\`.`;
+    if (areRows && isTsv) throw invalidLine('CSV file', line, `${problem}.`, advice);
     if (hasWarned || !(areRows || isTsv)) return;
     hasWarned = true;
-    warn(`First on line ${line}: ${problem} ${plainQuotes}`);
+    if (isTsv) doubts.push({ line, problem, advice });
+    else warn(`First on line ${line}: ${problem}. ${advice}`);
   };
 }
 
@@ -164,8 +213,8 @@ async function* records(
   let [line, hasBegun] = [1, false];
   try {
     // The iterator reports the error.
-    for await (const record of pipeline(text, parse(options), () => undefined)) {
-      const fields = record as CsvRow['fields'];
+    for await (const parsed of pipeline(text, parse({ ...options, raw: true }), () => undefined)) {
+      const { record: fields, raw } = parsed as { readonly record: Fields; readonly raw: string };
       if (fields.length > fieldsMax)
         throw invalidLine(
           'CSV file',
@@ -174,7 +223,7 @@ async function* records(
           'Check the delimiter and the line endings.',
         );
       hasBegun ||= fields.some(isFilled);
-      if (hasBegun && (nullText === '' || fields.some((field) => field !== ''))) yield { fields, line };
+      if (hasBegun && (nullText === '' || fields.some((field) => field !== ''))) yield { fields, raw, line };
       line++;
       for (const field of fields) line += field?.match(lineBreak)?.length ?? 0;
     }

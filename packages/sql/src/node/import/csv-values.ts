@@ -1,15 +1,18 @@
 /**
  * Converts CSV fields by the declared type of their column. SQLite would store `t`, `1,5` or `31/01/2024` as text in any column, where
- * conditions, sums and date functions then misread it. So a value is converted if it has one meaning, and is otherwise rejected or
- * reported. Scheduled jobs depend on what loads today, so a new check may only warn.
+ * conditions, sums and date functions then misread it. So a value is converted if it has one meaning, and is otherwise refused.
+ *
+ * An unfinished import resumes only if its rows convert as they did: see `CsvRules`.
  */
 import type { SqlValue } from '@cluster/transactions';
-import { isUnambiguousDate, sqliteDate, sqliteTime } from './csv-dates.ts';
+import { isUnambiguousDate, sqliteDate, sqliteTime, withPlainTime } from './csv-dates.ts';
 
 /** A column of the table, with its declared type. */
 export interface CsvColumn {
   readonly name: string;
   readonly type: string;
+  /** Whether its table is STRICT. Default true. */
+  readonly isStrict?: boolean;
 }
 
 /** The decimal separator. */
@@ -19,6 +22,8 @@ export interface ValueFormat {
   readonly delimiter: string;
   readonly decimal?: Decimal | undefined;
   readonly nullText?: string | undefined;
+  /** Whether the timestamps of Go and Python stay unchanged, as before 0.11. */
+  readonly keepsTimestamps?: boolean;
 }
 
 /** Why a field cannot be imported. */
@@ -34,13 +39,15 @@ export class InvalidValue {
 
 /**
  * Returns the value to insert. A number stays a string, which the column's affinity converts.
- * @param doubt is told if it may not be what was meant.
+ * @param doubt is told if that may not be what the file means. Then only a lenient import continues.
+ * @param note is told if it is what the file says, but may be of little use.
  */
-export type Conversion = (field: string, doubt: (problem: string) => void) => SqlValue | InvalidValue;
+export type Conversion = (field: string, doubt: Report, note: Report) => SqlValue | InvalidValue;
+type Report = (problem: string, advice: string) => void;
 
 const numberTypes =
   /\b(?:u?(?:tiny|small|medium|big|huge)?(?:int(?:eger)?|serial|money)|real|float|double|dec(?:imal)?|numeric|number)\d*\b/i;
-/** These reject any text. The other numeric types store it with a warning, unless it is a {@link misreadNumber}. */
+/** These reject any text. A lenient import stores it in the other numeric types, unless it is a {@link misreadNumber}. */
 export const strictNumberTypes: RegExp =
   /\b(?:(?:tiny|small|medium|big)?int(?:eger|\d)?|real|float|double|decimal|numeric)\b/i;
 const misreadNumber = /^(?:[-+]?\d+,\d+|nan)$/i;
@@ -56,7 +63,7 @@ const numericDate = /^(?!\d{5}(?:\.|$))-?\d+(?:\.\d+)?$/;
 const compactDate = /^[12]\d{3}(?:0[1-9]|1[0-2])[0-3]\d(?:\d{6})?$/;
 /** A double keeps so many decimal digits. */
 const exactDigits = 15;
-const useText = 'Declare the column as TEXT to keep it as it is';
+const useText = 'Declare the column as TEXT to keep it as it is.';
 
 /** See https://sqlite.org/datatype3.html#determination_of_column_affinity. ANY is taken as in a STRICT table. */
 export function affinityOf(type: string): 'integer' | 'text' | 'none' | 'real' | 'numeric' {
@@ -66,19 +73,30 @@ export function affinityOf(type: string): 'integer' | 'text' | 'none' | 'real' |
   return /real|floa|doub/i.test(type) ? 'real' : 'numeric';
 }
 
-export function conversionFor(type: string, format: ValueFormat): Conversion {
-  const isText = /char|clob|text|^(?:any)?$/i.test(type);
-  const convert = conversionOfType(type, format);
-  return (field, doubt) => {
+/** Whether the column stores any field as text. */
+export const keepsText = (type: string): boolean => /char|clob|text|^(?:any)?$/i.test(type);
+
+/** Whether spaces around a field can be part of a value of this type. */
+export const keepsSpaces = (type: string): boolean =>
+  keepsText(type) || !(numberTypes.test(type) || /^(?:bool|(?:small)?date|time)|bytea|binary/i.test(type));
+
+export function conversionFor(
+  { type, isStrict = true }: Omit<CsvColumn, 'name'>,
+  format: ValueFormat,
+): Conversion {
+  const isText = keepsText(type);
+  const convert = !isStrict && /^any$/i.test(type) ? toOtherType : conversionOfType(type, format);
+  return (field, doubt, note) => {
     if (field === '') return isText ? field : null;
-    if (field.includes('\0')) return new InvalidValue('contains a NUL character', 'Remove it.');
-    const value = convert(field, doubt);
+    if (!isText && field.includes('\0')) return new InvalidValue('contains a NUL character', useText);
+    const value = convert(field, doubt, note);
     if (typeof value !== 'string' || !value.includes('\\')) return value;
     if (value === '\\N' && format.nullText === undefined)
-      doubt("was stored as text. If it means NULL, pass `--null '\\N'`");
+      doubt('may mean NULL', "If it does, pass `--null '\\N'`.");
     else if (format.delimiter === '\t' && !value.replaceAll(/\\[\\nrt]/g, '').includes('\\'))
       doubt(
-        'was stored with its backslashes. If they are escapes, as in the text format of COPY, export CSV',
+        'may have escapes, which are not decoded',
+        'If the file has the text format of COPY, export CSV instead.',
       );
     return value;
   };
@@ -89,60 +107,60 @@ function conversionOfType(type: string, format: ValueFormat): Conversion {
   if (affinityOf(type) === 'text' || type.endsWith(']')) return (field) => field;
   if (numberTypes.test(type)) return numberConversion(type, format);
   if (/^bool/i.test(type)) return toBoolean;
-  if (/^(?:(?:small)?date(?!range)|timestamp)/i.test(type)) return dateConversion(type);
+  if (/^(?:(?:small)?date(?!range)|timestamp)/i.test(type)) return dateConversion(type, format);
   if (/^time(?:tz)?\b/i.test(type)) return toTime;
-  if (/blob|bytea|binary/i.test(type)) return (field) => blobOf(field) ?? field;
+  if (/blob/i.test(type)) return (field) => blobOf(field) ?? field;
+  if (/bytea|binary/i.test(type))
+    return (field, ...reports) => blobOf(field) ?? toOtherType(field, ...reports);
   return toOtherType;
 }
 
-const toUntyped: Conversion = (field, doubt) => {
+const toUntyped: Conversion = (field, _, note) => {
   if (plainNumber.test(field) || /^-?Infinity$/.test(field) || blobOf(field) !== null)
-    doubt('may have changed its type, because neither CSV nor the column has one. Declare the type');
+    note('was stored as text, because neither CSV nor the column has a type', 'Declare one.');
   return field;
 };
 
 /** A type that SQLite does not know, such as UUID, converts whatever looks like a number. */
 const toOtherType: Conversion = (field, doubt) => {
-  if (plainNumber.test(field) && String(Number(field)) !== field && String(int64Of(field)) !== field)
-    doubt(`was stored as a number. ${useText}`);
+  if (plainNumber.test(field.trim()) && String(Number(field)) !== field && String(int64Of(field)) !== field)
+    doubt(`becomes the number ${Number(field)}`, useText);
   else if (/^-?\d[\d.]*,\d+$/.test(field))
-    doubt('was stored as text. If it is a number, declare the column as NUMERIC and pass `--decimal`');
+    doubt('may be a number or text', 'Declare the column as TEXT, or as NUMERIC and pass `--decimal`.');
   return field;
 };
 
 const toBoolean: Conversion = (field, doubt) => {
   if (/^(?:t|true|y|yes|on)$/i.test(field)) return 1;
   if (/^(?:f|false|n|no|off)$/i.test(field)) return 0;
-  if (!plainNumber.test(field)) doubt('is not a boolean, and was stored as text. Write true or false');
+  if (!plainNumber.test(field))
+    doubt('is not a boolean', 'Write true or false, or name the text for NULL (`--null`).');
   return field;
 };
 
-function dateConversion(type: string): Conversion {
+function dateConversion(type: string, { keepsTimestamps = false }: ValueFormat): Conversion {
   const isStrict = !/^small/i.test(type);
-  return (field, doubt) => {
-    if (compactDate.test(field))
-      doubt(
-        'was stored as a number, which date functions do not read as YYYYMMDD. Write dates as YYYY-MM-DD',
-      );
-    const date = numericDate.test(field) ? field : sqliteDate(field);
+  const problem = 'is not a date that SQLite reads';
+  const advice =
+    'Write dates as YYYY-MM-DD and time zones as +HH:MM, name the text for NULL (`--null`), or declare the column as TEXT.';
+  return (field, doubt, note) => {
+    if (compactDate.test(field) || /^0\d+$/.test(field))
+      doubt('may be a date without separators, or a Unix time', advice);
+    const date = numericDate.test(field) ? field : sqliteDate(keepsTimestamps ? field : withPlainTime(field));
     if (date !== null) return date;
-    if (isStrict && !isUnambiguousDate(field))
-      return new InvalidValue(
-        'is not a date that SQLite reads',
-        'Write dates as YYYY-MM-DD and time zones as +HH:MM, name the text for NULL (`--null`), or declare the column as TEXT.',
-      );
-    doubt(
-      'was stored unchanged, but date functions do not read it. Write dates as YYYY-MM-DD HH:MM:SS+HH:MM',
-    );
+    if (isStrict && !isUnambiguousDate(field)) return new InvalidValue(problem, advice);
+    // MySQL's unknown dates have no other form.
+    (/^\d{4}(?:-\d\d)?-00/.test(field) ? note : doubt)(problem, advice);
     return field;
   };
 }
 
-const toTime: Conversion = (field, doubt) => {
+const toTime: Conversion = (field, doubt, note) => {
   const time = sqliteTime(field) ?? sqliteDate(field);
-  if (time === null && !plainNumber.test(field))
-    doubt('is not a time that SQLite reads. Write it as HH:MM:SS');
-  return time ?? field;
+  if (time !== null) return time;
+  if (plainNumber.test(field)) return toOtherType(field, doubt, note);
+  doubt('is not a time that SQLite reads', 'Write it as HH:MM:SS, or declare the column as TEXT.');
+  return field;
 };
 
 function numberConversion(type: string, { decimal, delimiter }: ValueFormat): Conversion {
@@ -154,29 +172,23 @@ function numberConversion(type: string, { decimal, delimiter }: ValueFormat): Co
       isMoney && dollars.test(field) ? field.replaceAll(/[$,]/g, '') : numberOf(field.trim(), decimal);
     if (number === null && /^[-+]?inf(?:inity)?$/i.test(field))
       return field[0] === '-' ? -Infinity : Infinity;
-    if (number === null && !isStrict && !misreadNumber.test(field)) {
-      doubt(
-        'is not a number in the expected format, and was not converted. Sums and comparisons may misread it',
-      );
+    if (number === null) {
+      const advice =
+        'Correct it, or name the decimal separator (`--decimal`) or the text for NULL (`--null`).';
+      if (isStrict || misreadNumber.test(field)) return new InvalidValue('is not a number', advice);
+      doubt('is not a number', advice);
       return field;
     }
-    if (number === null)
-      return new InvalidValue(
-        'is not a number',
-        'Correct it, or name the decimal separator (`--decimal`) or the text for NULL (`--null`).',
-      );
     if (mayGroup && /^[-+]?[1-9]\d{0,2}\.\d{3}$/.test(number))
       doubt(
-        'was read with a decimal point, which may be a thousands separator. Name the decimal one (`--decimal`)',
+        'may have a decimal point or a thousands separator',
+        'Name the decimal separator: `--decimal .` or `--decimal ,`.',
       );
     if (number.length <= exactDigits && !/e/i.test(number)) return number;
     if (affinity !== 'real' && int64Of(number) !== null) return number;
     if (affinity === 'integer' && /^[-+]?\d+$/.test(number))
-      return new InvalidValue(
-        'is outside the range of a 64-bit integer, and would be rounded',
-        `${useText}.`,
-      );
-    if (isRounded(number, affinity === 'real')) doubt(`was rounded to a 64-bit float. ${useText}`);
+      return new InvalidValue('is outside the range of a 64-bit integer, and would be rounded', useText);
+    if (isRounded(number, affinity === 'real')) doubt('loses digits as a 64-bit float', useText);
     return number;
   };
 }

@@ -1,12 +1,20 @@
 /** Imports a CSV file into a table. Its rows become INSERT statements, which are loaded and resumed like a script. */
 import { importDefaults } from '../../defaults.ts';
 import { calls } from '../../arguments.ts';
-import { legacyConversion } from '../legacy/csv-values.ts';
-import { CsvInserts, type CsvTable, type TableColumn } from './csv-inserts.ts';
-import { columnKey, isFilled } from './csv-layout.ts';
-import { type CsvBatch, csvBatches, type CsvFormat, type CsvRow } from './csv-rows.ts';
-import { type Conversion, conversionFor, type CsvColumn, type Decimal } from './csv-values.ts';
+import { legacyConversion } from '../stored/csv-values.ts';
+import { CsvInserts, type CsvRules, type CsvTable, type TableColumn } from './csv-inserts.ts';
+import { columnKey, isFilled, type LayoutDoubt } from './csv-layout.ts';
+import {
+  type CsvBatch,
+  csvBatches,
+  type CsvFormat,
+  type CsvRow,
+  paddedColumns,
+  untrimmed,
+} from './csv-rows.ts';
+import { conversionFor, type Decimal } from './csv-values.ts';
 import { decodeText, type TextInput } from './decode-text.ts';
+import { invalidLine } from './import-errors.ts';
 import { type ImportPart, ImportParts } from './import-parts.ts';
 import { type Querying, selectedDatabase } from './migrate.ts';
 import { type ImportOptions, type ImportResult, PartLoader } from './part-loader.ts';
@@ -16,6 +24,11 @@ import type { ScriptStatement } from './script-reader.ts';
 export interface CsvImportOptions extends ImportOptions, CsvFormat {
   /** The decimal separator in numeric columns. With it, numbers may also have thousands separators. Default: a point, and none. */
   readonly decimal?: Decimal | undefined;
+  /**
+   * Imports with a warning what is otherwise refused as ambiguous or lossy: a number is rounded, other text is stored as SQLite reads it, and
+   * a column that the table lacks is skipped. Default false.
+   */
+  readonly lenient?: boolean | undefined;
 }
 
 /** The result of `importCsv()`. */
@@ -49,23 +62,26 @@ export async function importCsv(
   return loader.reporting(async () => {
     const target = { name: table, columns: await columnsOf(cluster, table) };
     const hints = { columns: new Set(target.columns.map(({ name }) => columnKey(name))), warn: loader.warn };
-    const validate = async ({ isLegacy }: CsvParts): Promise<void> => {
-      const unused = new CsvParts(target, options, isLegacy);
+    const validate = async ({ release }: CsvParts): Promise<void> => {
+      const unused = new CsvParts(target, options, release);
       for await (const batch of csvBatches(open(), options, hints)) unused.statementsOf(batch);
     };
     const { statements, warnings } = await loader.load(
       csvBatches(loader.counted(open()), options, hints),
-      [new CsvParts(target, options, false), new CsvParts(target, options, true)],
+      releases.map((release) => new CsvParts(target, options, release)),
       isRepeatable ? validate : undefined,
     );
     return { ...(await loader.end(statements, warnings)), rows: statements - 1 };
   });
 }
 
+/** Whose rules an import follows: an unfinished one keeps those of the release that began it. */
+const releases = ['current', '0.5 to 0.10', '0.4'] as const;
+type Release = (typeof releases)[number];
+
 /** Divides the rows of a file. */
 class CsvParts {
-  /** Whether it converts values as an earlier release did, to finish an import of that release. */
-  readonly isLegacy: boolean;
+  readonly release: Release;
   readonly warnings: string[] = [];
   readonly #table: CsvTable;
   readonly #options: CsvImportOptions;
@@ -74,10 +90,10 @@ class CsvParts {
   #last: CsvRow | null = null;
   #nullRows = 0;
 
-  constructor(table: CsvTable, options: CsvImportOptions, isLegacy: boolean) {
+  constructor(table: CsvTable, options: CsvImportOptions, release: Release) {
     this.#table = table;
     this.#options = options;
-    this.isLegacy = isLegacy;
+    this.release = release;
     this.#parts = new ImportParts(options.foreignKeys ?? importDefaults.foreignKeys);
   }
 
@@ -94,28 +110,27 @@ class CsvParts {
     if (last !== null && /^(?:grand )?totals?:?$/i.test(last.fields.find(isFilled) ?? ''))
       warnings.push(`Line ${last.line} looks like a row of totals, and was imported as data.`);
     if (this.#nullRows > 0) warnings.push(`${this.#nullRows} blank rows were imported as rows of NULLs.`);
-    if (this.isLegacy)
+    if (this.release !== 'current')
       warnings.push(
-        'An earlier release began this import, so all of it follows its rules: `t`, `f`, time zones, money and blobs were not converted, and rows of NULLs were skipped.',
+        `An earlier release began this import, so all of it follows the rules of ${this.release}, which remove the spaces around unquoted fields, and convert fewer values.`,
       );
     return this.#parts.end();
   }
 
   /** @throws ClusterError `SQL_ARGUMENT_INVALID` */
-  statementsOf({ delimiter, header, rows }: CsvBatch): ScriptStatement[] {
+  statementsOf(batch: CsvBatch): ScriptStatement[] {
+    const { doubts, header, rows } = batch;
     const statements: ScriptStatement[] = [];
-    const { decimal, nullText } = this.#options;
+    const { nullText } = this.#options;
+    for (const doubt of doubts) this.#doubt(doubt);
     if (this.#inserts === null) {
-      const conversionOf = (column: CsvColumn): Conversion =>
-        this.isLegacy
-          ? legacyConversion(column, decimal)
-          : conversionFor(column.type, { delimiter, decimal, nullText });
-      this.#inserts = new CsvInserts(this.#table, header, conversionOf, (one) => this.warnings.push(one));
+      this.#inserts = new CsvInserts(this.#table, header, this.#rulesFor(batch));
       statements.push({ sql: this.#inserts.create, line: header.line });
     }
     for (const row of rows) {
       const isBlank = nullText === '' && row.fields.every((field) => field === null);
-      if (this.isLegacy ? !row.fields.some(isFilled) : isBlank && !this.#inserts.takesNullRow) continue;
+      if (this.release === '0.4' ? !row.fields.some(isFilled) : isBlank && !this.#inserts.takesNullRow)
+        continue;
       this.#nullRows += Number(isBlank);
       if (this.#last === null && looksLikeUnits(row))
         this.warnings.push(`Line ${row.line} looks like a row of units, and was imported as data.`);
@@ -124,17 +139,48 @@ class CsvParts {
     }
     return statements;
   }
+
+  #rulesFor({ delimiter, header }: CsvBatch): CsvRules {
+    const { decimal, nullText } = this.#options;
+    const isCurrent = this.release === 'current';
+    const isPadded = paddedColumns(header, delimiter);
+    return {
+      mark: isCurrent ? '/* 0.11 */ ' : '',
+      conversionOf: (column) =>
+        this.release === '0.4'
+          ? legacyConversion(column, decimal)
+          : conversionFor(column, { delimiter, decimal, nullText, keepsTimestamps: !isCurrent }),
+      keepsSpaces: (at) => isCurrent && isPadded[at] === false,
+      untrimmed: (row) =>
+        isCurrent && isPadded.includes(false) ? untrimmed(row, delimiter, this.#options) : row.fields,
+      doubt: (doubt) => this.#doubt(doubt),
+      warn: (warning) => this.warnings.push(warning),
+    };
+  }
+
+  #doubt({ line, problem, advice }: LayoutDoubt): void {
+    if (this.release === 'current' && this.#options.lenient !== true)
+      throw invalidLine(
+        'CSV file',
+        line,
+        `${problem}.`,
+        `${advice} To import it anyway, pass \`--lenient\`.`,
+      );
+    this.warnings.push(`First on line ${line}: ${problem}. ${advice}`);
+  }
 }
 
 async function columnsOf(cluster: Querying, table: string): Promise<readonly TableColumn[]> {
   const isRowid = "(pk AND upper(type) = 'INTEGER')";
-  const select = `SELECT name, type, dflt_value IS NOT NULL OR ${isRowid}, "notnull" OR ${isRowid} FROM pragma_table_info(?)`;
+  const select = `SELECT name, type, dflt_value IS NOT NULL OR ${isRowid}, "notnull" OR ${isRowid},
+    (SELECT strict FROM pragma_table_list(?1)) FROM pragma_table_info(?1)`;
   const { rows } = await cluster.query(select, { params: [table], consistency: 'linearizable' });
-  return rows.map(([name, type, hasDefault, isRequired]) => ({
+  return rows.map(([name, type, hasDefault, isRequired, isStrict]) => ({
     name: String(name),
     type: String(type),
     hasDefault: hasDefault === 1,
     isNullable: isRequired === 0,
+    isStrict: isStrict === 1,
   }));
 }
 

@@ -90,7 +90,7 @@ export class ResumeGuard {
    * Prepares the write of a part.
    * @param isOnly whether the input has no other part. Counting a large table would then cost more than the import.
    * @returns the SQL that records its row counts.
-   * @throws ClusterError `SQL_ARGUMENT_INVALID` if it would repeat the rows of another unfinished import
+   * @throws ClusterError `SQL_ARGUMENT_INVALID` if it may repeat the rows of another unfinished import
    */
   async admit(id: string, part: NextPart, isOnly: boolean): Promise<string> {
     for (const [name, table] of this.#footprint.add(part)) {
@@ -126,7 +126,7 @@ export class ResumeGuard {
 
   /** Another import into the same table is this one with other options or an edited first part, or is unrelated. Only the rows can tell. */
   async #checkOther(other: UnfinishedImport, name: string, table: TableFootprint): Promise<void> {
-    const { choice, warn } = this.#options;
+    const { choice } = this.#options;
     const recorded = other.tables.get(name);
     if (recorded === undefined && other.tables.size > 0) return;
     const rows = this.#rows(name);
@@ -136,16 +136,18 @@ export class ResumeGuard {
     const overlap = await rows.overlap(table.samples);
     if (recorded === undefined && overlap === null) return;
     const isRepeat = overlap === 'rows' || (overlap === 'keys' && recorded !== undefined);
-    if ((isRepeat || choice === 'restart') && !(await this.#isRunning(other))) {
-      if (choice === 'restart') return recorded === undefined ? undefined : this.#discard(other);
+    if (choice === 'restart') {
+      if (recorded !== undefined && !(await this.#isRunning(other))) this.#discard(other);
+    } else if (isRepeat)
       throw invalidInput(
         `The table ${name} already has rows of this input, from an unfinished import whose input or options were different.`,
         `To resume that import, pass its input and options. ${restartChoices}`,
       );
-    }
-    warn(
-      `Another import was unfinished, and its rows remain. If it had the same data, ${name} now has duplicates.`,
-    );
+    else if (choice === undefined && recorded !== undefined && !(await this.#isRunning(other)))
+      throw invalidInput(
+        `The table ${name} has rows of an unfinished import whose input or options were different, and may have had the same data.`,
+        `To resume that import, pass its input and options. If this is other data, pass \`--resume\` (\`unfinished: 'resume'\`). ${restartChoices}`,
+      );
   }
 
   /** Files may be imported into one table concurrently. */

@@ -80,10 +80,16 @@ function textOf(value: NonNullable<SqlValue>): string {
 
 /** Whether an import into a column of this type gives the same value. */
 function roundTripCheck(type: string): (value: SqlValue, text: string) => boolean {
-  const convert = conversionFor(type, { delimiter: ',', nullText: '' });
+  const convert = conversionFor({ type }, { delimiter: ',', nullText: '' });
   const convertsNumbers = !['none', 'text'].includes(affinityOf(type));
   return (value, text) => {
-    const read = convert(text, () => undefined);
+    let isRefused = false;
+    const read = convert(
+      text,
+      () => (isRefused = true),
+      () => undefined,
+    );
+    if (isRefused) return false;
     if (value instanceof Uint8Array) return read instanceof Uint8Array;
     if (read === value) return true;
     return typeof value !== 'string' && read === text && convertsNumbers && Number.isFinite(Number(value));
