@@ -3,8 +3,9 @@
 #     --hosts db-sql,db-sql.shop,db-sql.shop.svc,db-sql.shop.svc.cluster.local,localhost,127.0.0.1
 #   openssl rand -hex 32 > certs/sql.token
 #   kubectl create namespace shop
-#   mv certs/authority.key .   # the CA key stays out of the Secret: store it offline
-#   kubectl create secret generic db-certs --namespace shop --from-file=certs
+#   kubectl create secret generic db-certs --namespace shop \
+#     $(printf -- '--from-file=%s ' certs/authority.crt certs/gossip.key certs/sql.token certs/db-*)
+# The Secret has no key of the CA or of a client. Store authority.key offline.
 # libSQL clients connect to https://db-sql.shop:8080 from any namespace, with that token, and trust authority.crt.
 # ClusterClient connects to db.shop:7947. From your own machine, connect to https://localhost:8080 after:
 #   kubectl port-forward --namespace shop service/db-sql 8080

@@ -53,6 +53,17 @@ it('they refer only to metrics that a node has', async () => {
   for (const name of new Set(named)) expect(metrics).toMatch(new RegExp(`^${name}[ {]`, 'm'));
 });
 
+it("no node gets the CA's key, and Compose gives each only its own", () => {
+  const services = read('compose.yaml')
+    .split(/^  (?=db-\d:)/m)
+    .slice(1);
+  expect(services.map((service) => service.match(/(?<=\.\/certs)[^:]*/g))).toEqual(
+    [0, 1, 2].map((n) => ['/authority.crt', '/gossip.key', '/sql.token', `/db-${n}.crt`, `/db-${n}.key`]),
+  );
+  const [, files] = /--from-file=%s ' (.*)\)/.exec(read('kubernetes.yaml')) ?? [];
+  expect(files).toBe('certs/authority.crt certs/gossip.key certs/sql.token certs/db-*');
+});
+
 it.skipIf(lacks('promtool'))('Prometheus accepts the alerts', () =>
   expectAccepted('promtool', 'check', 'rules', 'alerts.yaml'),
 );
