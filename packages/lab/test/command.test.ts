@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -43,6 +43,13 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 describe('cluster-lab', () => {
+  it.skipIf(process.platform === 'win32')('writes a page with a trace for its owner only', async () => {
+    const page = join(folder, 'private.html');
+    writeFileSync(page, '', { mode: 0o644 });
+    expect(await lab(trace, '--out', page, '--no-open')).toMatchObject({ code: 0 });
+    expect(statSync(page).mode & 0o777).toBe(0o600);
+  });
+
   it('embeds traces and breakpoints in the page', async () => {
     const file = join(folder, 'lab.html');
     const { code, out } = await lab(trace, '--break', 'state=</script>', '--out', file);

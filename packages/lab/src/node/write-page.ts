@@ -53,9 +53,10 @@ export async function writePage(file: string, source: PageSource, content: PageC
   const path = resolve(file);
   try {
     mkdirSync(dirname(path), { recursive: true });
-    // Live URLs contain access tokens, so only the owner may read the file. An existing file would keep its permissions.
-    if (live.length > 0) rmSync(path, { force: true });
-    writeFileSync(path, html, live.length > 0 ? { mode: 0o600 } : {});
+    // Traces may contain data, and live URLs contain access tokens, so only the owner may read the file. An existing file would keep its permissions.
+    const isPrivate = live.length > 0 || files.length > 0;
+    if (isPrivate) rmSync(path, { force: true });
+    writeFileSync(path, html, isPrivate ? { mode: 0o600 } : {});
   } catch (error) {
     throw fromDiskFailure(error, `Cannot write the page to ${path}`);
   }
