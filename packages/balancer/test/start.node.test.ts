@@ -1,4 +1,4 @@
-import { decodeTrace, type Logger, redactedId, replay } from '@cluster/core';
+import { decodeTrace, type Logger, replay } from '@cluster/core';
 import { settle } from '@cluster/sim/testing';
 import { VirtualClock } from '@cluster/sim';
 import { describe, expect, it } from 'vitest';
@@ -14,16 +14,17 @@ function recordingLogger(): Logger & { readonly lines: string[] } {
 }
 
 describe('startBalancer', () => {
-  it('redacts session IDs, so that they can be found and their picks replayed', async () => {
+  it('redacts session IDs, whose picks replay from a trace with values', async () => {
     await using balancer = await startBalancer({ endpoints, trace: true }, { seed: 1 });
     for (let i = 0; i < 20; i++) balancer.pick({ sessionId: `cookie-${i}` });
     const text = await balancer.dumpTrace();
     expect(text).not.toContain('cookie');
-    expect(text).toContain(redactedId('cookie-7'));
+    expect(new Set(text.match(/"newSession":"#\w{12}"/g)).size).toBe(20);
+    const whole = await balancer.dumpTrace(undefined, { values: true });
     const make = (): BalancerCore => new BalancerCore(parseBalancerConfig({}), 1);
-    const replayed = replay(decodeTrace(text).records, 'local', 'balancer', make);
+    const replayed = replay(decodeTrace(whole).records, 'local', 'balancer', make);
     expect(replayed).toMatchObject({ steps: 21, divergence: null });
-    expect(await balancer.dumpTrace(undefined, { values: true })).toContain('cookie-7');
+    expect(whole).toContain('cookie-7');
   });
 
   it('stops at the end of its scope, and when its signal fires', async () => {

@@ -1,13 +1,21 @@
 // `cluster trace` on three embedded managers, which fail one after another.
-import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import {
+  copyFileSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
-import { createGzip, gunzipSync, type Gzip } from 'node:zlib';
-import { decodeTrace, diskError } from '@cluster/core';
+import { createGzip, gunzipSync, type Gzip, gzipSync } from 'node:zlib';
+import { decodeTrace, diskError, encodeTrace, traceHeader } from '@cluster/core';
 import { askRunning, type ClusterNetworkManager, saveCrashTrace } from '@cluster/manager/node';
 import { TestCluster } from '@cluster/manager/testing/cluster';
 import { WriteAheadLog } from '@cluster/raft';
 import { sqlite } from '@cluster/sql';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { runCli } from '../src/node/program.ts';
 
 const testCluster = new TestCluster((dataDir, nodeId) => ({
@@ -75,6 +83,42 @@ it('saves the status and the redacted trace of every node, for their owner only'
   expect(await cluster('trace', directory, '--data', testCluster.path('a'))).toMatchObject({ code: 2 });
 });
 
+it('all nodes have the same hash of a lock name, which --hash prints', async () => {
+  for (const id of ['b', 'c']) await (await node(id).locks.acquire('user:ann')).release();
+  const { out } = await cluster('trace', '--hash', 'user:ann', '--data', testCluster.path('a'));
+  expect(out).toMatch(/^#[\da-f]{12}\n$/);
+  for (const file of (await trace('a')).files.slice(1)) {
+    expect(textOf(file)).toContain(`"name":"${out.trim()}"`);
+    expect(textOf(file)).not.toContain('user:ann');
+  }
+});
+
+it('redacts a trace that 0.10 has saved, and omits one that it cannot read', async () => {
+  const input = { type: 'WANTED', claim: '1', name: 'user:ann' };
+  const step = {
+    kind: 'step',
+    seq: 1,
+    t: 0,
+    node: 'c',
+    core: 'claims',
+    cause: null,
+    machines: [],
+    effects: [],
+  } as const;
+  const path = saveCrashTrace(node('c'), new Error('boom')) as string;
+  onTestFinished(() => rmSync(path));
+  writeFileSync(path, gzipSync(encodeTrace([traceHeader(), { ...step, input }])));
+  const { files, names } = await trace('a');
+  expect(decodeTrace(textOf(files[names.indexOf('c-failure')])).records).toEqual([
+    { ...step, input: { ...input, name: expect.stringMatching(/^#[\da-f]{12}$/) } },
+  ]);
+  writeFileSync(path, gzipSync('user:ann\n'));
+  expect(await trace('a')).toMatchObject({
+    names: ['a', 'b', 'c'],
+    problems: [{ nodeId: 'c', reason: expect.stringContaining('TRACE_UNREADABLE') }],
+  });
+});
+
 it('serves no trace on the admin port, and no other file to a peer', async () => {
   const url = `http://127.0.0.1:${node('a').adminAddress?.port}/trace`;
   expect([(await fetch(url)).status, (await fetch(url, { method: 'POST' })).status]).toEqual([404, 405]);
@@ -113,7 +157,7 @@ it('collects a crash trace from a running, a stopped and a restarted node', asyn
   await testCluster.join('b', { bind });
   await expect.poll(async () => (await trace('a')).names, patiently).toEqual(['a', 'b-failure', 'b', 'c']);
   expect(decodeTrace(textOf((await trace('a')).files[1])).records.at(-1)).toMatchObject({
-    input: { code: 'UNCAUGHT_EXCEPTION', reason: 'TypeError: boom' },
+    input: { code: 'UNCAUGHT_EXCEPTION', reason: 'TypeError: (4 characters)' },
   });
 });
 

@@ -126,7 +126,6 @@ export {
 export { Tracer, type TracerOptions, type WatchedCore } from './tracer.ts';
 export type { Completions } from './tracing/completions.ts';
 export { type Notable, notableOf } from './tracing/notable.ts';
-export { redactedId } from './tracing/redacted-id.ts';
 export {
   type DumpTraceOptions,
   noRecording,

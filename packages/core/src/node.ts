@@ -30,5 +30,5 @@ export { startTrace, type StartTraceOptions } from './node/start-trace.ts';
 export { tcpStreams } from './node/streams.ts';
 export { fromDiskFailure, fromNetworkFailure } from './node/system-error.ts';
 /** @internal */
-export { gzipTrace, gzipTraceSync } from './node/trace-gzip.ts';
+export { gzipTrace, gzipTraceSync, redactGzippedTrace } from './node/trace-gzip.ts';
 export { decodeText, readJsonFile, readTextFile } from './node/text-file.ts';

@@ -71,6 +71,6 @@ export {
   shareableReason,
 } from './tracing/failure-log.ts';
 export { type FailureRule, failureRulesOf, failures, findFailureRule } from './tracing/failure-rules.ts';
-export { hashText } from './tracing/redacted-id.ts';
+export { hashText } from './hash-text.ts';
 export { liveState } from './tracing/live-state.ts';
 export { detached } from './async-context.ts';

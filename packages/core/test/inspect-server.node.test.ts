@@ -9,6 +9,7 @@ import {
   type TraceView,
 } from '@cluster/core';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { nameHash } from '../src/node/name-hash.ts';
 import { InspectServer } from '../src/node/inspect-server.ts';
 import { LiveReader } from '../src/tracing/live-reader.ts';
 import { VirtualClock } from './virtual-clock.ts';
@@ -42,6 +43,7 @@ describe('the inspection server', () => {
     const tracer = new Tracer({ sink: ring });
     const wallMs = (): number => 1e12 + 300 + clock.nowMs();
     server = new InspectServer({
+      hash: nameHash(),
       ring,
       tracer,
       wallMs,
@@ -192,7 +194,7 @@ it('a reader gets the full view of a core whose earlier steps were evicted, at a
   const state = { core: 'raft', nowMs: 0, timers: [], settings: {}, state: {} };
   tracer.cores.set({}, { node: 'n1', core: 'raft', view: () => ({ role: 'leader' }), state: () => state });
   for (const seq of [1, 2, 3]) ring.record(stepOf(seq));
-  const reader = new LiveReader({ ring, tracer, nowMs: () => 0 });
+  const reader = new LiveReader({ ring, tracer, hash: nameHash(), nowMs: () => 0 });
   expect(reader.read(1)).not.toContain('leader');
   ring.record(stepOf(4, { last: 7 }));
   expect(reader.read(1)).toContain('"view":{"role":"leader","last":7}');

@@ -24,6 +24,7 @@ import {
   Tracer,
   type Typed,
 } from '../src/index.ts';
+import { nameHash } from '../src/node/name-hash.ts';
 import { LiveReader } from '../src/tracing/live-reader.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
@@ -71,7 +72,7 @@ describe('machine definitions in a trace', () => {
     const tracer = new Tracer({ sink: ring });
     run(lampWith('on'), tracer, 'a', 10);
     expect(definitionsIn(encodeTrace(ring.dump(traceHeader())))).toEqual(['a off on']);
-    const reader = new LiveReader({ ring, tracer, nowMs: () => 0 });
+    const reader = new LiveReader({ ring, tracer, hash: nameHash(), nowMs: () => 0 });
     expect(definitionsIn(reader.read(1))).toEqual(['a off on']);
     run(lampWith('bright'), tracer, 'a', 10);
     expect(definitionsIn(reader.read(1))).toEqual(['a off bright']);

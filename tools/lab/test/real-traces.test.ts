@@ -1,5 +1,5 @@
 /** What the page makes of the traces of real nodes: incidents, gaps, Raft groups, titles and the search. */
-import { redactedId, type TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
 import { describe, expect, test } from 'vitest';
 import { headlineOf, sentenceOf } from '../src/page/run/incidents/headline.ts';
 import type { Incident } from '../src/page/run/incidents/incident.ts';
@@ -363,7 +363,7 @@ describe('titles and the search', () => {
     [3, 'ann', 'raft:0', message({ type: 'append', entries: [] })],
     [4, 'ann', 'raft:0', electionTimer, { machines: role('follower', 'follower') }],
     [5, 'ann', 'raft:0', electionTimer, { machines: role('follower', 'preCandidate') }],
-    [1006, 'ann', 'balancer', { type: 'PICK', newSession: redactedId('-Cookie7') }, { effects: [routed] }],
+    [1006, 'ann', 'balancer', { type: 'PICK', newSession: '#5f0c9a1e77b2' }, { effects: [routed] }],
     [
       1007,
       'ann',
@@ -397,8 +397,8 @@ describe('titles and the search', () => {
     ['"election timeout"', [5]],
     ['from bob !swim', [2, 3]],
     ['2027-01-02T03:04:06', [6, 7]],
-    ['-Cookie7', [6]],
-    ['-Cookie8', []],
+    ['#5f0c9a1e77b2', [6]],
+    ['#5f0c9a1e77b3', []],
   ])('%s finds the steps %j', (query, indexes) => {
     expect([...log.steps.keys()].filter(matcherOf(log, query) ?? Boolean)).toEqual(indexes);
   });

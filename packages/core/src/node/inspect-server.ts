@@ -15,6 +15,7 @@ import { encodeTraceRecord, traceHeader } from '../trace.ts';
 import type { Tracer } from '../tracer.ts';
 import { LiveReader } from '../tracing/live-reader.ts';
 import { liveState } from '../tracing/live-state.ts';
+import type { HashName } from '../tracing/redact-values.ts';
 import { HttpConnections } from './http-connections.ts';
 
 export interface InspectServerOptions {
@@ -24,6 +25,7 @@ export interface InspectServerOptions {
   readonly nodeId: string;
   /** For the header of the trace. */
   readonly versions: Readonly<Record<string, string>>;
+  readonly hash: HashName;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -115,8 +117,8 @@ export class InspectServer {
       response.end(`${why}\n`);
       return false;
     }
-    const { ring, tracer, nodeId, versions, clock } = this.#options;
-    const steps = new LiveReader({ ring, tracer, nowMs: () => clock.nowMs() });
+    const { ring, tracer, nodeId, versions, hash, clock } = this.#options;
+    const steps = new LiveReader({ ring, tracer, hash, nowMs: () => clock.nowMs() });
     const reader: Reader = { steps, response, stalledSinceMs: null };
     this.#readers.add(reader);
     // A pipelined response emits no `close` of its own.

@@ -19,6 +19,7 @@ import { redactValues } from '../tracing/redact-values.ts';
 import { callUser } from '../user-callback.ts';
 import { systemClock, systemWallClock } from './clock.ts';
 import type { InspectServer } from './inspect-server.ts';
+import { nameHash } from './name-hash.ts';
 import { StallWatch } from './stall-watch.ts';
 import { dumpRecords } from './trace-dump.ts';
 
@@ -34,6 +35,8 @@ export interface RecordingSource {
   readonly versions?: Readonly<Record<string, string>>;
   /** For the header of a trace file. Must not contain secrets. */
   readonly config?: Readonly<Record<string, unknown>>;
+  /** The secret from which the hashes of names are derived. Default: a random one for this process. */
+  readonly secret?: string | undefined;
 }
 
 /**
@@ -99,6 +102,7 @@ function borrow(shared: Recording, { inspect }: TraceOptions, source: RecordingS
     },
     dump: (path, options) => shared.dump(path, options),
     redacted: shared.redacted,
+    hash: shared.hash,
     open: () => Promise.resolve(),
     async close() {
       isClosed = true;
@@ -126,6 +130,7 @@ export function createRecording(options: TraceOptions, source: RecordingSource):
   const { nodeId = 'local', config = {} } = source;
   const logger = guardedLogger(source.logger);
   const versions = { node: process.version, ...source.versions };
+  const hash = nameHash(source.secret);
   const ring = new RingRecorder(steps, ringBytesMax, rareStepsMaxOf(steps));
   const { onStep } = typeof options.trace === 'object' ? options.trace : {};
   // Without `recordPacked`, which empties a step that the listener may still hold.
@@ -162,15 +167,25 @@ export function createRecording(options: TraceOptions, source: RecordingSource):
       checkArgument(z.string().min(1).optional(), path, 'dumpTrace(path)');
       const schema = z.strictObject({ values: z.boolean().optional() }).optional();
       const { values = false } = checkArgument(schema, dumpOptions, 'dumpTrace(options)') ?? {};
-      return dumpRecords(values ? records() : redactValues(records()), path);
+      return dumpRecords(values ? records() : redactValues(records(), hash), path);
     },
-    redacted: () => redactValues(records()),
+    redacted: () => redactValues(records(), hash),
+    hash,
     async open() {
       stalls.start();
       if (options.inspect !== true) return;
       // Loaded on demand, so that programs without `inspect` do not pay for node:http.
       const { InspectServer } = await import('./inspect-server.ts');
-      server = new InspectServer({ ring, tracer, wallMs, nodeId, versions, clock: systemClock, logger });
+      server = new InspectServer({
+        ring,
+        tracer,
+        wallMs,
+        nodeId,
+        versions,
+        hash,
+        clock: systemClock,
+        logger,
+      });
       await server.open();
     },
     async close() {

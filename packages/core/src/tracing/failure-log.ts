@@ -9,7 +9,7 @@ import type { Tracer } from '../tracer.ts';
 export interface FailureDetails {
   /** The node that the failure is about. Default: the node that records it. */
   readonly nodeId?: string | undefined;
-  /** The lock, slot, transaction or Raft group concerned. */
+  /** The lock, job, slot, transaction or Raft group concerned. A redacted trace has a hash in place of a lock or job name. */
   readonly subject?: string | undefined;
   /** The public method that was rejected. */
   readonly call?: string;
@@ -46,21 +46,46 @@ const sampling = { periodMs: 10_000, stepsMax: 8, kindsMax: 1024 };
 
 /** Errors whose messages name only nodes, addresses, paths and limits. Any other message may quote a statement, a row or a secret. */
 const shareableCodes =
-  /^(?:NET_|DISK_|CORE_ASSERTION_FAILED|SWIM_(?:JOIN_FAILED|\w+_MISMATCH|NAME|NO_QUORUM|PORT|STREAM)|TRANSPORT_(?:\w+_MISMATCH|BIND|BOOT|CERTIFICATE_(?!UNREADABLE)|CONNECT|HANDSHAKE|NAME|PEER|PORT|TIMEOUT|TLS)|RAFT_(?:BUSY|CHANGE_|NOT?_LEADER|OUTCOME|STORAGE|TIMEOUT|TRANSFER)|MANAGER_(?:CHANGE_|DATA_(?:FOREIGN|LOCKED)|JOIN|LEASE|NAME|NODE|NO_LEADER|RECORDS_UNAVAILABLE|SPLIT))/;
+  /^(?:NET_|DISK_|CORE_ASSERTION_FAILED|SWIM_(?:JOIN_FAILED|\w+_MISMATCH|NAME|NO_QUORUM|PORT|STREAM)|TRANSPORT_(?:\w+_MISMATCH|BIND|BOOT|CERTIFICATE_(?!UNREADABLE)|CONNECT|HANDSHAKE|NAME|PEER|PORT|TIMEOUT|TLS)|RAFT_(?:BUSY|CHANGE_|NOT?_LEADER|OUTCOME|STORAGE|TIMEOUT|TRANSFER)|MANAGER_(?:CHANGE_|DATA_(?:FOREIGN|LOCKED)|JOIN|NAME|NODE|NO_LEADER|RECORDS_UNAVAILABLE|SPLIT))/;
+
+export const isShareableCode = (code: unknown): boolean =>
+  typeof code === 'string' && shareableCodes.test(code);
 
 /** What a redacted trace may say about an error: its message if that is safe, and otherwise its code and those of its causes. */
 export function shareableReason(error: ClusterError): string {
   const codes: string[] = [];
   for (let at: unknown = error; ClusterError.is(at) && codes.length < causesMax; at = at.cause)
     codes.push(at.code);
-  return codes.every((code) => shareableCodes.test(code))
+  return codes.every(isShareableCode)
     ? withoutCredentials(error.message).slice(0, charactersMax)
     : [...new Set(codes)].join(', caused by ');
 }
 
+/** What a redacted trace has in place of a string. */
+export const sized = (text: string): string =>
+  /^\(\d+ characters\)$/.test(text) ? text : `(${text.length} characters)`;
+
 /** The input of a `FAILURE` step without application data. */
-export const redactFailure = <Input extends object>(input: Input): Input =>
-  'detail' in input ? { ...input, detail: `(${String(input.detail).length} characters)` } : input;
+export function redactFailure<Input extends object>(input: Input, hash: (name: string) => string): Input {
+  const {
+    call = '',
+    code,
+    detail,
+    machine = '',
+    reason,
+    subject,
+  } = input as Readonly<Record<string, string | undefined>>;
+  const redacted: Record<string, string> = {};
+  if (detail !== undefined) redacted['detail'] = sized(detail);
+  if (subject !== undefined && /(?:lock|claim)$/.test(machine)) redacted['subject'] = hash(subject);
+  if (subject !== undefined && /(?:once|singleton)$/.test(machine))
+    redacted['subject'] = subject.replace(/^.*(?= #\d+$)/s, (name) => hash(name));
+  // These calls take a name, which any of their errors may quote.
+  if (/^(?:locks|metadata|sessions)\./.test(call)) redacted['reason'] = `${call}() failed: ${code}`;
+  if (reason !== undefined && code === 'UNCAUGHT_EXCEPTION')
+    redacted['reason'] = reason.replace(/(?<=: ).*/s, sized);
+  return { ...input, ...redacted };
+}
 
 interface Sample {
   sinceMs: number;

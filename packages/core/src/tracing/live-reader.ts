@@ -5,11 +5,13 @@ import type { RingRecorder } from '../recorder.ts';
 import { encodeTraceRecord, type TraceStep, type TraceView } from '../trace.ts';
 import type { Tracer } from '../tracer.ts';
 import { liveStep } from './live-step.ts';
+import type { HashName } from './redact-values.ts';
 
 export interface LiveReaderOptions {
   readonly ring: RingRecorder;
   readonly tracer: Pick<Tracer, 'cores'>;
   readonly nowMs: () => number;
+  readonly hash: HashName;
 }
 
 /** A reader that is further behind skips the older half, because recent steps matter more. */
@@ -26,6 +28,7 @@ export class LiveReader {
   readonly #ring: RingRecorder;
   readonly #tracer: LiveReaderOptions['tracer'];
   readonly #nowMs: () => number;
+  readonly #hash: HashName;
   /** Number of the next record to read. */
   #number = 0;
   /** Number of the record after the last step that was read. */
@@ -40,10 +43,11 @@ export class LiveReader {
    */
   #whole: { readonly number: number; readonly views: readonly CoreView[] } | null = null;
 
-  constructor({ ring, tracer, nowMs }: LiveReaderOptions) {
+  constructor({ ring, tracer, nowMs, hash }: LiveReaderOptions) {
     this.#ring = ring;
     this.#tracer = tracer;
     this.#nowMs = nowMs;
+    this.#hash = hash;
   }
 
   /** Number of steps that were skipped since the last read. */
@@ -81,7 +85,7 @@ export class LiveReader {
       }
       const step = this.#ring.withDefinitions(this.#withView(record), this.#sent, this.#number - 1);
       this.#sent = this.#number;
-      text += this.#lineOfMissed(record) + encodeTraceRecord(liveStep(step));
+      text += this.#lineOfMissed(record) + encodeTraceRecord(liveStep(step, this.#hash));
       if (text.length > charactersPerReadMax || this.#nowMs() >= endMs) break;
     }
     return text;

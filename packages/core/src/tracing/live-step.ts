@@ -4,15 +4,14 @@
  */
 import { ClusterError } from '../errors.ts';
 import type { TraceStep } from '../trace.ts';
-import { redactFailure } from './failure-log.ts';
-import { redactedId } from './redacted-id.ts';
+import { type HashName, redactStep } from './redact-values.ts';
 
 /** Fields whose text names a node, a machine, a state or the like. */
 const namingFields: ReadonlySet<string> = new Set(
   [
     'type kind machine instance timer id from to taken state role status line',
     'node nodeId peer name owner target host datacenter rack clusterName capabilities',
-    'vote leader leaderId voters learners notice outcome decision code fault lease participant participants because level',
+    'vote leader leaderId voters learners notice outcome decision code fault lease participant participants because level newSession',
   ].flatMap((names) => names.split(' ')),
 );
 
@@ -21,10 +20,12 @@ const itemsMax = 64;
 /** Deeper than any step goes. */
 const depthMax = 12;
 
-export function liveStep(step: TraceStep): TraceStep {
+export function liveStep(given: TraceStep, hash: HashName): TraceStep {
+  // Raft has most of the steps, and no names of the application.
+  const step = given.core.startsWith('raft:') ? given : redactStep(given, hash);
   const { input, machines, effects } = step;
-  if (step.core === 'world' && input.type === 'FAILURE') return { ...step, input: redactFailure(input) };
-  // The view stays as it is, because its contents are chosen to be shown.
+  if (step.core === 'world' && input.type === 'FAILURE') return step;
+  // The view stays, because its contents are chosen to be shown.
   return {
     ...step,
     input: shown(input, '', 0) as TraceStep['input'],
@@ -34,7 +35,6 @@ export function liveStep(step: TraceStep): TraceStep {
 }
 
 function shown(value: unknown, field: string, depth: number): unknown {
-  if (typeof value === 'string' && field === 'newSession') return redactedId(value);
   if (typeof value === 'string')
     return value === '' || (namingFields.has(field) && value.length <= charactersMax)
       ? value

@@ -51,7 +51,7 @@ export const nodeIdIn = (trace: TraceOptions['trace']): string | undefined =>
 /** What `dumpTrace()` includes. */
 export interface DumpTraceOptions {
   /**
-   * Includes application data: Raft commands, results, snapshot chunks, SQL statements, session IDs, the fields of log lines, and gossip
+   * Includes application data: Raft commands, results, snapshot chunks, SQL statements, names, tags, error messages, and gossip
    * payloads (which may hold gossip keys). Default: they are redacted.
    */
   readonly values?: boolean | undefined;
@@ -74,6 +74,8 @@ export interface Recording {
   dump(path?: string, options?: DumpTraceOptions): Promise<string>;
   /** The redacted records as they are now, after a header; absent if nothing is recorded. */
   readonly redacted?: (() => Iterable<TraceRecord>) | undefined;
+  /** What the redacted records have in place of a name; absent if nothing is recorded. */
+  readonly hash?: ((name: string) => string) | undefined;
   /** Starts to watch for stalls, and starts the inspection server if `inspect` is set. */
   open(): Promise<void>;
   /** Stops what `open` has started. Idempotent. */

@@ -130,6 +130,9 @@ export const traceCommand = (traces: Pick<TraceService, 'request'>): AdminComman
     return { ...response, base64: Buffer.from(payload).toString('base64') };
   });
 
+export const traceHashCommand = (traces: Pick<TraceService, 'hash'>): AdminCommand =>
+  call(z.strictObject({ name: z.string() }), async ({ name }) => ({ hash: traces.hash(name) }));
+
 type Given<T> = { [K in keyof T]?: Exclude<T[K], undefined> };
 
 /** Without the options that were left out. */

@@ -20,9 +20,10 @@ import { failureOf } from '@cluster/core/support';
 import { isLoopback } from '../base/config.ts';
 import { asClusterError, managerError } from '../base/errors.ts';
 import type { PortableManager } from '../manager.ts';
-import { adminCommands, traceCommand } from './admin-commands.ts';
+import { adminCommands, traceCommand, traceHashCommand } from './admin-commands.ts';
 import { metricsText } from './admin-metrics.ts';
 import { listenInFolder } from './data-socket.ts';
+import { shareableCheck } from './shareable-check.ts';
 import type { TraceService } from './traces/trace-service.ts';
 
 export interface AdminServerOptions {
@@ -30,7 +31,7 @@ export interface AdminServerOptions {
   readonly manager: () => PortableManager;
   readonly metrics: Pick<MetricsRegistry, 'prometheus'>;
   /** Served only on the Unix socket. */
-  readonly traces: Pick<TraceService, 'request'>;
+  readonly traces: Pick<TraceService, 'request' | 'hash'>;
   /** Null: there is no port. */
   readonly bind: Address | null;
   /** Called if the port cannot be opened and the node continues without it. Null: the start fails instead. */
@@ -61,6 +62,17 @@ type Page = (
   failure: ClusterError | null,
 ) => Answer | Promise<Answer>;
 
+const readiness =
+  (shown: (check: string) => string): Page =>
+  async (manager) => {
+    const { ready, checks } = await manager.healthCheck();
+    const lines = checks.map(
+      ({ name, ok, isRequired, detail }) =>
+        `${ok ? 'ok' : isRequired ? 'FAILED' : 'degraded'} ${shown(`${name}: ${detail}`)}\n`,
+    );
+    return { status: ready ? 200 : 503, text: lines.join('') };
+  };
+
 const probesAndMetrics: Readonly<Record<string, Page>> = {
   // Liveness fails only if a restart can help: it would fix neither peers nor disks.
   '/livez': ({ state }, _options, failure) => {
@@ -73,14 +85,7 @@ const probesAndMetrics: Readonly<Record<string, Page>> = {
     state === 'created' || state === 'starting'
       ? { status: 503, text: `${state}\n` }
       : { status: 200, text: 'ok\n' },
-  '/readyz': async (manager) => {
-    const { ready, checks } = await manager.healthCheck();
-    const lines = checks.map(
-      ({ name, ok, isRequired, detail }) =>
-        `${ok ? 'ok' : isRequired ? 'FAILED' : 'degraded'} ${name}: ${detail}\n`,
-    );
-    return { status: ready ? 200 : 503, text: lines.join('') };
-  },
+  '/readyz': readiness(shareableCheck),
   '/metrics': async (manager, options) => ({
     status: 200,
     text: await metricsText(manager, options.metrics, options),
@@ -90,6 +95,7 @@ const probesAndMetrics: Readonly<Record<string, Page>> = {
 
 const forOperators: Readonly<Record<string, Page>> = {
   ...probesAndMetrics,
+  '/readyz': readiness((text) => text),
   '/status': async (manager) => {
     await untilStarted(manager);
     return { status: 200, text: `${JSON.stringify(await manager.status())}\n`, type: json };
@@ -150,6 +156,7 @@ export class AdminServer {
     const server = this.#server(forOperators, {
       ...adminCommands(manager()),
       '/trace': traceCommand(traces),
+      '/trace-hash': traceHashCommand(traces),
     });
     const close = await listenInFolder(server, dataDir, adminSocketName);
     this.#closeSocket = async () => {

@@ -239,6 +239,7 @@ export class ClusterNetworkManager extends PortableManager {
       logger,
       versions: { 'manager messages': codecHashes.manager, 'raft messages': codecHashes.raft },
       config: { manager: withoutSecrets(config) },
+      secret: gossipKeys[0],
     });
     const { tracer, logger: recordedLogger = logger } = recording;
     const bootId = randomBytes(6).toString('hex');

@@ -32,7 +32,7 @@ beforeEach(async () => {
     rollingRestart: (options: Parameters<Restart>[0]) => (answers.shift() as Restart)(options),
   } as unknown as PortableManager;
   server = new AdminServer({
-    traces: { request: () => Promise.reject(new Error('not used')) },
+    traces: { request: () => Promise.reject(new Error('not used')), hash: () => 'not used' },
     onUnavailable: null,
     manager: () => node,
     metrics: new MetricsRegistry(),

@@ -46,7 +46,7 @@ const blocks: readonly string[] = [
       ['`14:02:31`, `2027-01-02T13:02:31`', 'the steps of this second, in local time or UTC'],
       ['`ping from n2`, `"election timeout"`', 'a message by its sender; an exact phrase'],
       ['`term=7 !heartbeat`', 'a field with a value that begins so, without the steps that contain a word'],
-      ['a whole session ID', 'the picks of this session, although the trace has only a hash of its ID'],
+      ['`#5f0c9a1e77b2`', 'the steps of a lock, job or session; `cluster trace --hash NAME` prints its hash'],
     ],
   ),
   '## Breakpoints',

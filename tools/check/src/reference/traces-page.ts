@@ -58,7 +58,7 @@ ${tableOf(
   ]),
 )}
 
-Values that JSON lacks are tagged: bytes, bigints, maps, sets, errors, dates, regular expressions, URLs and typed arrays. A cycle is restored in a checkpoint, and reads \`[Circular]\` in a step. A [redacted trace](../guides/debug.md#what-a-redacted-trace-keeps) has \`redactedId(id)\` in place of a session ID.
+Values that JSON lacks are tagged: bytes, bigints, maps, sets, errors, dates, regular expressions, URLs and typed arrays. A cycle is restored in a checkpoint, and reads \`[Circular]\` in a step. A [redacted trace](../guides/debug.md#what-a-redacted-trace-keeps) has keyed hashes in place of names.
 
 ## What a live node keeps
 

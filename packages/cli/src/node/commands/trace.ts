@@ -12,6 +12,7 @@ import { onNode, statusText } from './operate.ts';
 
 interface Options {
   readonly data: string;
+  readonly hash?: string;
   readonly json?: boolean;
   readonly timeout: number;
 }
@@ -29,7 +30,22 @@ export const traceCommand: MakeCommand = ({ out, err, terminal }, done) =>
       'new or empty directory (default: cluster-trace-<time>); - writes a tar archive to standard output',
     )
     .option('--timeout <seconds>', 'how long a node may take to respond', integer(1, 86_400), 10)
-    .action(async (target: string | undefined, { data, json, timeout }: Options) => {
+    .option(
+      '--hash <name>',
+      'only print what redacted traces have in place of this lock name, job name, key or session ID',
+    )
+    .action(async (target: string | undefined, { data, hash: name, json, timeout }: Options) => {
+      if (name !== undefined) {
+        if (target !== undefined)
+          throw usageError('--hash saves no traces, so it takes no directory', 'trace');
+        const { askRunning } = await import('@cluster/manager/node');
+        const text = await askRunning(data, '/trace-hash', { name }, { timeoutMs: 1000 * timeout });
+        if (!text.startsWith('{'))
+          throw failure('The node runs 0.10, whose traces have no such hash.', 'Ask an upgraded node.');
+        const { hash } = JSON.parse(text) as { readonly hash: string };
+        out(json ? `${JSON.stringify({ hash })}\n` : line`${hash}`);
+        return done(0);
+      }
       const isArchive = target === '-';
       if (isArchive && terminal !== null)
         throw usageError('The archive is binary: pipe it to `tar xf -`, without `kubectl exec -t`', 'trace');

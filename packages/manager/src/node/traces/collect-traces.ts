@@ -2,11 +2,13 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClusterError, describeError } from '@cluster/core';
+import { redactGzippedTrace } from '@cluster/core/node';
 import { managerError } from '../../base/errors.ts';
 import type { ClusterStatus } from '../../operations/health/cluster-status.ts';
 import { askRunning } from '../admin-client.ts';
 import { noNodeAdvice, noNodeOn } from '../data-socket.ts';
 import { dataFolderAt, ownerOfFolder } from '../data-folder.ts';
+import { shareableCheck } from '../shareable-check.ts';
 import { savedTraces, traceDirectoryOf } from './saved-traces.ts';
 import { parseTraceNames, type TraceName } from './trace-name.ts';
 import { tooOld, type TraceRequest, type TraceResponse } from './trace-service.ts';
@@ -68,7 +70,10 @@ export async function collectTraces(dataDir: string, timeoutMs: number): Promise
   };
 
   const status = await askRunning(dataDir, '/status', undefined, call).then(
-    (text) => JSON.parse(text) as ClusterStatus,
+    (text) =>
+      JSON.parse(text, (_key, value: unknown) =>
+        typeof value === 'string' ? shareableCheck(value) : value,
+      ) as ClusterStatus,
     (error: unknown) => failed(local, error),
   );
   // Dead members are asked too, because gossip may be what is broken. All workers share this iterator.
@@ -83,6 +88,9 @@ export async function collectTraces(dataDir: string, timeoutMs: number): Promise
   } catch (error) {
     failed(local, error);
   }
+  // Only now, because it blocks the event loop, and requests would time out.
+  for (const { nodeId, bytes, ...name } of traces.splice(0))
+    await add(nodeId, name, redactGzippedTrace(bytes));
   return {
     status,
     traces: traces.toSorted((a, b) => byNode(a, b) || a.atMs - b.atMs),

@@ -97,7 +97,7 @@ function detailsOf(error: unknown): { readonly reason: string; readonly stack: r
 }
 
 /**
- * Records an uncaught exception with its message and stack, and synchronously saves the manager's trace in its data directory, where
+ * Records an uncaught exception with its class and stack, and synchronously saves the manager's trace in its data directory, where
  * `cluster trace` finds it. Call it in your `uncaughtExceptionMonitor` listener: the library installs no process handler. It never throws.
  * @returns the path; null without a data directory, a trace or enough disk space.
  */

@@ -63,6 +63,14 @@ export class TraceService {
     );
   }
 
+  /** What the traces of this node have in place of a name. */
+  hash(name: string): string {
+    const { hash } = this.#options.recording;
+    if (hash === undefined)
+      throw managerError('MANAGER_ARGUMENT_INVALID', 'This node records no trace, because trace.steps is 0.');
+    return hash(name);
+  }
+
   /** This node responds even while it starts. */
   async request(nodeId: string, request: TraceRequest, timeoutMs: number): Promise<TraceResponse> {
     if (nodeId === this.#options.nodeId) return this.#respond(request);

@@ -1,5 +1,5 @@
 /** Finds steps by everything that they contain. */
-import { notableOf, redactedId, type TraceStep } from '@cluster/core';
+import { notableOf, type TraceStep } from '@cluster/core';
 import { changesOf } from './labels.ts';
 import type { RunLog } from './run-log.ts';
 import { exactTimeOfDay, utcTime } from './times.ts';
@@ -7,8 +7,6 @@ import { titleOf } from './titles.ts';
 
 interface Term {
   readonly text: string;
-  /** What the trace has in its place if it is a session ID. */
-  readonly redacted: string;
   readonly isExcluded: boolean;
 }
 
@@ -16,7 +14,7 @@ interface Term {
 function termsOf(query: string): readonly Term[] {
   return [...query.matchAll(/(!?)(?:"([^"]*)"?|(from\s+\S+|\S+))/gi)].map(([, not, phrase, word]) => {
     const text = phrase ?? word?.replace(/\s+/, ' ') ?? '';
-    return { text: text.toLowerCase(), redacted: redactedId(text), isExcluded: not === '!' };
+    return { text: text.toLowerCase(), isExcluded: not === '!' };
   });
 }
 
@@ -28,9 +26,7 @@ export function matcherOf(log: RunLog, query: string): ((index: number) => boole
   texts.set(log, known);
   return (index) => {
     const all = (known[index] ??= describe(log, index).toLowerCase());
-    return terms.every(
-      ({ text, redacted, isExcluded }) => (all.includes(text) || all.includes(redacted)) !== isExcluded,
-    );
+    return terms.every(({ text, isExcluded }) => all.includes(text) !== isExcluded);
   };
 }
 
