@@ -44,8 +44,13 @@ test.each(['0.8', '0.7'])(
     await fill(await start({ acme: 3, bolt: 4 }));
     await cluster.node('a').stop();
     if (release === '0.7')
-      for (const file of ['acme/group.json', 'bolt/group.json', 'first/group.json', 'a/shards.json'])
-        for (const name of [file, file.replace(/(\w+)\.json/, '_cluster.$1')]) rmSync(cluster.path(name));
+      for (const file of [
+        'acme/_cluster.group',
+        'bolt/_cluster.group',
+        'first/_cluster.group',
+        'a/_cluster.shards',
+      ])
+        rmSync(cluster.path(file));
     for (const groups of [{ bolt: 3 }, { acme: 4, bolt: 3 }, { acme: 3, bolt: 5 }])
       await expect(start(groups)).rejects.toMatchObject(foreign);
     await expect(start({ bolt: 4 }, 'acme')).rejects.toMatchObject(foreign);

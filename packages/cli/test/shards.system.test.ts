@@ -1,7 +1,5 @@
 // The commands that address a shard, on a real node in this process. tools/e2e runs a whole cluster.
-import { once } from 'node:events';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startCluster, TestCluster } from '@cluster/manager/testing/cluster';
 import { sqlite } from '@cluster/sql';
@@ -152,22 +150,6 @@ it('`shards` lists the shards, and finds that of a key', async () => {
   expect(await output('status', '--data', data())).toMatch(/^2 shards, [\d.]+ MB: a leads 2$/m);
   // The check value of CRC-32C is 0xe3069283, which is odd.
   expect(await output('shards', '--data', data(), '--of', '123456789')).toBe('shard-4\n');
-});
-
-it('`--shard` sends no statement to a node before 0.8', async () => {
-  const [dataDir, paths] = [testCluster.path('old'), [] as unknown[]];
-  mkdirSync(dataDir, { mode: 0o700 });
-  const server = createServer(({ url }, response) => {
-    paths.push(url);
-    response.writeHead(url === '/shard' ? 404 : 200).end(url === '/status' ? '{}' : 'text');
-  });
-  await once(server.listen(join(dataDir, 'admin.sock')), 'listening');
-  onTestFinished(() => void server.close());
-  expect(await cluster('sql', '--data', dataDir, '--shard', '3', 'DELETE FROM t')).toEqual(
-    refusal('before 0.8'),
-  );
-  expect(await cluster('shards', '--data', dataDir)).toEqual(refusal('before 0.8'));
-  expect(paths).toEqual(['/livez', '/shard', '/status']);
 });
 
 it('the count comes from the config file or the environment', async () => {

@@ -27,7 +27,7 @@ interface Delivery {
 const doublingsMax = 4;
 /** Gossip may lag behind a connection. A node that is away for longer has lost its connections, and is woken at the next one. */
 const absencesMax = 8;
-/** A node without coordination refuses every time. Releases before 0.5 also do so while they start. */
+/** A node without coordination refuses every time. */
 const refusalsMax = 8;
 
 const isRefusal = ({

@@ -8,7 +8,7 @@
  * A keepalive says nothing about any group. Its absence can hasten an election, and its arrival never delays one, so no lease, read
  * or staleness bound depends on it.
  *
- * Releases up to 0.8 drop both messages of this file, as those of an unknown group. So a node probes each peer until it has responded,
+ * A node without keepalives drops both messages of this file, as those of an unknown group. So a node probes each peer until it has responded,
  * and its groups keep sending heartbeats to a peer that has not.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
@@ -57,7 +57,7 @@ export class Keepalives implements KeepalivePort {
       ...(channel.onPeerLost && {
         onPeerLost: (lost: (peer: string) => void) =>
           channel.onPeerLost?.((peer) => {
-            // It may return with an older release.
+            // It may return without keepalives.
             this.#supporting.delete(peer);
             this.#probedMs.delete(peer);
             lost(peer);

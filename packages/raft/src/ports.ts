@@ -66,7 +66,7 @@ export interface KeepalivePort {
   add(user: KeepaliveUser): () => void;
   /** Promises the peer a frame in every heartbeat interval, for at least `forMs`. */
   promise(to: string, forMs: number): void;
-  /** Whether the peer has shown, since its connection last broke, that it watches keepalives. Releases up to 0.8 do not. */
+  /** Whether the peer has shown, since its connection last broke, that it watches keepalives. */
   isSupportedBy(peer: string): boolean;
 }
 

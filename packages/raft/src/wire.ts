@@ -70,7 +70,7 @@ const quiescenceLayout = `raft/${labelledVersion}
 
 // This one is only sent to a peer that has asked for it, so no handshake has to compare it:
 // 21 proposedAll: boot u32, count u32, (ref u64, index u64, term u64, result blob)*
-// Older releases drop this one, and send no snapshot:
+// Nor this one, which a peer may drop:
 // 22 snapshotRequest: index u64
 
 const hashOf = (text: string): string => crc32c(new TextEncoder().encode(text)).toString(16).padStart(8, '0');
@@ -78,13 +78,10 @@ const hashOf = (text: string): string => crc32c(new TextEncoder().encode(text)).
 /** Identifies the Raft wire format. A transport compares it in its handshake. */
 export const raftCodecHash: string = hashOf(layout);
 
-/**
- * Identifies the wire format of messages with a log ID. It is a separate codec, so that older releases can still
- * connect.
- */
+/** Identifies the wire format of messages with a log ID. */
 export const raftLabelCodecHash: string = hashOf(labelledLayout);
 
-/** Identifies the wire format of the quiescence messages, which older releases ignore. */
+/** Identifies the wire format of the quiescence messages. */
 export const raftRestCodecHash: string = hashOf(quiescenceLayout);
 
 const types = [

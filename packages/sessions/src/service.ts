@@ -51,14 +51,14 @@ export interface Sessions extends SessionManager {
   /**
    * Ends a session after its queued requests and deletes its state. The next call opens a new session. Does nothing if
    * the session does not exist.
-   * @throws ClusterError `MANAGER_SESSION_LOST`, `MANAGER_SESSION_TIMEOUT`, `MANAGER_UPGRADE_UNFINISHED`
+   * @throws ClusterError `MANAGER_SESSION_LOST`, `MANAGER_SESSION_TIMEOUT`
    */
   end(sessionId: string, options?: CallOptions): Promise<void>;
   /**
    * Subscribes to a session's events, each delivered once and in order, until the signal aborts or this process stops.
    * A session retains its last 128 events, up to 64 KiB. A consumer that falls further behind gets `Overflow`, then
    * the retained events.
-   * @throws ClusterError `MANAGER_SESSION_FORBIDDEN`, `MANAGER_UPGRADE_UNFINISHED`
+   * @throws ClusterError `MANAGER_SESSION_FORBIDDEN`
    */
   listen(sessionId: string, options?: ListenOptions): AsyncIterableIterator<SessionEvent>;
 }

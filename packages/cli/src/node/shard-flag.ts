@@ -1,5 +1,4 @@
 /** The `--shard` flag. A node resolves it, so a command reaches the same database as an application. */
-import { ClusterError } from '@cluster/core';
 import type { ShardInfo } from '@cluster/manager';
 import { InvalidArgumentError, Option } from 'commander';
 
@@ -33,15 +32,5 @@ export async function shardOfRunning(
 ): Promise<ShardInfo> {
   const { askRunning } = await import('@cluster/manager/node');
   const text = await askRunning(dataDir, '/shard', selector, { timeoutMs });
-  // An older node rejects the path in plain text.
-  if (!text.startsWith('{')) throw nodeOutdated(dataDir);
   return JSON.parse(text) as ShardInfo;
 }
-
-export const nodeOutdated = (dataDir: string): ClusterError =>
-  new ClusterError({
-    code: 'CLI_USAGE',
-    fault: 'caller',
-    message: `The node on ${dataDir} runs a release before 0.8, which does not offer its shards to this command.`,
-    advice: 'Upgrade the node, or use another one.',
-  });

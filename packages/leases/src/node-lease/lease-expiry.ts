@@ -62,7 +62,7 @@ export class LeaseExpiry {
     }
   }
 
-  /** Claims are also removed after pruning, because a process that expires a lease may die next, or run an older release. */
+  /** Claims are also removed after pruning, because a process that expires a lease may die next. */
   #commit(commit: Commit): void {
     this.#options.controlStore.commit(commit, (outcome) => {
       this.#mustRemoveClaims ||= !outcome.ok || outcome.value.committed;

@@ -4,8 +4,7 @@
  *
  * A node's first lease is written on the condition that the node has no record. Once that record is removed, the condition holds again,
  * and a delayed duplicate of that write would bring the ended lease back. So each removal also rewrites the record `pruned`, and a
- * first lease depends on its revision too. Older releases do not know that record. The newest ended leases are kept for their sake,
- * and for operators.
+ * first lease depends on its revision too. The newest ended leases are kept for operators.
  */
 import { type Commit, recordLimits } from './control-store.ts';
 import { failoverRecord, nodeLeaseRecord, prunedRecord } from './keys.ts';

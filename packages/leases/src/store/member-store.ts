@@ -191,7 +191,7 @@ export class MemberStore implements ControlStore {
         if (!envelope.ok) {
           if (this.#preferred === to) this.#preferred = null;
           const { error } = envelope;
-          // `caller`: a node of an older release does not know the request, and has done nothing.
+          // `caller`: the request was rejected, so nothing was written.
           if (question.type !== 'commit' || error.retry === 'safe' || error.fault === 'caller')
             return askNext(error);
           return done({ ok: false, error: outcomeUnknown(to, error) });

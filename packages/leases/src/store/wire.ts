@@ -1,6 +1,6 @@
 /**
  * Requests and responses between nodes about the control store and leases. They are few and small, so they are JSON. A peer's bytes
- * are validated here. Nodes of an older release do not know this codec, so it never makes them refuse a connection.
+ * are validated here.
  */
 import type { Outcome } from '@cluster/core';
 import { encodeJson } from '@cluster/core/support';
@@ -18,18 +18,15 @@ const change = z.object({ key: z.string(), value: z.string().nullable(), revisio
 const requestSchema = z.discriminatedUnion('type', [
   /** A heartbeat: requests the renewal of this lease. */
   z.object({ type: z.literal('beat'), life: z.string().min(1).max(160) }),
-  /**
-   * The same, relayed by the receiver to the node `to`, for a sender that may not reach it. Nodes of an older release reject this
-   * request.
-   */
+  /** The same, relayed by the receiver to the node `to`, for a sender that may not reach it. */
   z.object({ type: z.literal('pass'), life: z.string().min(1).max(160), to: z.string().min(1).max(128) }),
   /** Coordination is in use from now on, so the receiver should watch the control store. */
   z.object({ type: z.literal('wake') }),
-  /** The same, and the receiver wakes all other nodes. Releases before 0.7 reject this request. */
+  /** The same, and the receiver wakes all other nodes. */
   z.object({ type: z.literal('wakeAll') }),
   /** The newest control store format that the node understands. */
   z.object({ type: z.literal('version') }),
-  /** Whether the node supports `fenceEra`. Older releases reject this request. */
+  /** Sent only by 0.10, which raises the fencing era only if no node rejects it. */
   z.object({ type: z.literal('fenceEra') }),
   z.object({ type: z.literal('read'), spans: z.array(z.string()).max(recordLimits.conditionsMax) }),
   z.object({ type: z.literal('commit'), commit: commitSchema }),

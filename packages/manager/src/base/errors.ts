@@ -198,7 +198,7 @@ export const managerErrors = {
   MANAGER_GROUP_UNAVAILABLE: {
     fault: 'peer',
     advice:
-      'Check `group`. To serve it, a node needs release 0.7 or later and the group in `shards`, and for a client it must have no `Query` handler.',
+      'Check `group`. To serve it, a node needs the group in `shards`, and for a client it must have no `Query` handler.',
     retry: 'useless',
   },
   MANAGER_SHARD_UNKNOWN: {

@@ -13,7 +13,7 @@ import { formatDuration } from '@cluster/core/support';
 /** A resource for which the requests of a node have recently had to wait. */
 export interface SlowResource {
   readonly resource: 'disk' | 'apply' | 'queue' | 'eventLoop' | 'lock';
-  /** The name of the shard, for `apply` and `lock`. Absent for the main database, and from a node before 0.8. */
+  /** The name of the shard, for `apply` and `lock`. Absent for the main database. */
   readonly database?: string | undefined;
   /** The median of the recent operations that exceeded the limit. */
   readonly latencyMs: number;

@@ -1,7 +1,7 @@
 /**
- * A state file whose name was not reserved before 0.8, so a program may have a file of its own there. That file is never changed, and the
- * program may replace or delete ours. So ours always has a name with the reserved prefix. If the shared name is free, it also has that,
- * under which 0.8 finds it after a downgrade.
+ * A state file that releases 0.8 to 0.10 have stored under a name that is not reserved, so a program may have a file of its own there. That
+ * file is never changed, and the program may replace or delete ours. So ours has a name with the reserved prefix. A stored one under the
+ * shared name is kept current instead of being deleted, because a program's file may have the same contents.
  */
 import { type Disk, plainEqual, toPromise } from '@cluster/core';
 import { codeOf } from './errors.ts';
@@ -16,7 +16,7 @@ export type Occupant = 'none' | 'ours' | 'foreign' | 'unreadable';
 export interface SharedNameContents<T> {
   /** Ours, under either name; null if there is none. */
   readonly value: T | null;
-  /** What has the shared name. */
+  /** What has the shared name. It is also `unreadable` if our only file, under the reserved name, is corrupt. */
   readonly occupant: Occupant;
 }
 
@@ -34,17 +34,19 @@ export class SharedNameFile<T> {
     this.#parse = parse;
   }
 
-  /** The shared name takes precedence, because 0.8 writes only that. */
+  /** The shared name takes precedence, because 0.8 wrote only that. */
   async read(): Promise<SharedNameContents<T>> {
     const { occupant, value } = await this.#readAt(this.#name);
-    return { occupant, value: value ?? (await this.#readAt(this.#reservedName)).value };
+    if (value !== null) return { occupant, value };
+    const reserved = await this.#readAt(this.#reservedName);
+    const isCorrupt = reserved.value === null && reserved.occupant !== 'none';
+    return { occupant: isCorrupt ? 'unreadable' : occupant, value: reserved.value };
   }
 
-  /** Calls must not overlap. @param mayTakeName false leaves the shared name free, if it is. */
-  async replace(bytes: Uint8Array, mayTakeName = true): Promise<void> {
+  /** Calls must not overlap. */
+  async replace(bytes: Uint8Array): Promise<void> {
     await this.#writeAt(this.#reservedName, bytes);
-    const { occupant } = await this.#readAt(this.#name);
-    if (occupant === 'ours' || (occupant === 'none' && mayTakeName)) await this.#writeAt(this.#name, bytes);
+    if ((await this.#readAt(this.#name)).occupant === 'ours') await this.#writeAt(this.#name, bytes);
   }
 
   /** Updates the reserved copy, which is missing or outdated after 0.8 has run. It must not overlap with `replace`. */

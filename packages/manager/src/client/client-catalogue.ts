@@ -1,6 +1,5 @@
 /** A client's copy of the shard catalogue. */
 import type { Deadline } from '../base/deadline.ts';
-import { managerError } from '../base/errors.ts';
 import { controlMessages } from '../network/messaging/control-messages.ts';
 import { tryControl } from '../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
@@ -49,28 +48,17 @@ export class ClientCatalogue implements CatalogueSource {
     const { attemptTimeoutMs: timeoutMs, messenger } = this.#options;
     const preferred = this.#last?.from;
     const nodes = this.#options.nodes().toSorted((a, b) => Number(b === preferred) - Number(a === preferred));
-    let areOutdated = nodes.length > 0;
     this.#failure = undefined;
     for (const from of nodes) {
       const reply = await tryControl(messenger, from, controlMessages.catalogue, undefined, {
         timeoutMs,
         failFast: true,
       });
-      areOutdated &&= reply.type === 'unsupported';
       if (reply.type === 'failed') this.#failure = reply.error;
       if (reply.type !== 'response' || reply.value === null) continue;
       this.#last = { catalogue: reply.value, from };
       return reply.value;
     }
-    if (!areOutdated) return null;
-    // This does not prove that there are no shards: these nodes may have an array, or be gateways of newer voters.
-    throw managerError(
-      'MANAGER_GROUP_UNAVAILABLE',
-      'All nodes that this client knows run a release before 0.8, which cannot list shards or map a shardKey.',
-      {
-        advice:
-          'Upgrade the nodes before their clients, or select the shard with `group`. If `shard` or `shardKey` is an option of your own, remove it from the call and from connect().',
-      },
-    );
+    return null;
   }
 }

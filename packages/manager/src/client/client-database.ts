@@ -44,7 +44,7 @@ export class ClientDatabase {
     const port: RemotePort = {
       query: (to, message, call) => requestQuery(messenger, to, message, call),
       openBound: (to, _owner, call) =>
-        tryControl(messenger, to, controlMessages.openBoundSession, null, { ...call, failFast: true }),
+        requestControl(messenger, to, controlMessages.openBoundSession, null, { ...call, failFast: true }),
       openWriter: (to, _owner, call) =>
         requestControl(messenger, to, controlMessages.openSession, null, { ...call, failFast: true }),
     };

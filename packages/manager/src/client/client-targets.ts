@@ -66,7 +66,6 @@ export class ClientTargets implements Targets {
   async #loadLeader(from: string): Promise<void> {
     this.#leaderDueMs = this.#clock.nowMs() + freshMs;
     const call = { timeoutMs: 1000, failFast: true };
-    // A node before 0.3 does not know this request.
     const reply = await tryControl(this.#messenger, from, controlMessages.leader, undefined, call);
     this.#leader = reply.type === 'response' ? reply.value : null;
   }

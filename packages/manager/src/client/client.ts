@@ -49,10 +49,6 @@ import { ClientReads, type ClientRouting } from './client-reads.ts';
 import { ClientSender } from './client-sender.ts';
 
 const releaseOnStopMs = 1000;
-const withoutShardConnections: ReadonlySet<unknown> = new Set([
-  'MANAGER_MESSAGE_REFUSED',
-  'MANAGER_GROUP_UNAVAILABLE',
-]);
 
 /** Options of a client's query. */
 export interface ClientQueryOptions extends QueryOptions {
@@ -365,8 +361,7 @@ export class PortableClient implements AsyncDisposable {
       const reply = await tryControl(messenger, to, controlMessages.connection, request, call);
       if (reply.type === 'response' && reply.value.length > 0) return { nodeId: to, response: reply.value };
       if (reply.type !== 'failed') continue;
-      // A node before 0.8 has no connections to shards.
-      if (group !== undefined && withoutShardConnections.has(codeOf(reply.error))) continue;
+      if (group !== undefined && codeOf(reply.error) === 'MANAGER_GROUP_UNAVAILABLE') continue;
       failure = asClusterError(reply.error);
       if (failure.retry !== 'safe') break;
     }

@@ -135,7 +135,7 @@ export class ClusterView {
       this.#replicas = new Map(orThrow(reply).replicas.map((replica) => [replica.nodeId, replica]));
       this.#updateEndpoints();
     } catch {
-      // A node before 0.4 does not know this request. Without a topology, the client lets the nodes route its reads.
+      // Without a topology, the client lets the nodes route its reads.
     }
     await readiness;
   }
@@ -144,8 +144,7 @@ export class ClusterView {
     const { attemptTimeoutMs: timeoutMs, balancer, messenger } = this.#options;
     const call = { timeoutMs, failFast: true };
     const reply = await tryControl(messenger, nodeId, controlMessages.unreadyNodes, undefined, call);
-    // After a downgrade to 0.4, no node would ever correct the last list.
-    if (reply.type !== 'failed') balancer.setUnready(reply.type === 'response' ? reply.value : []);
+    if (reply.type === 'response') balancer.setUnready(reply.value);
   }
 
   #updateEndpoints(): void {

@@ -35,6 +35,14 @@ export async function askRunning(
 ): Promise<string> {
   const { response } = await open(dataDir, path, { body: body && JSON.stringify(body), timeoutMs });
   const text = await textOf(response);
+  if (response.statusCode === 404 && response.headers['content-type']?.includes('json') !== true)
+    throw managerError(
+      'MANAGER_CONNECT_FAILED',
+      `The node on ${dataDir} has no endpoint ${path}. ${text.trim()}`,
+      {
+        advice: 'Use the `cluster` command of the release that the node runs.',
+      },
+    );
   // A health probe's status code carries the same result as its body.
   const isFailure =
     response.statusCode !== 200 && response.headers['content-type']?.includes('json') === true;
@@ -131,7 +139,7 @@ function errorOf(failure: unknown): ClusterError {
 const responseMs = 30_000;
 const probeMs = 10_000;
 
-/** Executes one statement on the node that is running on a local data directory. A node before 0.8 rejects `group`. */
+/** Executes one statement on the node that is running on a local data directory. */
 export async function queryRunning(
   dataDir: string,
   sql: string,

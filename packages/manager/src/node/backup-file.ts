@@ -153,7 +153,7 @@ export interface RunningBackupOptions extends BackupRequest {
   readonly timeoutMs?: number;
   /** As for `verifyBackup()`. */
   readonly onWarning?: (message: string) => void;
-  /** As for `verifyBackup()`. A node before 0.9 responds to `only` with a whole backup. */
+  /** As for `verifyBackup()`. */
   readonly onPartial?: (groups: readonly number[]) => void;
   /** Called after the last byte, once the backup has been verified. */
   readonly onVerified?: (logs: readonly BackupLog[]) => void;
@@ -219,17 +219,7 @@ async function* received(dataDir: string, options: RunningBackupOptions): AsyncG
     }
   };
   try {
-    const first = await next().catch((error: unknown) => {
-      const { code } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
-      if (!isPartial || (code !== 'ENOENT' && code !== 'ECONNREFUSED')) throw error;
-      if (only !== undefined) return null;
-      throw failed(
-        `No node of release 0.9 or later is running on ${dataDir}, which a partial backup needs.`,
-        error,
-      );
-    });
-    // A node before 0.9 has no such socket.
-    if (first === null) return yield* received(dataDir, { ...options, omit: [], only: undefined });
+    const first = await next();
     if (first === undefined) throw failed('The node closed the connection.');
     if (first[0] !== answers.bytes) {
       const text = Buffer.concat([first.subarray(1), await buffer(chunks)]).toString('utf8');

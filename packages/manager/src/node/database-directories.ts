@@ -88,7 +88,7 @@ export async function checkDatabaseDirectories(
       logger.log('warn', message, { error: describeError(error) });
   const mark = ({ group, marker }: (typeof claims)[number]): Promise<void> =>
     promisify(makeFolder)(dirname(marker))
-      .then(() => markerFile(marker).replace(encodeJson({ group }), hasShards))
+      .then(() => markerFile(marker).replace(encodeJson({ group })))
       .catch(warn('cannot record the Raft group in a database directory'));
   const bind = async (group: number): Promise<void> => {
     const own = claims.find((one) => one.group === group);

@@ -59,7 +59,7 @@ export interface DatabasesInput<Shards extends ShardsSetting = readonly ShardInp
   readonly participants?: Readonly<Record<string, Participant>> | undefined;
 }
 
-/** The tested number. Releases before 0.7 accepted any number, so a larger one is not rejected. */
+/** The tested number. A stored cluster may have more shards, so a larger number is not rejected. */
 const shardsMax = 256;
 const countedSettings: ReadonlySet<string> = new Set([
   'count',
@@ -182,10 +182,9 @@ export function checkDatabases(
       refuse(`the database of ${name} is already used by another Raft group`);
   }
   const main = database === undefined ? [] : [{ group: mainGroup, name: mainParticipant, database }];
-  return [
-    ...main,
-    ...shards.map((shard, position) => ({ ...shard, position })).toSorted((a, b) => a.group - b.group),
-  ].map((shard) => new Shard({ ...shard, clock }));
+  return [...main, ...shards.toSorted((a, b) => a.group - b.group)].map(
+    (shard) => new Shard({ ...shard, clock }),
+  );
 }
 
 /** @param databases those of `checkDatabases`. */

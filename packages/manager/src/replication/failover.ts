@@ -9,7 +9,6 @@ import type { Clock, ClusterError } from '@cluster/core';
 import { type Deadline, messageTimeoutMs, renewed, retryPauseMs } from '../base/deadline.ts';
 import { isDiskFull } from '../base/disk-problem.ts';
 import { codeOf, managerError, stoppedMeanwhile } from '../base/errors.ts';
-import { classify } from '../network/messaging/peer-support.ts';
 import { Attempts, type Ended, mayHaveRun, type Send, type Sent } from './attempts.ts';
 import { afterDoubt } from './proposals/write-outcome.ts';
 
@@ -77,9 +76,10 @@ class RunningCall<T> {
   /** The node that has made the write wait, and has not proposed it. */
   #waitingAt: string | null = null;
   #mayBeInLog = false;
-  /** Whether an attempt has ended with an unknown outcome, at a node that is known to support the call. */
+  /** Whether an attempt has ended with an unknown outcome. */
   #isInDoubt = false;
-  #outdated: Set<string> | undefined;
+  /** The nodes that do not serve the Raft group of the call. */
+  #withoutGroup: Set<string> | undefined;
   /** The last error of each node, unless that node has made the write wait. */
   #refusals: Map<string, ClusterError> | undefined;
   /** Until then, a node with an attempt in flight gets no other. */
@@ -133,7 +133,7 @@ class RunningCall<T> {
       return this.#pause();
     }
     const { leftMs } = this.#deadline;
-    // Whatever its release and settings, a node reports within half of the timeout that the write is still waiting.
+    // Whatever its settings, a node reports within half of the timeout that the write is still waiting.
     const timeoutMs = this.#waitingAt === null ? leftMs : Math.min(attemptTimeoutMs, leftMs);
     const sent = this.#attempts.start(to, messageTimeoutMs(timeoutMs), timeoutMs < leftMs);
     const isHedged = this.#call.isHedged !== false && timeoutMs > attemptTimeoutMs;
@@ -206,14 +206,12 @@ class RunningCall<T> {
     }
     if (error.code === 'TRANSPORT_CLOSED') throw stoppedMeanwhile(error, this.#attempts.count > 1);
     if (isFinal(error)) throw this.#call.isWrite === true && isInDoubt ? afterDoubt(error) : error;
-    // Nodes take calls for a Raft group since 0.4. One that is only restarting may have applied an earlier attempt.
-    const mayBeOld =
-      codeOf(error) === 'MANAGER_GROUP_UNAVAILABLE' || classify(error, '0.4') === 'undetermined';
-    if (!isInDoubt && mayBeOld && (this.#outdated ??= new Set()).add(to).size >= targets.all().length)
-      throw upgradeNeeded(error);
+    const lacksGroup = codeOf(error) === 'MANAGER_GROUP_UNAVAILABLE';
+    if (!isInDoubt && lacksGroup && (this.#withoutGroup ??= new Set()).add(to).size >= targets.all().length)
+      throw managerError('MANAGER_GROUP_UNAVAILABLE', error.message, { cause: error });
     if (!isWaiting(error)) {
       this.#mayBeInLog = true;
-      this.#isInDoubt ||= mayHaveRun(error) && !mayBeOld;
+      this.#isInDoubt ||= mayHaveRun(error) && !lacksGroup;
       (this.#refusals ??= new Map()).set(to, error);
       return this.#failIfFull();
     }
@@ -236,15 +234,6 @@ class RunningCall<T> {
       throw full[0];
   }
 }
-
-const upgradeNeeded = (cause: ClusterError): ClusterError =>
-  codeOf(cause) === 'MANAGER_GROUP_UNAVAILABLE'
-    ? managerError('MANAGER_GROUP_UNAVAILABLE', cause.message, { cause })
-    : managerError(
-        'MANAGER_NOT_VOTER',
-        'This node has no replica, and the voters run a release that cannot take the call for it.',
-        { cause },
-      );
 
 const isWaiting = ({ code }: ClusterError): boolean =>
   code === 'MANAGER_WRITES_BLOCKED' || code === 'MANAGER_WRITE_PENDING';

@@ -175,10 +175,6 @@ export class GroupLocator {
 
   async #request(to: string): Promise<GroupLeader> {
     const { group, messenger } = this.#options;
-    const reply = await tryControl(messenger, to, controlMessages.groupLeader, { group }, request);
-    if (reply.type !== 'undetermined') return orThrow(reply);
-    // A node of 0.3 names only the leader of the main group. That is a good guess: it is a live member of every group.
-    const leaderId = orThrow(await tryControl(messenger, to, controlMessages.leader, undefined, request));
-    return { leaderId, log: null };
+    return orThrow(await tryControl(messenger, to, controlMessages.groupLeader, { group }, request));
   }
 }

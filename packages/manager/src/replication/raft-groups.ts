@@ -471,7 +471,7 @@ export class Logs {
     });
     guarded?.started(() => raft.status());
     if (isData) decideFoundings(raft, foundings);
-    else awaitFounding(raft, foundings, derived);
+    else awaitFounding(raft, foundings);
     return raft;
   }
 }

@@ -1,4 +1,4 @@
-/** Sends this node's voter report to the peers that lack it, paced in a large cluster, and in the form that each peer's release knows. */
+/** Sends this node's voter report to the peers that lack it, paced in a large cluster. */
 import { paceMs } from '../base/cluster-size.ts';
 import type { CompleteContext } from '../base/context.ts';
 import type { KnownVoters } from '../network/membership/known-voters.ts';
@@ -6,7 +6,7 @@ import type { NodeMembership } from '../network/membership/node-membership.ts';
 import { handleControl } from '../network/messaging/control.ts';
 import { controlMessages } from '../network/messaging/control-messages.ts';
 import type { VoterReport } from '../network/messaging/control-schemas.ts';
-import { hasStarted, orThrow, type Reply, tryControl } from '../network/messaging/peer-support.ts';
+import { tryControl } from '../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
 import type { ReportTable } from './report-table.ts';
 
@@ -26,28 +26,8 @@ export interface ReportExchangeOptions {
 const retryMs = 1000;
 const call = { timeoutMs: 1000, failFast: true, priority: 'High' } as const;
 
-/** The form that releases before 0.6 know. */
-const basicReport = ({ boot, sequence, hasLeader, replicas }: VoterReport): VoterReport => ({
-  boot,
-  sequence,
-  hasLeader,
-  replicas,
-});
-
-/** The form that 0.6 and 0.7 know. */
-const extendedReport = ({ placement: _placement, ...report }: VoterReport): VoterReport => report;
-
-/** The messages, newest first, each with the form of its report. */
-const forms = [
-  [controlMessages.placedVoterReport, (report: VoterReport): VoterReport => report],
-  [controlMessages.extendedVoterReport, extendedReport],
-  [controlMessages.voterReport, basicReport],
-] as const;
-
 export class ReportExchange {
   readonly #options: ReportExchangeOptions;
-  /** The connected peers before 0.8, each with the first of `forms` that it may know. */
-  readonly #older = new Map<string, 1 | 2>();
   /** The sequence of the last report that each peer has acknowledged. */
   readonly #sent = new Map<string, number>();
   readonly #inFlight = new Map<string, Promise<void>>();
@@ -59,11 +39,10 @@ export class ReportExchange {
 
   constructor(options: ReportExchangeOptions) {
     this.#options = options;
-    for (const [message, formOf] of forms)
-      handleControl(options.messenger, message, (report, { from }) => {
-        options.receive(from, report);
-        return formOf(options.refresh());
-      });
+    handleControl(options.messenger, controlMessages.voterReport, (report, { from }) => {
+      options.receive(from, report);
+      return options.refresh();
+    });
   }
 
   /** The next `send()` considers every peer. */
@@ -76,9 +55,8 @@ export class ReportExchange {
     this.#options.sendAfter(delayMs);
   }
 
-  /** The peer may now be another process, of another release. */
+  /** The peer may now be another process. */
   connectionChanged(peer: string): void {
-    this.#older.delete(peer);
     this.#sent.delete(peer);
     this.dueAfter(0, peer);
   }
@@ -128,27 +106,12 @@ export class ReportExchange {
     return peers.filter((peer) => !canWait(peer));
   }
 
-  async #request(peer: string, own: VoterReport): Promise<Reply<VoterReport>> {
-    const { messenger } = this.#options;
-    const form = this.#older.get(peer) ?? 0;
-    const [message, formOf] = forms[form];
-    const reply = await tryControl(messenger, peer, message, formOf(own), call);
-    if (reply.type !== 'unsupported' || form === 2) return reply;
-    this.#older.set(peer, form === 0 ? 1 : 2);
-    return this.#request(peer, own);
-  }
-
   async #exchange(peer: string, own: VoterReport): Promise<void> {
     const { messenger, receive, table } = this.#options;
-    const reply = await this.#request(peer, own);
-    try {
-      receive(peer, orThrow(reply));
+    const reply = await tryControl(messenger, peer, controlMessages.voterReport, own, call);
+    if (reply.type === 'response') {
+      receive(peer, reply.value);
       this.#sent.set(peer, own.sequence);
-    } catch {
-      if (reply.type === 'undetermined' && (await hasStarted(messenger, peer, call))) {
-        table.addUnknown(peer);
-        this.#sent.set(peer, own.sequence);
-      }
     }
     this.#inFlight.delete(peer);
     if (this.#sent.get(peer) === own.sequence && own !== table.own) this.dueAfter(0, peer);

@@ -31,7 +31,7 @@ export interface ReportTableOptions {
 
 export class ReportTable {
   readonly #options: ReportTableOptions;
-  readonly #received = new Map<string, PeerReport>();
+  readonly #received = new Map<string, VoterReport>();
   readonly #heard = new Set<string>();
   readonly #lostAtMs = new Map<string, number>();
   #own: VoterReport;
@@ -63,8 +63,7 @@ export class ReportTable {
 
   /** The report of a peer; undefined if it has sent none since it connected. */
   reportOf(peer: string): VoterReport | undefined {
-    const report = this.#received.get(peer);
-    return typeof report === 'object' ? report : undefined;
+    return this.#received.get(peer);
   }
 
   /** Returns false, and changes nothing, if the table has a later report of the same process. */
@@ -75,12 +74,6 @@ export class ReportTable {
     this.#heard.add(peer);
     this.invalidate();
     return true;
-  }
-
-  /** Records a peer of 0.3, which sends no reports. */
-  addUnknown(peer: string): void {
-    if (!this.#received.has(peer)) this.#received.set(peer, 'unknown');
-    this.#heard.add(peer);
   }
 
   /** Drops the report of a peer that has disconnected. */
@@ -103,7 +96,7 @@ export class ReportTable {
   }
 
   /** The reports of this node and of the reachable ones. */
-  get all(): ReadonlyMap<string, PeerReport> {
+  get all(): ReadonlyMap<string, VoterReport> {
     const { context, members, messenger } = this.#options;
     const others = [...this.#received].filter(([id]) => messenger.isConnected(id) && !members.isGone(id));
     return new Map([...others, [context.nodeId, this.#own]]);
@@ -117,7 +110,7 @@ export class ReportTable {
     const trusted = new Set([...knownVoters.all(), context.nodeId, ...(this.#placement?.hosts ?? [])]);
     const isPlaced = [...trusted].some((id) => {
       const report = id === context.nodeId ? this.#own : this.#received.get(id);
-      return typeof report === 'object' && report.placement !== undefined;
+      return report?.placement !== undefined;
     });
     const log = knownVoters.role === 'replica' ? (this.#own.placement?.log ?? null) : null;
     this.#isPlacementCurrent = true;

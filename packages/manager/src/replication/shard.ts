@@ -31,7 +31,6 @@ export interface ShardOptions {
   readonly group: number;
   readonly database: Database;
   readonly clock: Clock;
-  readonly position?: number;
   /** Creates the next database of a counted shard. */
   readonly reopen?: (() => Database | PromiseLike<Database>) | undefined;
 }
@@ -50,8 +49,6 @@ type Follower = (database: Database) => (() => void) | void;
 export class Shard {
   readonly name: string;
   readonly group: number;
-  /** Its index in the `shards` setting. Only the released `nodeReport` depends on it. */
-  readonly position: number;
   readonly watch: HolderWatch;
   readonly gate: WriteGate;
   /** Null before the start, on a gateway, and for a database that does not report long writes. */
@@ -69,8 +66,7 @@ export class Shard {
   #stateMachine: StateMachine;
   #releasing: Promise<void> | null = null;
 
-  constructor({ name, group, database, clock, position = 0, reopen }: ShardOptions) {
-    this.position = position;
+  constructor({ name, group, database, clock, reopen }: ShardOptions) {
     this.name = name;
     this.group = group;
     this.#database = database;

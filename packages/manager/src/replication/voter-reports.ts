@@ -15,7 +15,6 @@ import { coalescingMs } from './coalescing.ts';
 import { mainGroup } from './durable-state.ts';
 import {
   majorityOf,
-  type PeerReport,
   replicaIn,
   type ReportedConfiguration,
   type ReportedPlacement,
@@ -120,7 +119,7 @@ export class VoterReports {
   }
 
   /** The reports of the reachable nodes, and the refreshed one of this node. */
-  get all(): ReadonlyMap<string, PeerReport> {
+  get all(): ReadonlyMap<string, VoterReport> {
     this.refresh();
     return this.#table.all;
   }

@@ -60,7 +60,8 @@ async function setUp({
   const request = async (to: string, typeId: number, bytes: Uint8Array, options: SendOptions) => {
     if (typeId === messageTypeIds.Query) return execute(to, codec.decode('Query', bytes), options);
     await wait(to, 0, options);
-    if (typeId === controlTypeIds.openBoundSession) throw lost('TRANSPORT_UNKNOWN_TYPE');
+    if (typeId === controlTypeIds.openBoundSession)
+      return controlMessages.openBoundSession.response.encode({ clientId: 7, owner: 'client/web#1' });
     if (typeId === controlTypeIds.openSession) return clientId.encode(7);
     if (typeId === controlTypeIds.leader) return new TextEncoder().encode('b');
     if (!hasTopology) throw lost('TRANSPORT_REMOTE_ERROR');

@@ -70,14 +70,13 @@ test.each([
   expect(await readCatalogueFile(fileDisk(root))).toEqual({ catalogue: listed, isConfirmed: true });
 });
 
-test('the catalogue is where 0.8 reads it, until the program takes that name', async () => {
+test('the catalogue leaves the name shards.json free, and reads what 0.8 has stored there', async () => {
   const file = await open(listed);
-  expect(Object.keys(files())).toEqual(['_cluster.shards', 'shards.json']);
+  expect(Object.keys(files())).toEqual(['_cluster.shards']);
   write('shards.json', '[]');
   file.store(listed);
   await file.written;
   expect(read('shards.json')).toBe('[]');
-  // After a downgrade, 0.8 has written a later one.
   const later = { catalogue: { ...listed, shards: [{ group: 3, name: 'apex' }] }, isConfirmed: true };
   write('shards.json', JSON.stringify(later));
   expect(await readCatalogueFile(fileDisk(root))).toEqual(later);
@@ -85,6 +84,23 @@ test('the catalogue is where 0.8 reads it, until the program takes that name', a
   await open(later.catalogue);
   rmSync(join(root, 'shards.json'));
   expect(await readCatalogueFile(fileDisk(root))).toEqual(later);
+});
+
+test('a catalogue that 0.10 has stored under both names stays current under both', async () => {
+  for (const name of ['_cluster.shards', 'shards.json'])
+    write(name, JSON.stringify({ catalogue: listed, isConfirmed: false }));
+  const file = await open(listed);
+  file.store(listed);
+  await file.written;
+  expect(await readCatalogueFile(fileDisk(root))).toEqual({ catalogue: listed, isConfirmed: true });
+});
+
+test('counted shards with a corrupt catalogue are not taken for an array', async () => {
+  await (
+    await writeLog('shards', 3, Buffer.from('entry'))
+  )();
+  write('_cluster.shards', '{"catal');
+  expect((await open(countedRecord(2))).confirmed).toBeNull();
 });
 
 test('the catalogue survives a program that overwrites shards.json, also for a recovery', async () => {
@@ -164,15 +180,18 @@ test('a marker of 0.8 survives a program that overwrites it', async () => {
   await expect(check({ 4: 'acme' }, 'other')).rejects.toMatchObject({ code: 'MANAGER_DATA_FOREIGN' });
 });
 
-test('a node without shards leaves the name group.json free', async () => {
+test('a node leaves the name group.json free', async () => {
   write('main/rows', '');
   await (await check({ 0: 'main' })).claim([]);
   expect(readdirSync(join(root, 'main'))).toEqual(['_cluster.group', 'rows']);
   await expect(check({ 3: 'main' }, 'other')).rejects.toMatchObject({ code: 'MANAGER_DATA_FOREIGN' });
 });
 
-test('a corrupt marker is refused in a directory that has moved', async () => {
-  await (await check({ 3: 'acme' })).claim([]);
-  write('apex/group.json', '{"gro');
-  await expect(check({ 3: 'apex' })).rejects.toMatchObject({ code: 'MANAGER_DATA_UNREADABLE' });
-});
+test.each(['group.json', '_cluster.group'])(
+  'a corrupt %s is refused in a directory that has moved',
+  async (name) => {
+    await (await check({ 3: 'acme' })).claim([]);
+    write(`apex/${name}`, '{"gro');
+    await expect(check({ 3: 'apex' })).rejects.toMatchObject({ code: 'MANAGER_DATA_UNREADABLE' });
+  },
+);

@@ -8,7 +8,6 @@ import { controlMessages } from '../../src/network/messaging/control-messages.ts
 import { messageTypeIds } from '../../src/network/messaging/messages.ts';
 import { tryControl } from '../../src/network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../src/network/messaging/ports.ts';
-import { UniversalSupport } from '../../src/network/messaging/universal-support.ts';
 import { simulatedClient } from '../simulated-client.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
@@ -177,36 +176,6 @@ describe('cached results', () => {
     for (const name of names) world.crash(name);
     expect((await cluster.outcome(client.stop())).tookMs).toBeLessThan(1100);
   });
-});
-
-it('remembers that a node was outdated while it is down', async () => {
-  let [isUp, isOld, onPeer] = [true, true, (_: { peer: string }): void => undefined];
-  const messenger = {
-    handle: () => undefined,
-    onPeer: (listener: typeof onPeer) => (onPeer = listener),
-    isConnected: () => isUp,
-    request: async () =>
-      isOld ? Promise.reject(new RemoteHandlerError('b', 'TRANSPORT_UNKNOWN_TYPE', '')) : new Uint8Array(0),
-  };
-  const support = new UniversalSupport(
-    { nodeId: 'a', config: { attemptTimeoutMs: 1000 } } as never,
-    messenger as never,
-    controlMessages.releaseSupport,
-  );
-  const states = [];
-  for ([isUp, isOld] of [
-    [true, true],
-    [false, true],
-    [true, false],
-  ] as const) {
-    onPeer({ peer: 'b' });
-    states.push([await support.among(['a', 'b']), support.wasOutdated('b')]);
-  }
-  expect(states).toEqual([
-    [false, true],
-    [true, true],
-    [true, false],
-  ]);
 });
 
 describe('the error of an applied write says stateChanged', () => {

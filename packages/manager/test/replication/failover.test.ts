@@ -1,6 +1,5 @@
 import { ClusterError } from '@cluster/core';
 import { World } from '@cluster/sim';
-import { RemoteHandlerError } from '@cluster/transport';
 import { expect, it } from 'vitest';
 import { Deadline, renewableDeadline } from '../../src/base/deadline.ts';
 import { managerError } from '../../src/base/errors.ts';
@@ -70,14 +69,14 @@ it.each([
   expect(world.nowMs).toBeLessThan(1000);
 });
 
-const unknownType = new RemoteHandlerError('a', 'TRANSPORT_UNKNOWN_TYPE', 'no handler');
+const noGroup = managerError('MANAGER_GROUP_UNAVAILABLE', 'The node lacks the group.');
 
-it('fails if no node knows the request', async () => {
-  await expect(callWith(() => unknownType)).rejects.toMatchObject({ code: 'MANAGER_NOT_VOTER' });
+it('fails if no node serves the Raft group', async () => {
+  await expect(callWith(() => noGroup)).rejects.toMatchObject({ code: 'MANAGER_GROUP_UNAVAILABLE' });
 });
 
-it('keeps retrying a call with an unknown outcome while a node of an older release restarts', async () => {
-  const failures = [managerError('MANAGER_PEER_LOST', 'The connection was lost.'), unknownType, unknownType];
+it('keeps retrying a call with an unknown outcome, although no node serves the Raft group for now', async () => {
+  const failures = [managerError('MANAGER_PEER_LOST', 'The connection was lost.'), noGroup, noGroup];
   expect(await callWith((attempt) => failures[attempt - 1])).toMatchObject({ attempts: 4 });
 });
 

@@ -34,8 +34,12 @@ describe('with 256 shards and 31 voters with the longest names, a node accepts',
   it('the voter reports during a membership change', () => {
     const state = { state: 'voting', voters, outgoing: voters, staging: voters, index } as const;
     const replicas = groups.map((group) => ({ group: `shard ${group}`, ...state }));
-    for (const { request } of [controlMessages.voterReport, controlMessages.extendedVoterReport])
-      expectRoundTrip(request, { boot: 'boot', sequence: 1, hasLeader: true, replicas });
+    expectRoundTrip(controlMessages.voterReport.request, {
+      boot: 'boot',
+      sequence: 1,
+      hasLeader: true,
+      replicas,
+    });
   });
 
   it('the shard report', () => {
@@ -55,8 +59,7 @@ describe('with 256 shards and 31 voters with the longest names, a node accepts',
     const snapshot = { type: 'snapshot', database: 'd'.repeat(32) } as const;
     const progress = { phase: 'transferring', bytes: index, totalBytes: index } as const;
     const activities = groups.flatMap(() => voters.map((to) => ({ ...snapshot, to, ...progress })));
-    expectRoundTrip(controlMessages.nodeActivity.response, activities);
-    expectRoundTrip(controlMessages.nodeWork.response, { activities, slow: [] });
+    expectRoundTrip(controlMessages.nodeDiagnosis.response, { activities, slow: [], warnings: [] });
   });
 });
 

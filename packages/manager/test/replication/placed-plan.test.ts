@@ -6,7 +6,8 @@ import {
   withCatalogue,
   withDraining,
 } from '../../src/replication/catalogue/catalogue-annotations.ts';
-import { nextCatalogue, type SettingsReport } from '../../src/replication/catalogue/catalogue-plan.ts';
+import type { ShardSettings } from '../../src/network/messaging/catalogue-schemas.ts';
+import { nextCatalogue } from '../../src/replication/catalogue/catalogue-plan.ts';
 import { type CatalogueRecord, countedRecord } from '../../src/replication/catalogue/catalogue.ts';
 import { placementOf } from '../../src/replication/databases.ts';
 import {
@@ -56,7 +57,7 @@ describe('the founding of a placed shard', () => {
 });
 
 describe('the number of replicas', () => {
-  const report = (replicas?: number, more: Partial<SettingsReport> = {}): SettingsReport => ({
+  const report = (replicas?: number, more: Partial<ShardSettings> = {}): ShardSettings => ({
     ...countedRecord(3),
     replicas,
     started: [],
@@ -66,12 +67,12 @@ describe('the number of replicas', () => {
   });
   const next = (
     recorded: CatalogueRecord | null,
-    learner: SettingsReport | null,
+    learner: ShardSettings | null,
     closed: number,
     voter = report(3),
   ) => {
     const reports = new Map([['a', voter]]);
-    const members = new Map<string, SettingsReport | null>([...reports, ['d', learner]]);
+    const members = new Map<string, ShardSettings | null>([...reports, ['d', learner]]);
     return nextCatalogue({
       recorded,
       founded: [],

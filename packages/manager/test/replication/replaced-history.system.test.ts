@@ -1,10 +1,7 @@
 // Processes that outlive the cluster's history, which was replaced without a restore: whole nodes in virtual time.
-import { ClusterError } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import type { PortableClient } from '../../src/client/client.ts';
 import type { ManagerConfigInput } from '../../src/generated/options.ts';
-import { controlTypeIds } from '../../src/network/messaging/control-messages.ts';
-import type { MessengerComponent } from '../../src/network/messaging/ports.ts';
 import { simulatedClient } from '../simulated-client.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
@@ -88,36 +85,6 @@ describe('a client session ID that the new history assigns again', () => {
     await world.settle(gateway.propose(command('ADD a 1'), { group, session: { clientId, sequence: 2 } }));
     await world.settle(send('ADD b 1'));
     expect(await valuesOf(['a', 'b'], group)).toEqual([1, 1]);
-  });
-
-  it('protects a client that has connected before the cluster was upgraded', async () => {
-    const { cluster, fillTo, replace, valuesOf, world, write } = await setUp();
-    let isUpgraded = false;
-    const unknown = new ClusterError({
-      code: 'TRANSPORT_UNKNOWN_TYPE',
-      fault: 'peer',
-      message: 'old',
-      advice: '',
-    });
-    const old = await simulatedClient(cluster, 'old', ['n1'], (messenger): MessengerComponent => ({
-      ...messenger,
-      request: (to, type, ...rest) =>
-        type === controlTypeIds.openBoundSession && !isUpgraded
-          ? Promise.reject(unknown)
-          : messenger.request(to, type, ...rest),
-    }));
-    await fillTo(30);
-    await write(old, 'before');
-    isUpgraded = true;
-    await world.pass(6000);
-    await write(old, 'before');
-    await world.pass(1000);
-    await replace();
-    await fillTo(30);
-    const clientId = await world.settle(old.openSession());
-    await world.settle(old.query('ADD a 1', { session: { clientId, sequence: 3 } }));
-    await write(old, 'b');
-    expect([clientId, ...(await valuesOf(['a', 'b']))]).toEqual([30, 1, 1]);
   });
 
   it('lets another process resume an explicit session, but not in an implicit session of the new history', async () => {

@@ -1,7 +1,6 @@
-// Releases before 0.8 report the groups of their shards, but not the names.
+// A learner of 0.8 has stored invented names for the shards of voters that reported only their groups.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { CatalogueFile } from '../../src/replication/catalogue/catalogue-file.ts';
-import { nextCatalogue } from '../../src/replication/catalogue/catalogue-plan.ts';
 import { numberedShard, type ShardInfo } from '../../src/replication/catalogue/catalogue.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { KvDatabase } from '@cluster/transactions/testing';
@@ -10,12 +9,6 @@ const named = (...names: readonly string[]): ShardInfo[] =>
   names.map((name, at) => ({ group: 3 + at, name }));
 const own = named('shard-1', 'shard-2', 'shard-3');
 const invented = { count: null, shards: [3, 4, 5].map(numberedShard), retired: [] };
-
-test.each([null, invented])('a learner of older voters uses its own names, after %j', (recorded) => {
-  const older = { count: null, log: null, stored: null, isOlder: true, shards: own, started: [3, 4, 5] };
-  const reports = new Map([['n1', older]]);
-  expect(nextCatalogue({ recorded, founded: [3, 4, 5], voters: ['n1'], own, reports })?.shards).toEqual(own);
-});
 
 function clusterWith(shards: () => readonly ShardInfo[]): SimulatedCluster {
   const cluster = new SimulatedCluster('n1', 'n2');

@@ -233,7 +233,7 @@ export type RaftEffect =
    * show it yet.
    */
   | { readonly type: 'leftOut'; readonly index: number }
-  /** A member has a different log ID. `log` is 0 if the member sends none, like older releases. */
+  /** A member has a different log ID. `log` is 0 if the member sends none. */
   | { readonly type: 'strangerHeard'; readonly from: string; readonly log: number }
   /** A member's storage is not the one that its peers rely on: it has lost data. */
   | { readonly type: 'storageReplaced'; readonly nodeId: string }

@@ -59,7 +59,7 @@ export interface ForwardedDraft extends Draft {
 }
 /**
  * Proposals for the leader of `term`. `boot` differs after each restart of the sender. A message without drafts says that
- * the sender understands `proposedAll`. Older releases never send one, and ignore it.
+ * the sender understands `proposedAll`.
  */
 export interface Propose {
   readonly type: 'propose';

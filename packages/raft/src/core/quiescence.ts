@@ -2,8 +2,8 @@
  * Quiescence: the leader of an idle group sends about one heartbeat a second, so that idle nodes rarely wake up.
  *
  * After an idle period the leader sends `rest` to all members. It suspends its heartbeats only when all have
- * acknowledged. An older release never acknowledges, nor does a node that must stay active, so both get heartbeats as
- * before. Any activity ends quiescence.
+ * acknowledged. A node that must stay active never does, and so keeps getting heartbeats.
+ * Any activity ends quiescence.
  *
  * A quiescent leader is silent, so its failure is harder to detect. A group therefore quiesces only if its channel
  * reports broken connections, and a follower that needs the leader wakes all members. Otherwise a silent leader failure

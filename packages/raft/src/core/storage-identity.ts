@@ -81,7 +81,7 @@ export interface StorageIdentityConfig {
   readonly electionTimeoutMaxMs: number;
 }
 
-/** A member that has a different log ID. `log` is 0 if the member sends none, like older releases. */
+/** A member that has a different log ID. `log` is 0 if the member sends none. */
 export interface ForeignMember {
   readonly nodeId: string;
   readonly log: number;
@@ -562,7 +562,7 @@ export class StorageIdentity {
     return this.reportsLoss(id) && this.labelOf(id)?.isAgreed === false;
   }
 
-  /** Whether none of these nodes has been heard from without a label, as older releases send. */
+  /** Whether none of these nodes has been heard from without a label. */
   allNameLogs(ids: readonly string[]): boolean {
     return ids.every((id) => (this.#heard.get(id)?.nameless ?? 0) === 0);
   }

@@ -7,8 +7,7 @@
  */
 import type { Clock, ClusterError, MarkShared } from '@cluster/core';
 import { asClusterError, backoffMs, type Due, DueTimes } from '@cluster/core/support';
-import { codeOf, sessionsError } from '../errors.ts';
-import { eventPollMs } from '../limits.ts';
+import { sessionsError } from '../errors.ts';
 import type { SlotTable } from '../slots/table.ts';
 import {
   type AnswerKind,
@@ -247,8 +246,7 @@ export class Caller {
     const { extras } = call.request;
     // A request for the position of a new listener is sent immediately, so that no later call overtakes it.
     if (extras?.asks !== 'events' || extras.after === null) this.#batched.send(owner, call, timeoutMs);
-    else if (!this.#channels.send(owner, call, timeoutMs))
-      this.#batched.send(owner, call, Math.min(timeoutMs, eventPollMs));
+    else this.#channels.send(owner, call, timeoutMs);
   }
 
   /** @param answer null: the request was unfinished when others from the same message were answered. */
@@ -290,22 +288,6 @@ export class Caller {
 
   #failed(call: OutgoingCall, attempt: number, error: ClusterError): void {
     if (call.isOver || attempt !== call.attempt) return;
-    const asks = call.request.extras?.asks;
-    if (asks === 'answer' && codeOf(error) === 'TRANSPORT_UNKNOWN_TYPE') {
-      // The extras only serve to detect call cycles, which that node cannot do.
-      call.request = { ...call.request, extras: undefined };
-      call.isInFlight = false;
-      return this.#send(call);
-    }
-    // Only the channel's own error is final. A node of 0.3 or 0.4 also responds with this code while it starts.
-    if (asks !== undefined && error.code === 'TRANSPORT_UNKNOWN_TYPE')
-      return this.#end(call)?.onError(
-        sessionsError(
-          'MANAGER_UPGRADE_UNFINISHED',
-          'The node that serves this session runs an older release.',
-          { cause: error },
-        ),
-      );
     // The request itself is invalid, for example too large, so every node would refuse it.
     if (error.fault === 'caller') return this.#end(call)?.onError(error);
     if (error.retry === 'safe') call.isInFlight = false;

@@ -7,7 +7,7 @@
  */
 import type { ClusterError, Outcome } from '@cluster/core';
 import { asClusterError } from '@cluster/core/support';
-import { codeOf, sessionsError } from '../errors.ts';
+import { sessionsError } from '../errors.ts';
 import { writeSessionRequest } from '../wire/call-wire.ts';
 import {
   channelHoldMs,
@@ -20,8 +20,6 @@ import type { BatchedCall, BatchedCallsOptions } from './batched-calls.ts';
 
 const pollTimeoutMs = channelHoldMs + 10_000;
 const closeTimeoutMs = 1000;
-/** How long a node that has rejected a channel counts as one of an older release. */
-const unsupportedMs = 60_000;
 
 interface Entry<T> {
   readonly channel: Channel<T>;
@@ -46,7 +44,6 @@ export class EventChannels<T extends BatchedCall> {
   readonly #options: BatchedCallsOptions<T>;
   readonly #channels = new Map<string, Channel<T>>();
   readonly #entries = new Map<T, Entry<T>>();
-  readonly #unsupportedUntilMs = new Map<string, number>();
   readonly #message = new Packer();
   #lastId = 0;
 
@@ -54,10 +51,8 @@ export class EventChannels<T extends BatchedCall> {
     this.#options = options;
   }
 
-  /** @returns false: that node runs an older release, so the request needs a message of its own. */
-  send(to: string, call: T, timeoutMs: number): boolean {
+  send(to: string, call: T, timeoutMs: number): void {
     this.forget(call);
-    if (this.#options.clock.nowMs() < (this.#unsupportedUntilMs.get(to) ?? -Infinity)) return false;
     const channel = this.#channelTo(to);
     const entry = { channel, ticket: ++this.#lastId, call, attempt: call.attempt };
     channel.entries.set(entry.ticket, entry);
@@ -67,7 +62,6 @@ export class EventChannels<T extends BatchedCall> {
     writeSessionRequest(unsent, call.request, call, timeoutMs).endPart(from);
     if (unsent.length >= channelMessageBytes) this.#flush(channel);
     else this.#flushSoon(channel);
-    return true;
   }
 
   /** Ignores the response to this call. */
@@ -149,10 +143,8 @@ export class EventChannels<T extends BatchedCall> {
   }
 
   #drop({ to, entries }: Channel<T>, error: ClusterError): void {
-    const { clock, onFailure } = this.#options;
+    const { onFailure } = this.#options;
     this.#channels.delete(to);
-    if (codeOf(error) === 'MANAGER_MESSAGE_REFUSED')
-      this.#unsupportedUntilMs.set(to, clock.nowMs() + unsupportedMs);
     // Whatever has failed, it is not the fault of these requests.
     const failure = closed(to, error);
     for (const { call, attempt } of entries.values()) {

@@ -21,9 +21,7 @@ export const slotRecord = new RecordKind(
     next: z.looseObject({ owner: leaseId, copy: leaseId.nullable() }).nullable(),
     /** The epoch since which no state of the slot was lost. */
     since: epoch,
-    /**
-     * The datacenter from which the slot is called most. Absent: none stands out. Nodes of older releases keep it, and do not act on it.
-     */
+    /** The datacenter from which the slot is called most. Absent: none stands out. */
     home: z.string().optional(),
   }),
 );

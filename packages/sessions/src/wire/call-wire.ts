@@ -17,7 +17,7 @@ export interface CallingRequest {
   readonly number: number;
 }
 
-/** Extended request fields. Older releases do not support requests that have them. */
+/** Extended request fields. */
 export interface RequestExtras {
   /** `answer`: from the handler. `end`: the session ends. `events`: those that the session has emitted after `after`. */
   readonly asks: 'answer' | 'end' | 'events';

@@ -6,7 +6,7 @@
  * its ticket (8), length (4) and bytes.
  */
 
-/** The first byte of a request. Nodes of older releases reject it as a session request with unknown flags. */
+/** The first byte of a request, which no session request has as its flags. */
 export const eventChannelMark = 0x42;
 
 export const channelOperations = { poll: 0, open: 1, close: 2 } as const;

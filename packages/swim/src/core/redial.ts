@@ -3,7 +3,7 @@
  *
  * A redial is an ordinary ping for the seed's name, with a reserved sequence number. Every implementation ignores a ping for another name,
  * so a reused address merges nothing, and the same ping can tell the other members who is dialing. The seed responds by rejoining
- * (`Rejoin.pinged`). Older releases and memberlist send an ack instead, and this member then starts the push/pull.
+ * (`Rejoin.pinged`). memberlist sends an ack instead, and this member then starts the push/pull.
  */
 import { type ActionOf, type Address, formatAddress, MachineTable, type Sink, Stepper } from '@cluster/core';
 import type { CheckpointOf } from '@cluster/core/support';

@@ -142,7 +142,7 @@ export class StreamDecoder {
   #open(bytes: Uint8Array): StreamMessage {
     const { label } = this.#options;
     const { label: found, rest } = splitLabel(bytes);
-    // Our earlier releases write the label before a response, too.
+    // 0.10 writes the label before a response to its own kind, and every release does so when it rejects a label.
     const mayLack = this.#from === 'acceptor' && found.length === 0;
     if (!mayLack && !bytesEqual(found, label)) throw new WireError('label');
     const [type] = rest;

@@ -3,7 +3,7 @@
  *
  * The Raft log is the queue: a write or a lock request that the lock refuses is an entry that every replica sees. So each replica
  * derives the same order without further messages. After a release, the refused writes run first, and then the oldest request gets
- * the lock. The queue is advisory: a node that ignores it, as older releases do, is only unfair.
+ * the lock. The queue is advisory: a node that ignores it is only unfair.
  */
 import type { LockOutcome } from '../ports/held-data.ts';
 

@@ -2,8 +2,6 @@
  * Five of our members and five Serf agents in one pool, all on the lan preset, each a separate process on loopback: each kind must
  * see what the other does. First in plaintext, then encrypted; then smaller pools with a label, and with odd names.
  */
-import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hasCommand, type Remote } from '@cluster/programs';
 import type { Say } from '../measure.ts';
@@ -14,13 +12,10 @@ import { type Expect, labelledPool, oddlyNamedPool } from './neighbours.ts';
 import type { MemberView, QueryOrder } from './node-protocol.ts';
 import { gossipPort } from './pool.ts';
 import { wallMs } from './sightings.ts';
-import { upgradedPool } from './upgrade.ts';
 
 export interface InteropOptions {
   /** Duration of the idle phase, in which no member may be suspected. */
   readonly quietSeconds: number;
-  /** A checkout of a former version, with its dependencies: only an upgrade from it is shown. */
-  readonly former?: string | undefined;
 }
 
 export interface InteropResult {
@@ -38,8 +33,8 @@ const filters = ['^our[s]{1}$', '(?i)^OURS', '^(?:ours|db)', '\\bours', '^o.*?s$
 
 const nodeProgram = 'swim/node-program.ts';
 
-/** @throws Error when serf is not installed, or the former version not there. */
-export async function runInterop({ quietSeconds, former }: InteropOptions, say: Say): Promise<InteropResult> {
+/** @throws Error when serf is not installed. */
+export async function runInterop({ quietSeconds }: InteropOptions, say: Say): Promise<InteropResult> {
   const expectations: InteropResult['expectations'][number][] = [];
   const reporter =
     (pool: string): Report =>
@@ -47,11 +42,7 @@ export async function runInterop({ quietSeconds, former }: InteropOptions, say: 
       expectations.push({ pool, what, held, tookMs });
       say(`${held ? 'held' : 'DID NOT HOLD'} (${pool}, ${Math.round(tookMs)} ms): ${what}`);
     };
-  await Workplace.use((place) =>
-    former === undefined
-      ? runWithSerf(place, quietSeconds, reporter)
-      : runUpgrade(place, former, reporter('upgrade')),
-  );
+  await Workplace.use((place) => runWithSerf(place, quietSeconds, reporter));
   return { ok: expectations.every(({ held }) => held), expectations };
 }
 
@@ -68,14 +59,6 @@ async function runWithSerf(
     labelledPool(place, node, quietSeconds, expecting(reporter('labelled'))),
     oddlyNamedPool(place, node, quietSeconds, expecting(reporter('oddly named'))),
   ]);
-}
-
-async function runUpgrade(place: Workplace, checkout: string, report: Report): Promise<void> {
-  const path = join('tools/bench/src', nodeProgram);
-  const former = resolve(checkout, path);
-  if (!existsSync(former))
-    throw new Error(`${checkout} is not a checkout of this project: it has no ${path}.`);
-  await upgradedPool(place, await place.bundle({ now: nodeProgram, former }), expecting(report));
 }
 
 type Report = (what: string, held: boolean, tookMs: number) => void;

@@ -3,7 +3,6 @@ import { integer, type MakeCommand } from '@cluster/cli/internal';
 
 interface Options {
   readonly seconds: number;
-  readonly upgrade?: string;
   readonly json?: boolean;
 }
 
@@ -13,15 +12,11 @@ export const interopCommand: MakeCommand = ({ out, err }, done) =>
       'test interoperability with real Serf agents: plaintext, encrypted, labelled, and with unusual node names',
     )
     .option('--seconds <n>', 'idle period in which no member may be suspected', integer(1, 86_400), 60)
-    .option(
-      '--upgrade <checkout>',
-      'instead, test a rolling upgrade from the release in this installed checkout',
-    )
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
-    .action(async ({ seconds, upgrade, json }: Options) => {
+    .action(async ({ seconds, json }: Options) => {
       const { runInterop } = await import('@cluster/bench');
       const say = json ? err : out;
-      const result = await runInterop({ quietSeconds: seconds, former: upgrade }, (line) => say(`${line}\n`));
+      const result = await runInterop({ quietSeconds: seconds }, (line) => say(`${line}\n`));
       if (json) out(`${JSON.stringify(result)}\n`);
       done(result.ok ? 0 : 1);
     });

@@ -1,5 +1,5 @@
 /**
- * Simulates `manager.leaderBalance` on three to seven voters, of which some may run 0.6 or be outside the preferred datacenter. Raft is a
+ * Simulates `manager.leaderBalance` on three to seven voters, of which some may have no shards or be outside the preferred datacenter. Raft is a
  * model: elections favour one node, transfers may fail, and every node learns of a new leader after its own delay.
  */
 import { ClusterError, type Done, type Outcome, type Prng } from '@cluster/core';
@@ -50,7 +50,7 @@ const failed: Outcome<never> = {
 };
 
 interface Voter {
-  /** It runs 0.6, and responds to no survey. */
+  /** Its settings have no shards, so it responds to no survey. */
   readonly isOld: boolean;
   readonly isPreferred: boolean;
   isFit: boolean;

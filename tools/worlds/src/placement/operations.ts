@@ -343,7 +343,7 @@ const resetControlStore: Action = async (fleet, workload) => {
 
 /** Until its cluster has confirmed a catalogue, the file has only the node's own setting. */
 function hasRecordedNumber({ disk }: Machine): boolean {
-  const text = Buffer.from(disk.readFiles().get('shards.json') ?? []).toString();
+  const text = Buffer.from(disk.readFiles().get('_cluster.shards') ?? []).toString();
   return text.includes('"replicas"') && /"isConfirmed": ?true/.test(text);
 }
 

@@ -2,7 +2,7 @@ import type { ClusterStatus } from '@cluster/manager';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { line } from '../safe-output.ts';
-import { nodeOutdated, shardOfRunning } from '../shard-flag.ts';
+import { shardOfRunning } from '../shard-flag.ts';
 import { drainLine, hostSizesLine, hotLine, moveLines, shardTable } from '../shard-text.ts';
 import { renderJson } from '../table.ts';
 import { integer } from '../usage.ts';
@@ -31,10 +31,9 @@ export const shardsCommand: MakeCommand = ({ out }, done) =>
         return done(0);
       }
       const { askRunning } = await import('@cluster/manager/node');
-      const { drains = [], shards } = JSON.parse(
+      const { drains = [], shards = [] } = JSON.parse(
         await askRunning(data, '/status', undefined, { timeoutMs }),
       ) as ClusterStatus;
-      if (shards === undefined) throw nodeOutdated(data);
       if (json) out(renderJson(shards));
       else
         out(

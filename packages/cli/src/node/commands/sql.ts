@@ -149,10 +149,7 @@ export async function withCluster<T>(
       connection: async (bytes) => {
         const body = { request: Buffer.from(bytes).toString('base64'), shard: target?.name };
         const text = await askRunning(data, '/connection', body, patience);
-        // An older node rejects the path in plain text.
-        const { response = null } = (text.startsWith('{') ? JSON.parse(text) : {}) as {
-          response?: string | null;
-        };
+        const { response = null } = JSON.parse(text) as { response?: string | null };
         return response === null ? null : Buffer.from(response, 'base64');
       },
     });

@@ -20,7 +20,7 @@ const anchorBytes = headerBytes + 8;
 
 /**
  * The last change that a feed has read, with a hash in place of its command. A request carries it in `entries`, so that the replica
- * can tell whether its log has the same history. Replicas before 0.6 ignore it.
+ * can tell whether its log has the same history.
  */
 export function encodeAnchor(change: AppliedEntry): Uint8Array {
   const command = new Uint8Array(8);

@@ -1,4 +1,4 @@
-/** Serves the requests for a database, both in their released form and inside a `groupCall`: see `messaging/group-calls.ts`. */
+/** Serves the requests for a database, both plain and inside a `groupCall`: see `messaging/group-calls.ts`. */
 import type { ClusterError } from '@cluster/core';
 import { failureOf } from '@cluster/core/support';
 import { managerError } from '../../base/errors.ts';

@@ -12,11 +12,10 @@ import type { MembershipPort } from '../../network/membership/ports.ts';
 import type { Dispatcher } from '../../network/messaging/dispatcher.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import { requestControl } from '../../network/messaging/control.ts';
-import { ForwardedQueries } from '../../network/messaging/forwarded-calls.ts';
+import { forwardQuery } from '../../network/messaging/forwarded-calls.ts';
 import { inGroup, requestQuery } from '../../network/messaging/group-calls.ts';
-import { tryControl } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
-import { UniversalSupport } from '../../network/messaging/universal-support.ts';
+import { serveSupportProbes } from '../../network/messaging/support-probes.ts';
 import { growthRefusal, hasSpaceElsewhere } from '../../replication/disk-space.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import type { Replicas } from '../../replication/replicas.ts';
@@ -52,10 +51,7 @@ interface QueryPath {
 export class QueryPaths {
   readonly load: LoadMeter;
   readonly heartbeats: Heartbeats;
-  /** A node before 0.6 rejects a bound client session. The sender then opens another one. */
-  readonly boundSessions: UniversalSupport;
   readonly #options: QueryPathsOptions;
-  readonly #forwarded: ForwardedQueries;
   readonly #budget: RetryBudget;
   /** By group. Each is created on first use. */
   readonly #paths = new Map<number, QueryPath>();
@@ -64,8 +60,7 @@ export class QueryPaths {
     this.#options = options;
     const { balancer, context, knownVoters, messenger } = options;
     const { clock, config, database, nodeId } = context;
-    this.boundSessions = new UniversalSupport(context, messenger, controlMessages.boundSessionSupport);
-    this.#forwarded = new ForwardedQueries(messenger);
+    serveSupportProbes(messenger);
     this.load = new LoadMeter(
       database,
       context.utilization,
@@ -117,7 +112,9 @@ export class QueryPaths {
 
   /** Sends a query without a group, so it runs on the default database of its actor. */
   readonly send: RemotePort['query'] = (to, message, call) =>
-    this.#forwarded.send(mainGroup, to, message, call, () => this.#dispatch(to, message, call));
+    forwardQuery(this.#options.messenger, mainGroup, to, message, call, () =>
+      this.#dispatch(to, message, call),
+    );
 
   readonly #dispatch: RemotePort['query'] = async (to, message, { priority, signal, timeoutMs }) => {
     const response = await this.#options.dispatcher.send(to, message, {
@@ -156,7 +153,7 @@ export class QueryPaths {
     const send: RemotePort['query'] = isMain
       ? this.send
       : (to, message, call) =>
-          this.#forwarded.send(group, to, message, call, () => requestQuery(requester, to, message, call));
+          forwardQuery(messenger, group, to, message, call, () => requestQuery(requester, to, message, call));
     const hosts = (): readonly string[] => (isMain ? knownVoters.hosts() : replicas.hostsOf(group));
     const standsInForHost = (): boolean => replicas.route(group, 'addressed').mayForward;
     const remote = new RemoteQueries({
@@ -166,7 +163,7 @@ export class QueryPaths {
       port: {
         query: send,
         openBound: (to, owner, call) =>
-          tryControl(requester, to, controlMessages.openBoundSession, owner, call),
+          requestControl(requester, to, controlMessages.openBoundSession, owner, call),
         openWriter: (to, owner, call) =>
           requestControl(requester, to, controlMessages.openSession, owner, call),
       },
@@ -179,15 +176,7 @@ export class QueryPaths {
           ? dispatcher.send(to, message, call)
           : requestQuery(requester, to, message, { failFast: false, ...call }),
       holdsData: (id) => hosts().includes(id),
-      withMark: async (deadline, work, { routed, to }) => {
-        const proposer = replicas.serving(group)?.proposer;
-        if (proposer === undefined) return remote.withMark(deadline, work);
-        return proposer.withMark(
-          deadline,
-          work,
-          await this.boundSessions.among(routed ? [to] : [to, ...hosts()]),
-        );
-      },
+      withMark: (deadline, work) => (replicas.serving(group)?.proposer ?? remote).withMark(deadline, work),
     });
     const { membership } = this.#options;
     const voters = (): readonly string[] => replica?.log.position().voters ?? [];

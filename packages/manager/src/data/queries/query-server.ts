@@ -240,7 +240,7 @@ export class QueryServer {
           group === mainGroup
             ? this.#serve(message, peer, forwarding)
             : this.#serveIn(group, message, peer, forwarding);
-        // As in a released message, a query for the main database leads through the application's handler.
+        // As in a plain message, a query for the main database leads through the application's handler.
         const isBuiltIn = group !== mainGroup || (this.#hasDatabase && !dispatcher.hasHandler('Query'));
         const response = await dispatcher.receive(
           'Query',
@@ -422,8 +422,7 @@ export class QueryServer {
 
   async #openBound(named: string | null, peer: PeerContext, group?: number): Promise<BoundSession | null> {
     const { uniqueId } = this.#options.context;
-    const members = this.#options.membership.members().map(({ id }) => id);
-    if (uniqueId === undefined || !(await this.#options.paths.boundSessions.among(members))) return null;
+    if (uniqueId === undefined) return null;
     const { deadline, owner: identity, replica, via } = await this.#admitOpen(named, peer, group);
     if (replica === null) return this.#options.paths.sessionOpener(via).openBound(identity, deadline);
     const owner = boundOwner(identity, uniqueId());

@@ -27,11 +27,7 @@ export interface SentQueriesOptions {
   ) => Promise<ClusterMessage | undefined>;
   readonly holdsData: (nodeId: string) => boolean;
   /** Runs the work with the next mark of this node's own client session. */
-  readonly withMark: <T>(
-    deadline: Deadline,
-    work: (mark: SessionMark) => Promise<T>,
-    receiver: { readonly to: string; readonly routed: boolean },
-  ) => Promise<T>;
+  readonly withMark: <T>(deadline: Deadline, work: (mark: SessionMark) => Promise<T>) => Promise<T>;
 }
 
 interface Answered {
@@ -73,18 +69,14 @@ export class SentQueries {
     if (message.session)
       return (await this.#windows.run(message.session, deadline, () => own.write(() => ask({})))).answer;
     const written = await own.write(() =>
-      withMark(
-        deadline,
-        async (mark) => {
-          const answered = await ask(markFields(mark));
-          const failure = answered.answer?.kind === 'QueryResult' ? answered.answer.failure : null;
-          // Thrown so that the client session is replaced.
-          if (failure && isSessionLost(failure.code, !message.actor))
-            throw sessionLost(new ClusterError(failure), false);
-          return answered;
-        },
-        { to, routed },
-      ),
+      withMark(deadline, async (mark) => {
+        const answered = await ask(markFields(mark));
+        const failure = answered.answer?.kind === 'QueryResult' ? answered.answer.failure : null;
+        // Thrown so that the client session is replaced.
+        if (failure && isSessionLost(failure.code, !message.actor))
+          throw sessionLost(new ClusterError(failure), false);
+        return answered;
+      }),
     );
     return written.answer;
   }

@@ -45,7 +45,6 @@ export class GatewayChannels {
     const [{ messenger }, call] = [this.#node, { timeoutMs, failFast: true }];
     if (group === mainGroup)
       return messenger.request(to, controlMessages.gatewayTransaction.id, payload, call);
-    // A node before 0.8 rejects it, and the database tries the next replica.
     return orThrow(
       await tryControl(messenger, to, controlMessages.shardTransaction, { group, payload }, call),
     );

@@ -14,7 +14,7 @@ import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { codeOf, managerError } from '../../base/errors.ts';
 import type { Dispatcher } from '../../network/messaging/dispatcher.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
-import { unlessOutdated } from '../../network/messaging/forwarded-calls.ts';
+import { unlessTooLarge } from '../../network/messaging/forwarded-calls.ts';
 import type { ClusterMessageInput } from '../../network/messaging/messages.ts';
 import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
 import { needsWideCodec } from '../../network/messaging/query-wire.ts';
@@ -85,7 +85,7 @@ export class TransportParticipants implements RemoteParticipants {
         const { forwardedWork, transactionWork } = controlMessages;
         const outcome =
           (needsWideCodec(statement)
-            ? unlessOutdated(await tryControl(messenger, to, forwardedWork, work, options))
+            ? unlessTooLarge(await tryControl(messenger, to, forwardedWork, work, options))
             : null) ?? orThrow(await tryControl(messenger, to, transactionWork, work, options));
         hasResponse = true;
         if (!outcome.ok) throw outcome.error;

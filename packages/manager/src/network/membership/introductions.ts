@@ -98,7 +98,7 @@ export class Introductions {
     const reply = await tryControl(messenger, peer, controlMessages.introduction, membership.address, call);
     if (reply.type === 'response') return;
     const failure = asClusterError(reply.error);
-    // A peer that rejects the introduction, as 0.1 does, has still seen this node's certificate.
+    // A peer that rejects the introduction, as while it starts, has still seen this node's certificate.
     if (failure.code === 'TRANSPORT_REMOTE_ERROR') return;
     if (failure.code === 'TRANSPORT_BOOT_ENDED') onNameLost(failure);
     throw failure;

@@ -113,7 +113,6 @@ export class AddressFollower {
     this.#waitMs = reconnectMinMs;
     this.#timer?.cancel();
     this.#timer = null;
-    // A node before 0.2 cannot answer. Then the client only has the addresses that it was given.
     this.#ports
       .ask(nodeId)
       .then((bytes) => this.received(bytes))

@@ -36,17 +36,8 @@ export class RemovedMembers {
 
   /** A voter that was replaced automatically is welcome back as a spare. One that is removed while it runs stays listed until it stops. */
   async drop(nodeId: string, from: 'members' | 'seeds', at: readonly string[]): Promise<void> {
-    const dropAt = async (to: string): Promise<void> => {
-      const reply = await tryControl(
-        this.#parts.messenger,
-        to,
-        controlMessages.dropMember,
-        { nodeId, from },
-        call,
-      );
-      // A node before 0.5 redials no seeds.
-      if (reply.type === 'unsupported' && from === 'members') await this.#forgetAt(to, nodeId);
-    };
+    const dropAt = (to: string): Promise<unknown> =>
+      tryControl(this.#parts.messenger, to, controlMessages.dropMember, { nodeId, from }, call);
     await Promise.allSettled(this.#othersIn(at).map(dropAt));
     if (at.includes(this.#parts.nodeId)) this.#dropHere(nodeId, from);
   }

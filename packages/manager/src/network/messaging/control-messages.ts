@@ -1,10 +1,10 @@
 /**
- * The control messages that managers exchange: first release, ID, permitted senders, request and response.
+ * The control messages that managers exchange: ID, permitted senders, request and response.
  *
  * Transport types 1 to 63 are reserved for Raft and the manager, and types from 64 belong to applications. That range is
  * closed. A new message takes the next `extended(n)`, which travels inside transport type 31 (see `extended-types.ts`).
- * It is sent with `tryControl` of `peer-support.ts`, because older nodes reject it.
- * An ID is never reused, and a released body never changes.
+ * It has `since`, and is sent with `tryControl` of `peer-support.ts`, because the previous release rejects it.
+ * A released body never changes, and an ID is never reused: 40, 54, and the extended 4, 15 and 35 are retired.
  */
 import * as z from 'zod';
 import type { PathMatrix } from '../../base/types.ts';
@@ -20,7 +20,6 @@ import {
   json,
   optionalName,
   raw,
-  type Release,
   result,
   withPayload,
 } from './control.ts';
@@ -62,170 +61,149 @@ const groupRead = {
 };
 const heartbeat = json('heartbeat', schemas.heartbeatSchema, 128 * kibi);
 const voterReport = json('voter report', schemas.voterReportSchema, perGroupBytesMax);
-const placedVoterReport = json('voter report', schemas.placedVoterReportSchema, perGroupBytesMax);
-const extendedVoterReport = json('voter report', schemas.extendedVoterReportSchema, perGroupBytesMax);
 const progress = json('replica progress report', schemas.progressReportSchema, 4 * kibi);
 /** Far more than the matrix of the largest cluster needs. */
 const pathBytesMax = 16 * kibi * kibi;
 const pathReport = json('path report', health.pathReportSchema, pathBytesMax);
 const pathMatrix: Body<PathMatrix> = json('path report', health.pathMatrixSchema, pathBytesMax);
 
-const since = <Since extends Release, const Message>(
-  release: Since,
-  message: Message,
-): Message & { readonly since: Since } => ({ ...message, since: release });
-
 export const controlMessages = {
   /** One-way messages of all Raft groups. */
-  raft: since('0.1', { id: 1, from: nodes, ...binary }),
+  raft: { id: 1, from: nodes, ...binary },
   /** One-way messages of the application's own Raft groups: `replication/application-channel-adapter.ts`. */
-  applicationRaft: since('0.7', { id: extended(28), from: nodes, ...binary }),
+  applicationRaft: { id: extended(28), from: nodes, ...binary },
   /** Opens a Raft client session. */
-  openSession: since('0.1', { id: 32, from: all, request: sessionOwner, response: clientId }),
+  openSession: { id: 32, from: all, request: sessionOwner, response: clientId },
   /** Forwards a Raft configuration change to the leader. */
-  roster: since('0.1', {
+  roster: {
     id: 33,
     from: nodes,
     request: json('Raft configuration change', schemas.rosterRequestSchema, 32 * kibi),
     response: outcome,
-  }),
+  },
   /** Control store requests and lease heartbeats, encoded by `@cluster/leases`. */
-  coordination: since('0.2', { id: 34, from: nodes, ...binary }),
+  coordination: { id: 34, from: nodes, ...binary },
   /** Session calls without the extras of `sessionRequest`, encoded by `@cluster/sessions`. */
-  sessionCall: since('0.2', { id: 35, from: all, ...binary }),
+  sessionCall: { id: 35, from: all, ...binary },
   /** Replicates sessions to their backup replica. */
-  sessionCopy: since('0.2', { id: 36, from: nodes, ...binary }),
+  sessionCopy: { id: 36, from: nodes, ...binary },
   /** One statement of a distributed transaction. */
-  transactionWork: since('0.2', { id: 37, from: nodes, request: workRequest, response: workResponse }),
+  transactionWork: { id: 37, from: nodes, request: workRequest, response: workResponse },
   /** A client requests the node addresses. Nodes also push them to clients under this ID. */
-  nodeAddresses: since('0.2', {
+  nodeAddresses: {
     id: 38,
     from: clients,
     request: empty,
     response: json('node address list', schemas.addressListSchema, kibi * kibi),
-  }),
+  },
   /** Binds a gossip address to the sender's certificate. */
-  introduction: since('0.2', {
+  introduction: {
     id: 39,
     from: nodes,
     request: json('node address', schemas.addressSchema),
     response: empty,
-  }),
-  /** Polled by the coordinator of a rolling restart. */
-  nodeReport: since('0.2', {
-    id: 40,
-    from: nodes,
-    request: empty,
-    response: json('node report', schemas.nodeReportSchema, perGroupBytesMax),
-  }),
+  },
   /** Exchanges path measurements. */
-  pathReport: since('0.2', { id: 41, from: nodes, request: pathReport, response: pathReport }),
+  pathReport: { id: 41, from: nodes, request: pathReport, response: pathReport },
   /** `ClusterClient.paths()`. */
-  pathMatrix: since('0.2', { id: 42, from: clients, request: empty, response: pathMatrix }),
+  pathMatrix: { id: 42, from: clients, request: empty, response: pathMatrix },
   /** Padding that measures bandwidth. */
-  pathTrain: since('0.2', { id: 43, from: nodes, request: raw, response: empty }),
+  pathTrain: { id: 43, from: nodes, request: raw, response: empty },
   /** Exchanges replica progress and query rates. */
-  heartbeat: since('0.2', { id: 44, from: nodes, request: heartbeat, response: heartbeat }),
+  heartbeat: { id: 44, from: nodes, request: heartbeat, response: heartbeat },
   /** The newest command version of a database, and its applied index. */
-  commandRules: since('0.3', {
+  commandRules: {
     id: 45,
     from: nodes,
     request: json('command version request', ofGroup),
     response: json('command version response', z.object({ rules: index, appliedIndex: index })),
-  }),
-  /** Session calls that releases before 0.3 cannot decode. */
-  sessionRequest: since('0.3', { id: 46, from: all, ...binary }),
+  },
+  /** Session calls with extras, such as requests for events. */
+  sessionRequest: { id: 46, from: all, ...binary },
   /** Removes a dead node from the member list. */
-  forgetMember: since('0.3', {
+  forgetMember: {
     id: 47,
     from: nodes,
     request: json('request to forget a node', z.strictObject({ forget: z.string().min(1).max(128) })),
     response: empty,
-  }),
+  },
   /** For `status()`, and the readiness check of a rolling restart. */
-  nodeHealth: since('0.3', {
+  nodeHealth: {
     id: 48,
     from: nodes,
     request: empty,
     response: json('node health report', health.nodeHealthSchema, perGroupBytesMax),
-  }),
+  },
   /** Requests the leader's permit to leave. */
-  departure: since('0.3', {
+  departure: {
     id: 49,
     from: nodes,
     request: empty,
     response: json('response to a leave request', z.object({ obstacle: z.string().nullable() }), 4 * kibi),
-  }),
+  },
   /** The leader of the sender's database. */
-  leader: since('0.3', { id: 50, from: all, request: empty, response: optionalName }),
+  leader: { id: 50, from: all, request: empty, response: optionalName },
   /** One page of a streamed result: `queries/reads/row-streams.ts`. */
-  rows: since('0.3', { id: 51, from: all, request: rowsRequest, response: rowsPage }),
-  /** For `status()`: `health/node-activity.ts`. */
-  nodeActivity: since('0.4', {
-    id: 54,
-    from: nodes,
-    request: empty,
-    response: json('node health report', health.activitiesSchema, perGroupBytesMax),
-  }),
+  rows: { id: 51, from: all, request: rowsRequest, response: rowsPage },
   /** Compares checksums in a vote on diverged replicas. */
-  checksum: since('0.4', {
+  checksum: {
     id: 55,
     from: nodes,
     request: json('checksum request', z.object({ group: index, block: index, checksum: z.number() })),
     response: json('checksum response', z.object({ checksum: z.number().nullable() })),
-  }),
+  },
   /** Surveys peers before bootstrap. */
-  bootstrap: since('0.4', {
+  bootstrap: {
     id: 56,
     from: nodes,
     request: json('bootstrap message', schemas.bootstrapRequestSchema, kibi * kibi),
     response: json('bootstrap message', schemas.bootstrapResponseSchema, kibi * kibi),
-  }),
+  },
   /** Offers a vote to a spare or, if true, withdraws it as a candidate. The response: whether it may be promoted. */
-  autopilot: since('0.4', { id: 57, from: nodes, request: flag, response: flag }),
+  autopilot: { id: 57, from: nodes, request: flag, response: flag },
   /** Forwards `addNode` or `removeNode` to a voter. */
-  nodeChange: since('0.4', {
+  nodeChange: {
     id: 58,
     from: nodes,
     request: json('membership change request', schemas.nodeChangeSchema),
     response: outcome,
-  }),
+  },
   /** The replicas among which a client balances its reads. */
-  topology: since('0.4', {
+  topology: {
     id: 60,
     from: clients,
     request: empty,
     response: json('cluster topology', schemas.topologySchema, kibi * kibi),
-  }),
+  },
   /** A gateway's interactive SQL transaction, encoded by the database. */
-  gatewayTransaction: since('0.4', { id: 61, from: nodes, ...binary }),
+  gatewayTransaction: { id: 61, from: nodes, ...binary },
   /** As `gatewayTransaction`, for the database of a shard. */
-  shardTransaction: since('0.8', {
+  shardTransaction: {
     id: extended(40),
     from: nodes,
     request: withPayload(json('shard transaction', ofGroup)),
     response: binary.response,
-  }),
+  },
   /** A request of an open stream of `serveSql()`, forwarded to its node. */
-  sqlStream: since('0.4', { id: 62, from: nodes, ...binary }),
+  sqlStream: { id: 62, from: nodes, ...binary },
   /** Exchanges progress during a long write. */
-  replicaProgress: since('0.4', { id: 63, from: nodes, request: progress, response: progress }),
+  replicaProgress: { id: 63, from: nodes, request: progress, response: progress },
   /** The leader of a Raft group. */
-  groupLeader: since('0.4', {
+  groupLeader: {
     id: extended(0),
     from: nodes,
     request: json('leader request', ofGroup),
     response: json('leader response', schemas.groupLeaderSchema),
-  }),
+  },
   /** Opens a client session in a Raft group, for a node without a usable replica. */
-  groupSession: since('0.4', {
+  groupSession: {
     id: extended(1),
     from: nodes,
     request: json('client session request', timedInGroup.extend({ owner: identity })),
     response: result(json('client ID', index)),
-  }),
+  },
   /** Proposes a command for such a node. The payloads are the command and its result. */
-  groupProposal: since('0.4', {
+  groupProposal: {
     id: extended(2),
     from: nodes,
     request: withPayload(
@@ -234,16 +212,16 @@ export const controlMessages = {
     response: result(
       withPayload(json('proposal result', z.object({ index, term: index, isHeld: z.boolean() }))),
     ),
-  }),
+  },
   /** Runs `barrier()` for a node that does not host a placed shard. */
-  groupBarrier: since('0.8', {
+  groupBarrier: {
     id: extended(60),
     from: nodes,
     request: json('read barrier request', timedInGroup),
     response: result(json('read index', index)),
-  }),
+  },
   /** The hosts and the leader of a shard, as routing hints. Null: every voter stores it. */
-  shardRoute: since('0.8', {
+  shardRoute: {
     id: extended(61),
     from: clients,
     request: json('shard route request', ofGroup),
@@ -252,20 +230,18 @@ export const controlMessages = {
       schemas.topologySchema.extend({ leaderId: identity.nullable() }).nullable(),
       kibi * kibi,
     ),
-  }),
+  },
   /** Precedes the removal of a placed replica: `replication/handoff.ts`. False: it is still in use. */
-  replicaHandoff: since('0.8', {
+  replicaHandoff: {
     id: extended(62),
     from: nodes,
     request: json('handoff request', ofGroup),
     response: flag,
-  }),
+  },
   /** Runs `read()` for such a node. The payload is a `Query`, and the result a `QueryResult`. */
-  groupRead: since('0.4', { id: extended(3), from: nodes, ...groupRead }),
-  /** Exchanges the state of the sender's replicas: `replication/voter-reports.ts`. */
-  voterReport: since('0.4', { id: extended(4), from: nodes, request: voterReport, response: voterReport }),
+  groupRead: { id: extended(3), from: nodes, ...groupRead },
   /** Compares a sample of the rows at one Raft log index: `divergence/divergence-samples.ts`. */
-  dataSample: since('0.4', {
+  dataSample: {
     id: extended(5),
     from: nodes,
     request: json(
@@ -274,9 +250,9 @@ export const controlMessages = {
       64 * kibi,
     ),
     response: json('sample response', z.object({ checksum: z.number().nullable() })),
-  }),
+  },
   /** One chunk of a backup, for a node without replicas. `stream` names the next one, and is null after the last. */
-  backupChunk: since('0.4', {
+  backupChunk: {
     id: extended(6),
     from: nodes,
     request: json(
@@ -287,60 +263,60 @@ export const controlMessages = {
       ]),
     ),
     response: result(withPayload(json('backup chunk', z.object({ stream: index.nullable() })))),
-  }),
+  },
   /** Opens the stream of a backup that omits some groups. `backupChunk` continues it. */
-  partialBackup: since('0.9', {
+  partialBackup: {
     id: extended(150),
     from: nodes,
     request: json('request for a partial backup', backup.partialBackupSchema, 4 * kibi),
     response: result(withPayload(json('backup chunk', z.object({ stream: index.nullable() })))),
-  }),
+  },
   /** Why a database has no quorum; null if the node has no evidence of that. A null `group` is the client's default database. */
-  quorumLoss: since('0.10', {
+  quorumLoss: {
     id: extended(253),
     from: clients,
     request: json('quorum loss request', z.object({ group: index.nullable() })),
     response: json('quorum loss', health.quorumLossSchema.nullable(), 16 * kibi),
-  }),
+  },
   /** The recent read and write rates of a node's replicas, for `status()`. */
-  shardRates: since('0.9', {
+  shardRates: {
     id: extended(151),
     from: nodes,
     request: empty,
     response: json('call rates of shards', health.shardRatesSchema, perGroupBytesMax),
-  }),
+  },
   /** One step of a backup's cut, for the replicas of the receiver: `backup/remote-parts.ts`. */
-  backupStep: since('0.8', {
+  backupStep: {
     id: extended(70),
     from: nodes,
     request: json('backup step', backup.backupStepSchema, perGroupBytesMax),
     response: result(json('response to a backup step', backup.findingsSchema, perGroupBytesMax)),
-  }),
+  },
   /** The next bytes of a snapshot of that cut; none after the last. */
-  backupRead: since('0.8', {
+  backupRead: {
     id: extended(71),
     from: nodes,
     request: json('backup read', backup.backupReadSchema),
     response: result(raw),
-  }),
+  },
   /** Keeps or releases the locks and snapshots of that cut. */
-  backupLease: since('0.8', {
+  backupLease: {
     id: extended(72),
     from: nodes,
     request: json('backup lease', backup.backupLeaseSchema),
     response: result(empty),
-  }),
+  },
   /** A request of `cluster sql` for `Database.serveConnection`. An empty response: the node has none for this client. */
-  connection: since('0.4', { id: extended(7), from: clients, ...binary }),
+  connection: { id: extended(7), from: clients, ...binary },
   /** The nodes that a client should avoid for its reads. */
-  unreadyNodes: since('0.5', {
+  unreadyNodes: {
     id: extended(8),
     from: clients,
     request: empty,
     response: json('list of unready nodes', z.array(identity), kibi * kibi),
-  }),
+  },
   /** The version of a database's engine, and the state of its full comparison: `divergence/engine-versions.ts`. */
-  engine: since('0.5', {
+  engine: {
     id: extended(9),
     from: nodes,
     request: json('engine request', z.object({ group: index, index })),
@@ -351,23 +327,23 @@ export const controlMessages = {
         state: z.enum(['due', 'scanning', 'scanned', 'compared']).nullable(),
       }),
     ),
-  }),
+  },
   /** Whether a member objects to starting the cluster over. The request lists all nodes that are asked. */
-  memberUsage: since('0.5', {
+  memberUsage: {
     id: extended(10),
     from: nodes,
     request: json('usage request', z.object({ members: z.array(identity).readonly() }), kibi * kibi),
     response: json('usage response', schemas.memberUsageSchema),
-  }),
+  },
   /** Tells a member that the cluster with this log ID starts over. */
-  startOver: since('0.5', {
+  startOver: {
     id: extended(11),
     from: nodes,
     request: json('request to start over', z.object({ logId: z.string() })),
     response: empty,
-  }),
+  },
   /** One half of `forgetMember`: drops a node from the member list, or stops redialing it as a seed. */
-  dropMember: since('0.5', {
+  dropMember: {
     id: extended(12),
     from: nodes,
     request: json(
@@ -375,9 +351,9 @@ export const controlMessages = {
       z.object({ nodeId: identity, from: z.enum(['members', 'seeds']) }),
     ),
     response: empty,
-  }),
+  },
   /** A member's replicas of these Raft groups. It reports none unless its main log has this ID. */
-  groupSurvey: since('0.5', {
+  groupSurvey: {
     id: extended(13),
     from: nodes,
     request: json(
@@ -386,51 +362,39 @@ export const controlMessages = {
       kibi * kibi,
     ),
     response: json('founding reports', z.array(schemas.foundingReportSchema), perGroupBytesMax),
-  }),
+  },
   /** Holds back the writes of explicit sessions for a backup's lock, or resumes them: `replication/write-gate.ts`. */
-  writeGate: since('0.5', {
+  writeGate: {
     id: extended(14),
     from: nodes,
     request: json('write gate request', z.object({ lockId: z.string().max(256), isClosed: z.boolean() })),
     response: empty,
-  }),
+  },
   /** To the leader of the main group: `reconfiguration/drain/`. */
-  drain: since('0.8', {
+  drain: {
     id: extended(66),
     from: nodes,
     request: json('drain request', drain.drainRequestSchema),
     response: result(json('drain list', drain.drainListSchema, perGroupBytesMax)),
-  }),
+  },
   /** The replicas that a draining node has yet to delete. */
-  drainedReplicas: since('0.8', {
+  drainedReplicas: {
     id: extended(67),
     from: nodes,
     request: empty,
     response: json('stored replicas', drain.drainedReplicasSchema, perGroupBytesMax),
-  }),
+  },
   /** Proves that a draining node has left a shard. */
-  shardMembers: since('0.8', {
+  shardMembers: {
     id: extended(68),
     from: nodes,
     request: json('shard members request', drain.shardMembersRequestSchema),
     response: json('shard members', drain.shardMembersSchema, perGroupBytesMax),
-  }),
-  /** Replaces `extendedVoterReport` between nodes of 0.8 or later. */
-  placedVoterReport: since('0.8', {
-    id: extended(65),
-    from: nodes,
-    request: placedVoterReport,
-    response: placedVoterReport,
-  }),
-  /** Replaces `voterReport` between nodes of 0.6 or later. */
-  extendedVoterReport: since('0.6', {
-    id: extended(15),
-    from: nodes,
-    request: extendedVoterReport,
-    response: extendedVoterReport,
-  }),
-  /** Opens a client session that is bound to the sender's process: `session-owner.ts`. Null: a member does not support that. */
-  openBoundSession: since('0.6', {
+  },
+  /** Exchanges the state of the sender's replicas: `replication/voter-reports.ts`. */
+  voterReport: { id: extended(65), from: nodes, request: voterReport, response: voterReport },
+  /** Opens a client session that is bound to the sender's process: `session-owner.ts`. Only 0.10 responds with null, beside a node of 0.5. */
+  openBoundSession: {
     id: extended(17),
     from: all,
     request: sessionOwner,
@@ -438,11 +402,11 @@ export const controlMessages = {
       'bound client session',
       z.object({ clientId: z.int().min(1), owner: identity }).nullable(),
     ),
-  }),
-  /** Only a node that supports bound client sessions knows this message. */
-  boundSessionSupport: since('0.6', { id: extended(18), from: nodes, request: empty, response: empty }),
+  },
+  /** Sent only by 0.10: `support-probes.ts`. */
+  boundSessionSupport: { id: extended(18), from: nodes, request: empty, response: empty },
   /** For `cluster trace`: a chunk of a redacted trace file. Without a `file`, the node captures its trace and lists its files. */
-  trace: since('0.6', {
+  trace: {
     id: extended(19),
     from: nodes,
     request: json('trace request', z.object({ file: z.string().max(128).nullable(), offset: index })),
@@ -455,58 +419,58 @@ export const controlMessages = {
         ),
       ),
     ),
-  }),
+  },
   /** A request of transport type `type` for the database of a Raft group: `group-calls.ts`. `isDefault`: the sender uses it by default. */
-  groupCall: since('0.7', {
+  groupCall: {
     id: extended(20),
     from: all,
     request: withPayload(json('Raft group call', ofGroup.extend({ type: index }))),
     response: result(withPayload(json('Raft group response', z.object({ isDefault: z.boolean() })))),
-  }),
+  },
   /** How many shards a voter leads, and whether it can lead more: `leadership/leader-balance`. */
-  leaderReport: since('0.7', {
+  leaderReport: {
     id: extended(25),
     from: nodes,
     request: empty,
     response: json('leader report', schemas.leaderReportSchema),
-  }),
+  },
   /** Tells a placed shard's leader which voters the shard should get: `replication/targets/shard-target.ts`. */
-  shardTarget: since('0.8', {
+  shardTarget: {
     id: extended(80),
     from: nodes,
     request: json('shard target', targets.shardTargetSchema, 64 * kibi),
     response: json('response to a shard target', targets.refusalSchema),
-  }),
+  },
   /** Before a voter is removed: asks another one to confirm that it votes, and has applied this configuration. */
-  voterCheck: since('0.8', {
+  voterCheck: {
     id: extended(81),
     from: nodes,
     request: json('voter check', targets.configurationIdSchema),
     response: json('response to a voter check', targets.refusalSchema),
-  }),
+  },
   /** The placement planner's survey of a host: `placement/planner/`. */
-  hostReport: since('0.8', {
+  hostReport: {
     id: extended(82),
     from: nodes,
     request: empty,
     response: json('host report', targets.hostReportSchema, perGroupBytesMax),
-  }),
+  },
   /** For `status()`: the main leader's latest plan. */
-  plannedMoves: since('0.8', {
+  plannedMoves: {
     id: extended(83),
     from: nodes,
     request: empty,
     response: json('planned moves', z.array(targets.plannedMoveSchema), perGroupBytesMax),
-  }),
+  },
   /** Offers the leadership of a shard to a voter. */
-  leaderOffer: since('0.7', {
+  leaderOffer: {
     id: extended(26),
     from: nodes,
     request: json('leadership offer', schemas.leaderOfferSchema),
     response: json('response to a leadership offer', z.enum(['accepted', 'busy', 'refused'])),
-  }),
-  /** Releases the cached results of a bound client session: `replication/proposals/result-release.ts`. False: a replica does not support that. */
-  releaseResults: since('0.7', {
+  },
+  /** Releases the cached results of a bound client session: `replication/proposals/result-release.ts`. False: they were kept. */
+  releaseResults: {
     id: extended(30),
     from: all,
     request: json(
@@ -514,173 +478,166 @@ export const controlMessages = {
       z.object({ group: index.nullable(), session: sessionSchema, owner: identity }),
     ),
     response: result(json('response to a release of results', z.boolean())),
-  }),
-  /** Only a node whose replicas release results knows this message. */
-  releaseSupport: since('0.7', { id: extended(31), from: nodes, request: empty, response: empty }),
+  },
+  /** Sent only by 0.10: `support-probes.ts`. */
+  releaseSupport: { id: extended(31), from: nodes, request: empty, response: empty },
   /** What a node knows by these names: `removals/removals.ts`. It omits a name that it neither lists nor waits for. */
-  knownNodes: since('0.7', {
+  knownNodes: {
     id: extended(32),
     from: nodes,
     request: json('node IDs', nodeIdsSchema, kibi * kibi),
     response: json('known nodes', knownNodesSchema, kibi * kibi),
-  }),
+  },
   /** Tombstones of removed nodes, which the receiver keeps and passes on. */
-  tombstones: since('0.7', {
+  tombstones: {
     id: extended(33),
     from: nodes,
     request: json('tombstones', tombstonesSchema, kibi * kibi),
     response: empty,
-  }),
+  },
   /** The learners of the main group, which gossip does not show. */
-  learners: since('0.7', {
+  learners: {
     id: extended(34),
     from: nodes,
     request: empty,
     response: json('node IDs', nodeIdsSchema, kibi * kibi),
-  }),
+  },
   /** For `status()`: the leaders and sizes of a node's shards. */
-  shardReport: since('0.8', {
+  shardReport: {
     id: extended(45),
     from: nodes,
     request: empty,
     response: json('shard report', health.shardReportSchema, perGroupBytesMax),
-  }),
-  /** For `status()`: the response of `nodeActivity`, and the slow resources of `base/latency-watch.ts`. */
-  nodeWork: since('0.7', {
-    id: extended(35),
-    from: nodes,
-    request: empty,
-    response: json('node work report', health.nodeWorkSchema, perGroupBytesMax),
-  }),
-  /** For `status()`: supersedes `nodeWork`. */
-  nodeDiagnosis: since('0.8', {
+  },
+  /** For `status()`: a node's activities, slow resources and warnings. */
+  nodeDiagnosis: {
     id: extended(50),
     from: nodes,
     request: empty,
     response: json('node diagnosis', health.nodeDiagnosisSchema, perGroupBytesMax),
-  }),
+  },
   /** The leader of a shard asks a node to open a replica. The response says why it has none; null: the replica runs. */
-  openReplica: since('0.8', {
+  openReplica: {
     id: extended(85),
     from: nodes,
     request: json('request for a replica', z.object({ group: index, log: z.string().max(64) })),
     response: json('response to a request for a replica', z.string().nullable(), 4 * kibi),
-  }),
+  },
   /** What a node has of a shard that is to be recovered. */
-  recoverySurvey: since('0.8', {
+  recoverySurvey: {
     id: extended(75),
     from: nodes,
     request: json('recovery survey', recovery.recoverySurveySchema),
     response: result(json('survivor report', recovery.survivorReportSchema, perGroupBytesMax)),
-  }),
+  },
   /** One step of a shard's recovery. */
-  recoveryStep: since('0.8', {
+  recoveryStep: {
     id: extended(76),
     from: nodes,
     request: json('recovery step', recovery.recoveryStepSchema, perGroupBytesMax),
     response: result(json('survivor report', recovery.survivorReportSchema, perGroupBytesMax)),
-  }),
-  /** A step of a shard's recovery that 0.8 lacks. */
-  extendedRecoveryStep: since('0.9', {
+  },
+  /** A step of the recovery of a shard that has a quorum. */
+  extendedRecoveryStep: {
     id: extended(177),
     from: nodes,
     request: json('recovery step', recovery.extendedRecoveryStepSchema),
     response: result(json('survivor report', recovery.survivorReportSchema, perGroupBytesMax)),
-  }),
+  },
   /** Inspects, holds or skips an entry of a shard that ends the process, or never ends. */
-  entryStep: since('0.9', {
+  entryStep: {
     id: extended(187),
     from: nodes,
     request: json('step about an entry', entryStepSchema),
     response: result(json('report about an entry', entryReportSchema)),
-  }),
+  },
   /** A host asks the leader of a shard whether it may delete its replica: `placement/deletion/`. */
-  deleteReplica: since('0.8', {
+  deleteReplica: {
     id: extended(86),
     from: nodes,
     request: json('request to delete a replica', deletionRequestSchema),
     response: json('response to a request to delete a replica', deletionResponseSchema),
-  }),
-  /** Two hosts exchange the histories of their replicas of a shard: `replication/lineage/`. Null: the replica is not open. */
-  replicaHistory: since('0.9', {
+  },
+  /** Sent only by 0.10, before `replicaHistory`: `history-exchange.ts`. */
+  shortReplicaHistory: {
     id: extended(95),
     from: nodes,
     request: json('replica history', historyRequestSchema, 64 * kibi),
     response: json('replica history', replicaHistorySchema.nullable(), 64 * kibi),
-  }),
-  /** The same with all epochs, for a history that 0.9 would reject as too large. */
-  longReplicaHistory: since('0.10', {
+  },
+  /** Two hosts exchange the histories of their replicas of a shard: `replication/lineage/`. Null: the replica is not open. */
+  replicaHistory: {
     id: extended(215),
     from: nodes,
     request: json('replica history', historyRequestSchema, historyBytesMax),
     response: json('replica history', replicaHistorySchema.nullable(), historyBytesMax),
-  }),
+  },
   /** Asks the main leader to record a shard's last finished move. */
-  recordFloor: since('0.9', {
+  recordFloor: {
     id: extended(96),
     from: nodes,
     request: json('floor of a shard', floorRequestSchema),
     response: empty,
-  }),
+  },
   /** The log ID of the node's cluster: `client/cluster-pin.ts`. Null: it knows none, or its cluster is fenced. */
-  clusterIdentity: since('0.10', {
+  clusterIdentity: {
     id: extended(230),
     from: clients,
     request: empty,
     response: json('cluster identity', z.object({ logId: identity.nullable(), hasLeader: z.boolean() })),
-  }),
+  },
   /** The cluster's shards; null if the node cannot confirm them now. */
-  catalogue: since('0.8', {
+  catalogue: {
     id: extended(36),
     from: all,
     request: empty,
     response: json('shard catalogue', catalogueSchema.nullable(), perGroupBytesMax),
-  }),
-  /** Replaces `nodeReport`, which numbers the shards by their position in the node's settings. This one names them by Raft group. */
-  nodeReportByGroup: since('0.8', {
+  },
+  /** Polled by the coordinator of a rolling restart. */
+  nodeReport: {
     id: extended(38),
     from: nodes,
     request: empty,
     response: json('node report', schemas.nodeReportSchema, perGroupBytesMax),
-  }),
+  },
   /** A node's `shards` setting. The request: whether the sender has found the catalogue in the main log outdated. */
-  shardSettings: since('0.8', {
+  shardSettings: {
     id: extended(37),
     from: nodes,
     request: flag,
     response: json('shard settings', shardSettingsSchema, perGroupBytesMax),
-  }),
+  },
   /** The placed shards whose last reported configuration had the sender as a voter: `health/shard-memory.ts`. */
-  listingShards: since('0.9', {
+  listingShards: {
     id: extended(110),
     from: nodes,
     request: empty,
     response: json('list of shards', z.array(identity), 64 * kibi),
-  }),
+  },
   /**
-   * A `Query` without its released limits, and its response: `forwarded-calls.ts`. Group 0 is the default database of its actor.
+   * A `Query` without its size limits, and its response: `forwarded-calls.ts`. Group 0 is the default database of its actor.
    * `client`: the sender's application writes for this client, in a session of either.
    * `isShortened`: the timeout is that of an attempt, and the caller waits longer.
    */
-  forwardedQuery: since('0.9', {
+  forwardedQuery: {
     id: extended(130),
     from: nodes,
     request: withPayload(
       json('forwarded query', ofGroup.extend({ client: identity.nullable(), isShortened: z.boolean() })),
     ),
     response: result(raw),
-  }),
-  /** As `groupRead`, without the released limits of a `Query`. */
-  forwardedRead: since('0.9', { id: extended(131), from: nodes, ...groupRead }),
+  },
+  /** As `groupRead`, without the size limits of a `Query`. */
+  forwardedRead: { id: extended(131), from: nodes, ...groupRead },
   /** As `transactionWork`, without them. */
-  forwardedWork: since('0.9', {
+  forwardedWork: {
     id: extended(132),
     from: nodes,
     request: wideWorkRequest,
     response: workResponse,
-  }),
+  },
   /** As `rows`, without them, and for a `client` or the sender's application: `queries/reads/forwarded-rows.ts`. */
-  forwardedRows: since('0.9', {
+  forwardedRows: {
     id: extended(133),
     from: nodes,
     request: withPayload(
@@ -690,14 +647,14 @@ export const controlMessages = {
       ),
     ),
     response: responsePart,
-  }),
+  },
   /** The next part of a page of `forwardedRows`. */
-  forwardedRowsPart: since('0.9', {
+  forwardedRowsPart: {
     id: extended(134),
     from: nodes,
     request: json('part number', index),
     response: responsePart,
-  }),
+  },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

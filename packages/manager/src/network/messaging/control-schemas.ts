@@ -120,7 +120,6 @@ export type GroupReport = z.output<typeof groupReportSchema>;
 export const nodeReportSchema = z.looseObject({
   /** Null: the node has no lease yet. */
   life: z.string().max(160).nullable(),
-  /** Releases before 0.7 reject more than 64. */
   groups: z.array(groupReportSchema),
   /** Transactions that the node coordinates. */
   transactions: index,
@@ -153,18 +152,10 @@ export const voterReportSchema = z.object({
       index,
     }),
   ),
-});
-
-/** The voter report since 0.6. */
-export const extendedVoterReportSchema = voterReportSchema.extend({
   /** The other voters of its groups to which this node has no connection. */
   disconnected: z.array(name).optional(),
   /** The groups other than the main group in which this node has log entries, and knows no leader. */
   leaderless: z.array(name).optional(),
-});
-
-/** The voter report since 0.8. */
-export const placedVoterReportSchema = extendedVoterReportSchema.extend({
   /** Present if `replicas` is a number. The report then omits the shards of which the node has no replica. */
   placement: z
     .object({
@@ -182,7 +173,7 @@ export const placedVoterReportSchema = extendedVoterReportSchema.extend({
     })
     .optional(),
 });
-export type VoterReport = z.output<typeof placedVoterReportSchema>;
+export type VoterReport = z.output<typeof voterReportSchema>;
 
 /** A voter's part in balancing the leaders of the shards. */
 export const leaderReportSchema = z.object({

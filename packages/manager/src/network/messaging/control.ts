@@ -13,14 +13,11 @@ export interface Body<T> {
   decode(bytes: Uint8Array): T;
 }
 
-/** The releases whose nodes can share a cluster. */
-export type Release = '0.1' | '0.2' | '0.3' | '0.4' | '0.5' | '0.6' | '0.7' | '0.8' | '0.9' | '0.10';
-
 /** A request between managers, and its response. */
-export interface ControlMessage<Request, Response, Since extends Release = Release> {
+export interface ControlMessage<Request, Response> {
   readonly id: number;
-  /** The first release that handles it. */
-  readonly since: Since;
+  /** Set while nodes of the previous release, which lack the message, can share the cluster. */
+  readonly since?: '0.11';
   /** The certificate roles that may send it. */
   readonly from: readonly PeerContext['role'][];
   readonly request: Body<Request>;
@@ -105,13 +102,13 @@ export function handleControl<Request, Response>(
 }
 
 /**
- * Sends a control message that every release handles, and resolves to its response. Later messages need `tryControl`.
+ * Sends a control message, and resolves to its response. A message with `since` needs `tryControl`.
  * @throws ClusterError of the transport.
  */
 export async function requestControl<Request, Response>(
   messenger: Pick<MessengerComponent, 'request'>,
   to: string,
-  { id, request, response }: ControlMessage<Request, Response, '0.1'>,
+  { id, request, response }: ControlMessage<Request, Response> & { readonly since?: never },
   body: NoInfer<Request>,
   options: SendOptions,
 ): Promise<Response> {
@@ -146,7 +143,7 @@ export function unwrap<Value>(response: Settled<Value>): Value {
   return response.value;
 }
 
-/** As `settled`, in the released form of membership changes. */
+/** As `settled`, in the wire format of membership changes. */
 export async function orFailure(work: () => Promise<void>): Promise<z.output<typeof outcomeSchema>> {
   try {
     await work();

@@ -1,7 +1,6 @@
 /**
- * A node forwards a call in a `forwarded…` message of 0.9 if the released one would lose something: the client for which it acts, a
+ * A node forwards a call in a `forwarded…` message if the plain one would lose something: the client for which it acts, a
  * statement beyond the limits of a `Query`, or that the caller waits longer than this attempt.
- * An older host gets the released message, and serves the call as it always has.
  */
 import { codeOf } from '../../base/errors.ts';
 import { unwrap } from './control.ts';
@@ -18,43 +17,30 @@ type Call = SendOptions & {
   readonly isShortened?: boolean | undefined;
 };
 
-/** The response, or null if the caller has to send the released message. @throws the error of the request. */
-export function unlessOutdated<Response>(reply: Reply<Response, '0.9'>): Response | null {
+/** The response, or null if the request was too large to send: the plain message has its own error for that. @throws any other error. */
+export function unlessTooLarge<Response>(reply: Reply<Response>): Response | null {
   if (reply.type === 'response') return reply.value;
-  // Nothing was sent, and the released message has its own error for that.
-  if (reply.type === 'unsupported' || codeOf(reply.error) === 'TRANSPORT_MESSAGE_TOO_LARGE') return null;
+  if (codeOf(reply.error) === 'TRANSPORT_MESSAGE_TOO_LARGE') return null;
   throw reply.error;
 }
 
-export class ForwardedQueries {
-  readonly #messenger: Pick<MessengerComponent, 'request'>;
-  /** Valid until the connection changes, as it does when a node is upgraded. */
-  readonly #outdated = new Set<string>();
-
-  constructor(messenger: Pick<MessengerComponent, 'onPeer' | 'request'>) {
-    this.#messenger = messenger;
-    messenger.onPeer(({ peer }) => void this.#outdated.delete(peer));
-  }
-
-  /** @param released sends the query in its released form. */
-  send(group: number, to: string, message: MessageOf<'Query'>, call: Call, released: () => Result): Result {
-    const isPlain = call.client === undefined && call.isShortened !== true && !needsWideCodec(message);
-    return isPlain || this.#outdated.has(to) ? released() : this.#send(group, to, message, call, released);
-  }
-
-  async #send(
-    group: number,
-    to: string,
-    message: MessageOf<'Query'>,
-    call: Call,
-    released: () => Result,
-  ): Result {
-    const { client = null, isShortened = false, priority, signal, timeoutMs } = call;
+/** @param plain sends the query as a `Query`. */
+export function forwardQuery(
+  messenger: Pick<MessengerComponent, 'request'>,
+  group: number,
+  to: string,
+  message: MessageOf<'Query'>,
+  call: Call,
+  plain: () => Result,
+): Result {
+  const { client = null, isShortened = false, priority, signal, timeoutMs } = call;
+  if (client === null && !isShortened && !needsWideCodec(message)) return plain();
+  const forward = async (): Result => {
     const body = { group, client, isShortened, payload: wideCodec.pack(message) };
     const options = { failFast: true, priority, signal, timeoutMs };
-    const reply = await tryControl(this.#messenger, to, controlMessages.forwardedQuery, body, options);
-    if (reply.type === 'unsupported') this.#outdated.add(to);
-    const response = unlessOutdated(reply);
-    return response === null ? released() : queryResultOf(to, unwrap(response));
-  }
+    const reply = await tryControl(messenger, to, controlMessages.forwardedQuery, body, options);
+    const response = unlessTooLarge(reply);
+    return response === null ? plain() : queryResultOf(to, unwrap(response));
+  };
+  return forward();
 }

@@ -1,9 +1,8 @@
 /**
  * Addresses a request to the database of one Raft group.
  *
- * The released requests for a database (`Query`, `rows`, `leader` and those that open client sessions) name none, so a node applies them
- * to the sender's default database. `groupCall` wraps one of them, unchanged, together with a group. A node before 0.7 rejects the
- * wrapper, and so never runs the request on another database.
+ * The plain requests for a database (`Query`, `rows`, `leader` and those that open client sessions) name none, so a node applies them
+ * to the sender's default database. `groupCall` wraps one of them, unchanged, together with a group.
  */
 import { managerError } from '../../base/errors.ts';
 import { MessageCodec } from './codec.ts';
@@ -34,11 +33,6 @@ export const inGroup = (
       { group, type, payload },
       options,
     );
-    if (reply.type === 'unsupported')
-      throw managerError(
-        'MANAGER_GROUP_UNAVAILABLE',
-        `${to} runs a release before 0.7, which does not support the option group (${group}) in queries. It has not run the query.`,
-      );
     const response = unwrap(orThrow(reply));
     onResponse?.(response.isDefault);
     return response.payload;

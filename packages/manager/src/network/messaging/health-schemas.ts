@@ -78,38 +78,24 @@ const activitySchema = z.discriminatedUnion('type', [
 export type NodeActivity = z.output<typeof activitySchema>;
 
 /** Kinds of activity that a later release adds are dropped. */
-export const activitiesSchema: z.ZodType<readonly NodeActivity[]> = z
+const activitiesSchema: z.ZodType<readonly NodeActivity[]> = z
   .array(z.unknown())
   .transform((all) => all.flatMap((one) => activitySchema.safeParse(one).data ?? []));
 
 const slowResourceSchema = z.object({
-  resource: z.enum(['disk', 'apply', 'queue', 'eventLoop']),
+  resource: z.enum(['disk', 'apply', 'queue', 'eventLoop', 'lock']),
   latencyMs: count,
   durationMs: count,
   detail: z.string().max(1024),
-});
-
-/** What a node spends its time on. Resources that a later release adds are dropped. */
-export const nodeWorkSchema = z.object({
-  activities: activitiesSchema,
-  slow: z
-    .array(z.unknown())
-    .transform((all) => all.flatMap((one) => slowResourceSchema.safeParse(one).data ?? []))
-    .readonly(),
-});
-export type NodeWork = z.output<typeof nodeWorkSchema>;
-
-const waitSchema = slowResourceSchema.extend({
-  resource: z.enum([...slowResourceSchema.shape.resource.options, 'lock']),
   database: z.string().optional(),
 });
 
-/** `NodeWork` with write locks and shard names, and the failing checks that `NodeHealth` omits. Unknown resources are dropped. */
+/** What a node spends its time on, and the failing checks that `NodeHealth` omits. Resources that a later release adds are dropped. */
 export const nodeDiagnosisSchema = z.object({
   activities: activitiesSchema,
   slow: z
     .array(z.unknown())
-    .transform((all) => all.flatMap((one) => waitSchema.safeParse(one).data ?? []))
+    .transform((all) => all.flatMap((one) => slowResourceSchema.safeParse(one).data ?? []))
     .readonly(),
   warnings: z.array(z.string()).readonly(),
 });

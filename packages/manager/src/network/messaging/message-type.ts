@@ -1,4 +1,4 @@
-/** The type of the message that carries a request. Nodes before 0.3 know only requests without extras. */
+/** The type of the message that carries a request. */
 import { hasExtras } from '@cluster/sessions';
 import { controlTypeIds } from './control-messages.ts';
 

@@ -16,10 +16,10 @@ export const wideCodec = new MessageCodec({ bytesMax: Infinity, isWide: true });
 /** The `consistency` of a `Query` inside a message that has no levels. */
 const unused = 'stale';
 
-/** Half of a released message, which leaves room for its other fields. */
+/** Half of a plain `Query`, which leaves room for its other fields. */
 const smallBytesMax = 8 * 1024 * 1024;
 
-/** Whether a released message may be unable to carry this statement. */
+/** Whether a plain `Query` may be unable to carry this statement. */
 export function needsWideCodec({ key, params, sql }: Statement & { readonly key?: string | null }): boolean {
   if (sql === '' || sql.length > queryMax.sql || params.length > queryMax.params) return true;
   let bytes = 3 * sql.length;

@@ -20,7 +20,7 @@ export const nodeIdsSchema = z.array(nodeId).max(1024).readonly();
 
 /**
  * What a node knows by a name. `storages` begins with the one that it waits for. `hasUnknown`: it lists or waits for a node of that name
- * whose storage it does not know, such as one of a release before 0.7.
+ * whose storage it does not know.
  */
 const knownNodeSchema = z.object({
   nodeId,

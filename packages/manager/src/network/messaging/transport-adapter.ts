@@ -182,7 +182,7 @@ export function messengerComponent(
       };
     },
   };
-  // Released versions of `cluster sql` try the next node after an unknown type, but fail after any other rejection.
+  // `cluster sql` of 0.10 tries the next node after an unknown type, but fails after any other rejection.
   const isPending = (typeId: number): boolean =>
     engineOf(transport).isStarting && typeId !== controlTypeIds.connection;
   return withExtendedTypes(messenger, isPending);

@@ -6,12 +6,7 @@ import type { Survival } from './survival.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import { type ControlMessage } from '../../network/messaging/control.ts';
 import type { SlowResource } from '../../base/latency-watch.ts';
-import type {
-  NodeActivity,
-  NodeDiagnosis,
-  NodeHealth,
-  NodeWork,
-} from '../../network/messaging/health-schemas.ts';
+import type { NodeActivity, NodeDiagnosis, NodeHealth } from '../../network/messaging/health-schemas.ts';
 import { tryControl } from '../../network/messaging/peer-support.ts';
 import type { NodeInfo, NodeState } from '../../base/types.ts';
 import type { HealthCheck } from './checks/check.ts';
@@ -34,9 +29,9 @@ export interface NodeStatus {
   readonly isSpare?: boolean;
   /** True for a learner of the main group, such as a host of placed shards, also while it is down; otherwise absent. */
   readonly isLearner?: boolean;
-  /** Null if it did not respond in time, or runs a release without this report. */
+  /** Null if it did not respond in time. */
   readonly health: NodeHealth | null;
-  /** Its failing health checks that are not in `health.reasons`, and its lossy links, as `name: detail`. Absent if there are none, or it runs a release before 0.8. */
+  /** Its failing health checks that are not in `health.reasons`, and its lossy links, as `name: detail`. Absent if there are none. */
   readonly warnings?: readonly string[];
   /** Snapshots that it sends, and long entries that it applies. Absent if there are none, or it does not report them. */
   readonly activities?: readonly NodeActivity[];
@@ -53,9 +48,9 @@ export interface ClusterStatus {
   readonly leaderId: string | null;
   /** Sorted by name. Includes voters and learners that are no longer in the member list. */
   readonly nodes: readonly NodeStatus[];
-  /** The failure tolerance of the voters. Absent in a response from an older release. */
+  /** The failure tolerance of the voters. */
   readonly survives?: Survival;
-  /** Sorted by group, without the main database. Absent in a response from a release before 0.8. */
+  /** Sorted by group, without the main database. */
   readonly shards?: readonly ShardStatus[];
   /** The hosts that are being removed. Absent unless `shards.replicas` is a number. */
   readonly drains?: readonly DrainStatus[];
@@ -75,17 +70,6 @@ export function warningsOf({ checks }: HealthReport, paths: readonly PathView[])
   const lossy = lossyLinks(paths).join(', ');
   return lossy === '' ? failing : [...failing, `paths: ${lossy}`];
 }
-
-/** The form that 0.7 knows, in which a wait for a write lock is one in a queue. */
-export const nodeWork = ({ activities, slow }: NodeDiagnosis): NodeWork => ({
-  activities,
-  slow: slow.map(({ resource, latencyMs, durationMs, detail }) => ({
-    resource: resource === 'lock' ? 'queue' : resource,
-    latencyMs,
-    durationMs,
-    detail,
-  })),
-});
 
 export const nodeHealth = (
   { ready, checks }: HealthReport,
@@ -110,8 +94,8 @@ export interface StatusSurvey {
   readonly members: readonly NodeInfo[];
   readonly messenger: Pick<MessengerComponent, 'request'>;
   readonly pace: Pace;
-  /** Asks a node for its engine. `hasReplica` tells whether a node before 0.5, which cannot say, has one at all. */
-  readonly engineOf: (nodeId: string, hasReplica: boolean) => Promise<string | null>;
+  /** Asks a node for its engine. */
+  readonly engineOf: (nodeId: string) => Promise<string | null>;
   /** Whether a node without a replica can be promoted automatically. */
   readonly isSpare: (nodeId: string, responds: boolean) => Promise<boolean>;
   readonly own: { readonly health: NodeHealth; readonly work: NodeDiagnosis };
@@ -135,37 +119,25 @@ export async function surveyStatus(
     signal,
   }: CallOptions,
 ): Promise<ClusterStatus> {
-  const ask = async <T>(
-    member: NodeInfo,
-    message: ControlMessage<void, T>,
-    ifUnsupported?: () => Promise<T | null>,
-  ): Promise<T | null> => {
+  const ask = async <T>(member: NodeInfo, message: ControlMessage<void, T>): Promise<T | null> => {
     const { id, state, transportAddr } = member;
     if (state === 'Dead' || state === 'Left' || transportAddr === null) return null;
     const reply = await tryControl(messenger, id, message, undefined, { timeoutMs, signal, failFast: true });
-    if (reply.type === 'unsupported' && ifUnsupported !== undefined) return ifUnsupported();
     return reply.type === 'response' ? reply.value : null;
   };
-  // Nodes of 0.4 to 0.6 report only their activities.
-  const askWork = (member: NodeInfo): Promise<NodeWork | null> =>
-    ask(member, controlMessages.nodeWork, async () => ({
-      activities: (await ask(member, controlMessages.nodeActivity)) ?? [],
-      slow: [],
-    }));
-  // Nodes of 0.7 report no warnings.
-  const askDiagnosis = (member: NodeInfo): Promise<NodeDiagnosis | null> =>
-    ask<NodeDiagnosis>(member, controlMessages.nodeDiagnosis, async () => {
-      const work = await askWork(member);
-      return work && { ...work, warnings: [] };
-    });
   const known = await Promise.all(
     members.map(async (member): Promise<NodeStatus> => {
       const { id, addr, state } = member;
       const [health, work] =
         id === nodeId
           ? [own.health, own.work]
-          : await pace(() => Promise.all([ask(member, controlMessages.nodeHealth), askDiagnosis(member)]));
-      const engine = health && (await engineOf(id, health.role !== 'none'));
+          : await pace(() =>
+              Promise.all([
+                ask(member, controlMessages.nodeHealth),
+                ask(member, controlMessages.nodeDiagnosis),
+              ]),
+            );
+      const engine = health && (await engineOf(id));
       const votes = (await reportedVoters).includes(id);
       const hasReplica = votes || (health?.role ?? 'none') !== 'none';
       return {

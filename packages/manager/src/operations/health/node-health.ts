@@ -32,7 +32,7 @@ import type { NodeSessions } from '../../data/sessions/node-sessions.ts';
 import type { NodeTransactions } from '../../data/transactions/node-transactions.ts';
 import type { PathMatrix } from '../../base/types.ts';
 import { isEligible, isManaged } from '../../topology/voters/autopilot.ts';
-import { type ClusterStatus, nodeHealth, nodeWork, surveyStatus, warningsOf } from './cluster-status.ts';
+import { type ClusterStatus, nodeHealth, surveyStatus, warningsOf } from './cluster-status.ts';
 import { assessHealth, type HealthInput, type HealthReport } from './health-check.ts';
 import { requestEngine } from '../../replication/divergence/engine-versions.ts';
 import { isLossy } from './link-figures.ts';
@@ -145,8 +145,6 @@ export class HealthReporter {
     });
     handleControl(messenger, controlMessages.learners, () => this.#learners(node, [], {}));
     handleControl(messenger, controlMessages.nodeHealth, () => this.#summary(node));
-    handleControl(messenger, controlMessages.nodeActivity, () => activitiesOf(node.replicas, context.logger));
-    handleControl(messenger, controlMessages.nodeWork, () => nodeWork(this.#diagnosis(node)));
     handleControl(messenger, controlMessages.nodeDiagnosis, () => this.#diagnosis(node));
     handleControl(messenger, controlMessages.shardReport, () =>
       shardReportOf(node.replicas, context.metrics),
@@ -340,7 +338,7 @@ export class HealthReporter {
       members: node.members.nodes(),
       messenger: node.components.messenger,
       pace: surveyPace(this.#options.context.clock),
-      engineOf: (id: string, hasReplica: boolean) => this.#engineOf(node, id, hasReplica, options),
+      engineOf: (id: string) => this.#engineOf(node, id, options),
       isSpare: (id: string, responds: boolean) => this.#isSpare(node, id, responds, options),
       own: { health: this.#summary(node), work: this.#diagnosis(node) },
     };
@@ -464,18 +462,10 @@ export class HealthReporter {
     return !responds || isEligible(components.messenger, id, call).catch(() => false);
   }
 
-  async #engineOf(
-    { components }: MonitoredNode,
-    id: string,
-    hasReplica: boolean,
-    call: CallOptions,
-  ): Promise<string | null> {
+  async #engineOf({ components }: MonitoredNode, id: string, call: CallOptions): Promise<string | null> {
     const { database, nodeId } = this.#options.context;
-    const own = database?.checksums?.engine;
-    if (id === nodeId) return own?.version ?? null;
-    const unannounced = hasReplica ? own?.unannouncedVersion : undefined;
-    return (await requestEngine(components.messenger, id, { group: mainGroup, index: 0 }, unannounced, call))
-      .engine;
+    if (id === nodeId) return database?.checksums?.engine?.version ?? null;
+    return (await requestEngine(components.messenger, id, { group: mainGroup, index: 0 }, call)).engine;
   }
 
   #summary(node: MonitoredNode): NodeHealth {

@@ -106,7 +106,7 @@ export const trainOver = (messenger: Pick<MessengerComponent, 'request'>) => {
     );
     if (reply.type !== 'response') {
       const failure = asClusterError(reply.error);
-      // A peer that rejects the message, as 0.1 does, has still read all of it.
+      // A peer that rejects the message, as while it starts, has still read all of it.
       if (failure.code !== 'TRANSPORT_REMOTE_ERROR') return { ok: false, error: failure };
     }
     return { ok: true, value: undefined };
@@ -128,8 +128,6 @@ const reportTimeoutMs = 1000;
 export class MeasuredPaths implements PathsPort {
   readonly #options: MeasuredPathsOptions;
   readonly #connected = new Set<string>();
-  /** Peers of a release that reports no paths. */
-  readonly #withoutReports = new Set<string>();
 
   constructor(options: MeasuredPathsOptions) {
     this.#options = options;
@@ -142,7 +140,6 @@ export class MeasuredPaths implements PathsPort {
     messenger.onPeer(({ up, peer, reason }) => {
       if (up) this.#connected.add(peer);
       else this.#connected.delete(peer);
-      this.#withoutReports.delete(peer);
       // A lost connection is the first sign of a path that is down.
       if (!up && reason !== 'TRANSPORT_CONNECTION_IDLE' && monitor.failure === null) monitor.probeNow(peer);
     });
@@ -182,9 +179,7 @@ export class MeasuredPaths implements PathsPort {
   /** Exchanges reports with all connected peers. It opens no connection. */
   tell({ doubted }: HealthReport): void {
     const report = this.#report(doubted);
-    for (const peer of this.#connected)
-      if (!this.#withoutReports.has(peer))
-        this.#exchange(peer, report, reportTimeoutMs).catch(() => undefined);
+    for (const peer of this.#connected) this.#exchange(peer, report, reportTimeoutMs).catch(() => undefined);
   }
 
   async ask(
@@ -202,15 +197,10 @@ export class MeasuredPaths implements PathsPort {
     signal?: AbortSignal,
   ): Promise<PathReport> {
     const call = { priority: 'High', timeoutMs, signal } as const;
-    try {
-      const { messenger } = this.#options;
-      const theirs = orThrow(await tryControl(messenger, peer, controlMessages.pathReport, report, call));
-      this.#handleReport(peer, theirs);
-      return theirs;
-    } catch (error) {
-      if (asClusterError(error).code === 'TRANSPORT_REMOTE_ERROR') this.#withoutReports.add(peer);
-      throw error;
-    }
+    const { messenger } = this.#options;
+    const theirs = orThrow(await tryControl(messenger, peer, controlMessages.pathReport, report, call));
+    this.#handleReport(peer, theirs);
+    return theirs;
   }
 
   #handleReport(from: string, { paths, doubted }: PathReport): void {

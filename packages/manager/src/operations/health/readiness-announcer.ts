@@ -1,5 +1,5 @@
 /**
- * Gossips that this node is not ready, so that routers prefer other nodes. A ready node has no tag, like a node before 0.5.
+ * Gossips that this node is not ready, so that routers prefer other nodes. A ready node has no tag.
  * The tag is only a hint: a rolling restart requests the readiness from the node itself.
  */
 import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';

@@ -52,8 +52,7 @@ export class ShardMemory {
   async #ask(id: string, responses: Map<string, readonly string[] | null>): Promise<void> {
     responses.set(id, null);
     const reply = await tryControl(this.#messenger, id, controlMessages.listingShards, undefined, call);
-    if (reply.type === 'failed') responses.delete(id);
-    // A host before 0.9 remembers nothing.
-    else responses.set(id, reply.type === 'response' ? reply.value : []);
+    if (reply.type === 'response') responses.set(id, reply.value);
+    else responses.delete(id);
   }
 }

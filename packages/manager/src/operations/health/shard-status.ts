@@ -56,7 +56,7 @@ export type PlannedMove = Omit<ShardMove, 'snapshot'> & { readonly group: number
 /** A shard in the result of `status()`. */
 export interface ShardStatus {
   readonly group: number;
-  /** The group number as a string, if only nodes before 0.8 know the shard. */
+  /** The group number as a string, if no node that has responded names the shard. */
   readonly name: string;
   /** Sorted by ID. */
   readonly hosts: readonly ShardHost[];
@@ -68,7 +68,7 @@ export interface ShardStatus {
   readonly failureMargin: number;
   /**
    * The calls per second to all its replicas, over the last 10 to 15 s. `isHot`: at least ten, and three times those of the median shard.
-   * Absent if it has had none. Nodes before 0.9 report none.
+   * Absent if it has had none.
    */
   readonly calls?: { readonly reads: number; readonly writes: number; readonly isHot: boolean };
   /** Absent if there is none, or the leader of the main group did not respond. */
@@ -133,7 +133,6 @@ export async function surveyShards(
   if (groups.size === 0) return [];
   const call = { ...options, failFast: true };
   const replicas: HostedReplica[] = own.map((replica) => ({ ...replica, id: nodeId }));
-  const older: string[] = [];
   const ratesAt = async (id: string): Promise<ShardRates> => {
     const reply = await tryControl(messenger, id, controlMessages.shardRates, undefined, call);
     return reply.type === 'response' ? reply.value : [];
@@ -146,27 +145,17 @@ export async function surveyShards(
       );
       rates.push(...rated);
       if (reply.type === 'response') replicas.push(...reply.value.map((replica) => ({ ...replica, id })));
-      else if (reply.type === 'unsupported') older.push(id);
     }),
   );
-  const shards = await Promise.all(
-    [...groups]
-      .toSorted((a, b) => a - b)
-      .map(async (group) => {
-        const status = statusOf(
-          group,
-          replicas.filter((one) => one.group === group),
-          survey,
-        );
-        const voter = status.hosts.find(({ id, state }) => state === 'voting' && older.includes(id));
-        if (status.leaderId !== null || voter === undefined) return status;
-        // A node before 0.8 names one leader per request.
-        const reply = await pace(() =>
-          tryControl(messenger, voter.id, controlMessages.groupLeader, { group }, call),
-        );
-        return { ...status, leaderId: reply.type === 'response' ? reply.value.leaderId : null };
-      }),
-  );
+  const shards = [...groups]
+    .toSorted((a, b) => a - b)
+    .map((group) =>
+      statusOf(
+        group,
+        replicas.filter((one) => one.group === group),
+        survey,
+      ),
+    );
   return withCalls(shards, rates);
 }
 

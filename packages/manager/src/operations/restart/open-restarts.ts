@@ -7,10 +7,9 @@ import type { CoordinationPort } from '../../replication/coordination/ports.ts';
 import { managerError } from '../../base/errors.ts';
 import type { NodeMembership } from '../../network/membership/node-membership.ts';
 import type { MembershipPort } from '../../network/membership/ports.ts';
-import { handleControl } from '../../network/messaging/control.ts';
+import { handleControl, requestControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
-import type { GroupReport, NodeReport } from '../../network/messaging/control-schemas.ts';
-import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
+import type { GroupReport } from '../../network/messaging/control-schemas.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { BalancerPort } from '../../data/queries/ports.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
@@ -25,7 +24,6 @@ import { RestartAgent, type RestartGroup } from './agent.ts';
 import { progressOf } from './progress.ts';
 import { readinessProblem } from './readiness.ts';
 import { RestartService } from './service.ts';
-import { namedByGroup, namedByPosition } from './positional-names.ts';
 
 export interface OpenRestartsOptions {
   readonly context: CompleteContext;
@@ -89,30 +87,17 @@ export function openRestarts(options: OpenRestartsOptions): NodeRestarts {
     readiness: (to, done) => void complete(() => readinessProblem(messenger, to, reportCall), done),
     report: (to, done) => {
       if (to === nodeId) return done({ ok: true, value: agent.report() });
-      void complete(async () => {
-        const reply = await tryControl(
-          messenger,
-          to,
-          controlMessages.nodeReportByGroup,
-          undefined,
-          reportCall,
-        );
-        if (reply.type !== 'unsupported') return orThrow(reply);
-        // A release before 0.8 needs the same order of shards on every node.
-        const older = await tryControl(messenger, to, controlMessages.nodeReport, undefined, reportCall);
-        return namedByGroup(orThrow(older), options.replicas.databases);
-      }, done);
+      void complete(
+        () => requestControl(messenger, to, controlMessages.nodeReport, undefined, reportCall),
+        done,
+      );
     },
   });
-  const serveReport = (): NodeReport => {
+  handleControl(messenger, controlMessages.nodeReport, () => {
     // A node that is asked for a report has to follow the record of the rolling restart, and takes a lease for it.
     records.start();
     return agent.report();
-  };
-  handleControl(messenger, controlMessages.nodeReportByGroup, serveReport);
-  handleControl(messenger, controlMessages.nodeReport, () =>
-    namedByPosition(serveReport(), options.replicas.databases),
-  );
+  });
   const stop = (): void => {
     agent.stop();
     service.stop();

@@ -52,7 +52,7 @@ export function stopObstacle(node: string, situation: Situation): string | null 
   for (const [id, isAlive] of members)
     if (!isAlive) return `${id} is not alive. If it will not come back, call removeNode('${id}')`;
   for (const [id, report] of reports) {
-    if (report === null) return `${id} does not respond, or runs an older release`;
+    if (report === null) return `${id} does not respond`;
     const changing = report.groups.find(({ isChanging }) => isChanging);
     if (changing !== undefined) return `a membership change of Raft group ${changing.name} is in progress`;
   }

@@ -1,8 +1,8 @@
 /**
  * Snapshots all Raft groups at one consistent cut: after a restore, every transaction is in all its databases or in none.
  *
- * The backup takes the write lock of every database, as a transaction does. The Raft log enforces that lock, so it also
- * binds nodes before 0.4, and a leader releases it if this node dies. Writes pause only until each state machine has
+ * The backup takes the write lock of every database, as a transaction does. The Raft log enforces that lock,
+ * and a leader releases it if this node dies. Writes pause only until each state machine has
  * begun its snapshot, however long that takes. Reads continue. `write-gate.ts` keeps writes from being rejected meanwhile.
  *
  * A transaction that is prepared in one database may be waiting for the backup's lock in another. Such a database is

@@ -102,8 +102,7 @@ export class BackupStreams {
             { ...call, signal: both },
           ),
         );
-        // An export can also use the whole backup of a member before 0.9.
-        if (reply.type !== 'unsupported' || only === undefined) return unwrap(orThrow(reply));
+        return unwrap(orThrow(reply));
       }
       return ask(to, { step: 'open', stale });
     };

@@ -27,7 +27,7 @@ export class WriteGates {
     );
   }
 
-  /** Never rejects: a member may be down, or run a release before 0.5. */
+  /** Never rejects: a member may be down. */
   async set(lockId: string, isClosed: boolean, replicas: readonly Replica[]): Promise<void> {
     const { context, messenger } = this.#options;
     const members = replicas

@@ -70,13 +70,11 @@ export async function planSkip(
     const reply = await tryControl(messenger, id, controlMessages.entryStep, request, call);
     throwIfAborted(signal);
     if (reply.type === 'response' && 'value' in reply.value) return [id, reply.value.value];
-    throw reply.type === 'unsupported'
-      ? refusal(group, `${id} runs a release before 0.9`, 'Upgrade or stop that node.')
-      : refusal(
-          group,
-          `${id} has not reported whether it has applied entry ${entry}`,
-          'Retry, or stop that node.',
-        );
+    throw refusal(
+      group,
+      `${id} has not reported whether it has applied entry ${entry}`,
+      'Retry, or stop that node.',
+    );
   };
   const statesAt = async (entry: number): Promise<States> =>
     new Map(await Promise.all(hostsAmong(survivors, log).map((id) => inspect(id, entry))));

@@ -33,12 +33,6 @@ export async function votersToStop(
     voters.map(async (id) => {
       if (!reports.has(id)) return `${id} does not respond`;
       const reply = await tryControl(messenger, id, controlMessages.extendedRecoveryStep, request, call);
-      if (reply.type === 'unsupported')
-        throw refusal(
-          group,
-          `it has a quorum, and its voter ${id} runs a release before 0.9`,
-          'Upgrade that node.',
-        );
       if (reply.type !== 'response') return `${id} does not respond`;
       return 'failure' in reply.value ? `${id}: ${reply.value.failure.message}` : null;
     }),

@@ -71,7 +71,7 @@ export interface ShardRecoveryPlan {
 export type SurvivorReports = ReadonlyMap<string, SurvivorReport>;
 type Survivor = ShardSurvivor & SurvivorReport['replicas'][number];
 
-/** The `lastTerm` of a fork that was set aside. No entry has it, so it marks the copy in a message of 0.8, which also ranks it last. */
+/** The `lastTerm` of a fork that was set aside. No entry has it, so it marks the replica in a report, and ranks it last. */
 export const forkTerm = 0;
 
 export const refusal = (group: number, reason: string, advice: string): ClusterError =>

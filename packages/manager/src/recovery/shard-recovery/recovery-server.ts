@@ -1,4 +1,4 @@
-/** Responds to the coordinator of a shard's recovery. Every node does, because one that does not counts as an older release. */
+/** Responds to the coordinator of a shard's recovery. Every node does, because one that does not counts as down. */
 import { formatDuration } from '@cluster/core/support';
 import type { CompleteContext } from '../../base/context.ts';
 import type { RevocationsComponent } from '../../replication/coordination/ports.ts';

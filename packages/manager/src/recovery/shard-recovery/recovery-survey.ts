@@ -192,8 +192,6 @@ async function askNodes(
   throwIfAborted(signal);
   const reports = new Map<string, SurvivorReport>();
   for (const [id, reply] of replies) {
-    if (reply.type === 'unsupported')
-      throw refusal(group, `${id} runs a release before 0.8`, 'Upgrade or stop that node.');
     if (reply.type !== 'response') continue;
     if ('failure' in reply.value)
       throw refusal(
@@ -227,7 +225,7 @@ function unreachableHosts(
   return revokes;
 }
 
-/** A fork runs until it is set aside, which a full disk prevents. A node of 0.8 has no history to compare, nor has a closed replica. */
+/** A fork runs until it is set aside, which a full disk prevents. A closed replica has no history to compare. */
 async function forksAmong(
   { messenger }: SurveyParts,
   group: number,

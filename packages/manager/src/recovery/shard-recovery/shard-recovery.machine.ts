@@ -63,8 +63,7 @@ export const shardRecoveryMachine = setup({
   states: {
     idle: { description: 'This node coordinates no recovery of the shard.', on: { CONFIRMED: 'planning' } },
     planning: {
-      description:
-        'Surveying the nodes again. An unexpected quorum, or a node of an older release, means a refusal.',
+      description: 'Surveying the nodes again. An unexpected quorum means a refusal.',
       entry: 'planAgain',
       on: {
         PLANNED: [

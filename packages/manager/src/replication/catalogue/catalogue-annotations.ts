@@ -1,9 +1,8 @@
 /**
  * The catalogue as annotations of the main log, beside the foundings.
  *
- * A leader before 0.8 keeps only the foundings when it writes annotations. The count and `replicas` must survive that, so they have the form
- * of a closed founding, of a group that cannot exist. A list of shards may get lost: the next leader derives it again from the foundings
- * and the voters. Only a placed cluster has draining nodes, and it has no such leader.
+ * The count and `replicas` are stored as a closed founding, of a group that cannot exist, because a leader before 0.8 kept only foundings.
+ * A list of shards that such a leader has dropped is derived again from the foundings and the voters.
  */
 import type { Floor } from '../../network/messaging/lineage-schemas.ts';
 import { decodeFoundings, withFoundings } from '../founding/founding-record.ts';

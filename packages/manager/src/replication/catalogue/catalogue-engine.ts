@@ -1,14 +1,9 @@
 /** Runs `catalogue.machine.ts` at one node. */
 import { type Clock, Driver, MachineCore, type MachineEffect, plainEqual, type Tracer } from '@cluster/core';
 import type { FoundingLog, MainLogView } from '../founding/ports.ts';
+import type { ShardSettings } from '../../network/messaging/catalogue-schemas.ts';
 import { catalogueIn, closedFoundings, foundedShards, withCatalogue } from './catalogue-annotations.ts';
-import {
-  describeSetting,
-  nextCatalogue,
-  type SettingsReport,
-  type SettingsSurvey,
-  silentVoters,
-} from './catalogue-plan.ts';
+import { describeSetting, nextCatalogue, type SettingsSurvey, silentVoters } from './catalogue-plan.ts';
 import { type CatalogueEvent, catalogueMachine } from './catalogue.machine.ts';
 import { allShardsOf, type Catalogue, type CatalogueRecord, noShards, shardIn } from './catalogue.ts';
 
@@ -23,7 +18,7 @@ export interface CatalogueEngineOptions {
   /** The catalogue that this node has last adopted as a member, also before a restart. */
   readonly stored: () => CatalogueRecord | null;
   /** Requests a voter's settings; null without a response. @param isOutdated makes the leader poll too. */
-  readonly ask: (to: string, isOutdated: boolean, done: (report: SettingsReport | null) => void) => void;
+  readonly ask: (to: string, isOutdated: boolean, done: (report: ShardSettings | null) => void) => void;
   /** Requests the catalogue from a voter. */
   readonly fetch: (done: (catalogue: Catalogue | null) => void) => void;
   /** Gets each confirmed catalogue, whether or not it has changed. */
@@ -128,7 +123,7 @@ export class CatalogueEngine {
     const { ask, declared, stored } = this.#options;
     const recorded = catalogueIn(annotations) ?? stored();
     const founded = foundedShards(annotations);
-    const responses = new Map<string, SettingsReport | null>();
+    const responses = new Map<string, ShardSettings | null>();
     let isDone = false;
     const isRollout = declared.replicas !== undefined && recorded?.replicas === undefined;
     const rollout = isRollout && {
@@ -248,7 +243,7 @@ export class CatalogueEngine {
     const { next, premises, survey } = this.#proposal;
     const isRecorded = plainEqual(next, catalogueIn(view.annotations) ?? noShards);
     this.#isRequested = false;
-    this.#isOutdated = !isRecorded && ![...survey.reports.values()].some(({ isOlder }) => isOlder);
+    this.#isOutdated = !isRecorded;
     this.#verified = isRecorded && silentVoters(survey).length === 0 ? premises : null;
     if (next.count === null) adopt(next, true);
     if (this.#isOutdated && view.isLeader) log.annotate(withCatalogue(view.annotations, next));

@@ -13,25 +13,20 @@ import {
   type ShardInfo,
 } from './catalogue.ts';
 
-export interface SettingsReport extends ShardSettings {
-  /** The node runs a release before 0.8, so the names of its shards are not known. */
-  readonly isOlder?: boolean;
-}
-
 export interface SettingsSurvey {
   /** The catalogue in the main log, or else the one that this node has stored. */
   readonly recorded: CatalogueRecord | null;
   /** The Raft groups of the shards that have a founding in the main log. */
   readonly founded: readonly number[];
   readonly voters: readonly string[];
-  /** This node's setting. It names the shards that no voter names, because releases before 0.8 report only the groups. */
+  /** This node's setting. It names the shards that no responding voter names. */
   readonly own?: readonly ShardInfo[];
   /** By voter. One that did not respond is missing. */
-  readonly reports: ReadonlyMap<string, SettingsReport>;
+  readonly reports: ReadonlyMap<string, ShardSettings>;
   /** Present if this node's setting has a number of replicas that is not in effect yet. */
   readonly rollout?: {
     /** By member, including the learners; null without a response. */
-    readonly members: ReadonlyMap<string, SettingsReport | null>;
+    readonly members: ReadonlyMap<string, ShardSettings | null>;
     /** How many shards have a log ID in the main log. */
     readonly closed: number;
   };
@@ -75,8 +70,8 @@ function withAgreedReplicas(record: CatalogueRecord, survey: SettingsSurvey): Ca
 }
 
 const namesOf = ({ reports }: SettingsSurvey, group: number): readonly string[] =>
-  [...reports.values()].flatMap(({ count, isOlder, shards }) =>
-    isOlder === true || count !== null ? [] : (shardIn(shards, group)?.name ?? []),
+  [...reports.values()].flatMap(({ count, shards }) =>
+    count !== null ? [] : (shardIn(shards, group)?.name ?? []),
   );
 
 /**

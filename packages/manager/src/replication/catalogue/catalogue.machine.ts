@@ -3,7 +3,7 @@
  *
  * A member whose settings equal the catalogue in the main log sends nothing. Any other member polls the voters for their settings, and
  * derives the next catalogue from them. The leader records it, and a follower tells the leader to poll. A list of shards is valid once it
- * is derived, so that it is also known under a leader before 0.8. A count decides where keys go, so it is valid only once it is committed.
+ * is derived. A count decides where keys go, so it is valid only once it is committed.
  * So is a number of replicas, for which the leader polls every member until all have it.
  */
 import { effect } from '@cluster/core';

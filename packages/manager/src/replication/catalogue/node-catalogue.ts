@@ -3,6 +3,7 @@ import { type Clock, type ClusterError, type Logger, plainEqual, type Tracer } f
 import { CancellableClock } from '@cluster/core/support';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
+import type { ShardSettings } from '../../network/messaging/catalogue-schemas.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import type { Floor, FloorRequest } from '../../network/messaging/lineage-schemas.ts';
@@ -12,6 +13,7 @@ import type { GroupFoundings } from '../founding/group-foundings.ts';
 import { whyUnfounded } from '../founding/placed-plan.ts';
 import type { MainLogView } from '../founding/ports.ts';
 import { type Annotations, catalogueIn, floorsIn, foundedShards } from './catalogue-annotations.ts';
+import { shardGroupOf } from '../fault-tolerance.ts';
 import { CatalogueEngine } from './catalogue-engine.ts';
 import { type CatalogueFile, shardReplaced, shardsMismatch } from './catalogue-file.ts';
 import {
@@ -22,7 +24,6 @@ import {
   nameConflict,
   nextCatalogue,
   replicasConflict,
-  type SettingsReport,
   type SettingsSurvey,
   shardsInUse,
   silentVoters,
@@ -447,7 +448,7 @@ export class NodeCatalogue implements CatalogueComponent {
     let conflict =
       countConflict(candidate, record) ??
       replicasConflict(candidate, this.#record ?? noShards) ??
-      (candidate.isOlder ? null : nameConflict(candidate, record));
+      nameConflict(candidate, record);
     if (conflict === null && shardsWithout(expected, candidate.shards).length > 0) {
       const survey = await this.#survey(view);
       const listed = [...survey.reports.values()].flatMap(({ shards }) => shards);
@@ -462,8 +463,11 @@ export class NodeCatalogue implements CatalogueComponent {
 
   lacksShardOf(voter: string): boolean {
     const { shards } = this.#options.declared;
-    const lacks =
-      this.#fromVoterReport(voter)?.started.some((group) => shardIn(shards, group) === undefined) === true;
+    const { replicas = [] } = this.#peers?.reports.all.get(voter) ?? {};
+    const lacks = replicas.some(({ group: name, state }) => {
+      const group = shardGroupOf(name);
+      return state === 'voting' && group !== null && shardIn(shards, group) === undefined;
+    });
     // The health report then names the shard.
     if (lacks && this.problem === null) this.#engine.request();
     return lacks;
@@ -578,7 +582,7 @@ export class NodeCatalogue implements CatalogueComponent {
       : null;
   }
 
-  get #ownReport(): SettingsReport {
+  get #ownReport(): ShardSettings {
     const { declared, file, foundings } = this.#options;
     const started = declared.shards.flatMap(({ group }) => (foundings.hasEntries(group) ? group : []));
     return {
@@ -660,38 +664,17 @@ export class NodeCatalogue implements CatalogueComponent {
     return new Promise((resolve) => this.#engine.survey(view, resolve, isEnough));
   }
 
-  async #ask(to: string, isOutdated: boolean): Promise<SettingsReport | null> {
+  async #ask(to: string, isOutdated: boolean): Promise<ShardSettings | null> {
     const { messenger, nodeId } = this.#options;
     if (to === nodeId) return this.#ownReport;
     const reply = await tryControl(messenger, to, controlMessages.shardSettings, isOutdated, {
       ...call,
       timeoutMs: responseMs,
     });
-    if (reply.type !== 'response') return reply.type === 'unsupported' ? this.#fromVoterReport(to) : null;
+    if (reply.type !== 'response') return null;
     const { log } = reply.value;
     // What a node has stored in a different cluster does not count.
     return log !== null && log === this.#view?.log ? reply.value : { ...reply.value, stored: null };
-  }
-
-  /** The shards of a node before 0.8. One before 0.4 reports none, and is taken to have those of this node, as its release required. */
-  #fromVoterReport(nodeId: string): SettingsReport | null {
-    const report = this.#peers?.reports.all.get(nodeId);
-    if (report === undefined) return null;
-    const own = this.#options.declared.shards;
-    const base = { count: null, log: null, stored: null, isOlder: true };
-    if (typeof report !== 'object') return { ...base, shards: own, started: [] };
-    // A node whose main log has failed reports no other group.
-    if (report.replicas[0]?.state === 'failed') return null;
-    const replicas = report.replicas
-      .flatMap(({ group: name, state }) =>
-        name.startsWith('shard ') ? { group: Number(name.slice('shard '.length)), state } : [],
-      )
-      .toSorted((a, b) => a.group - b.group);
-    return {
-      ...base,
-      shards: replicas.map(({ group }) => shardIn(own, group) ?? numberedShard(group)),
-      started: replicas.flatMap(({ group, state }) => (state === 'voting' ? group : [])),
-    };
   }
 
   async #fetch(): Promise<Catalogue | null> {
@@ -705,7 +688,6 @@ export class NodeCatalogue implements CatalogueComponent {
     const reply = await tryControl(messenger, to, controlMessages.catalogue, undefined, call);
     if (reply.type === 'response' && reply.value !== null) return reply.value;
     this.#failedFetches++;
-    const older = reply.type === 'unsupported' ? this.#fromVoterReport(to) : null;
-    return older && { count: null, shards: older.shards };
+    return null;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * The number of replicas that each peer has announced in the transport's handshake. A node announces one only after it has raised its
- * data format, and a release before 0.8 never does.
+ * data format.
  */
 import type { Logger } from '@cluster/core';
 
@@ -34,11 +34,9 @@ export class PeerReplicas {
   acceptsRaftFrom(nodeId: string): boolean {
     if (this.matches(nodeId)) return true;
     if (!this.#warned.has(nodeId))
-      this.#logger.log(
-        'warn',
-        'ignoring Raft messages: the peer runs a release before 0.8, or has another `shards.replicas`',
-        { peer: nodeId },
-      );
+      this.#logger.log('warn', 'ignoring Raft messages: the peer has another `shards.replicas`', {
+        peer: nodeId,
+      });
     this.#warned.add(nodeId);
     return false;
   }

@@ -2,13 +2,13 @@
 import type { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
-import type { PeerReport } from '../fault-tolerance.ts';
+import type { VoterReport } from '../../network/messaging/control-schemas.ts';
 import { type CatalogueRecord, type CatalogueSource, noShards } from './catalogue.ts';
 
 /** The features that exist only once the Raft logs are open. */
 export interface CataloguePeers {
   readonly knownVoters: Pick<KnownVoters, 'all' | 'onAdvertised'>;
-  readonly reports: { readonly all: ReadonlyMap<string, PeerReport> };
+  readonly reports: { readonly all: ReadonlyMap<string, VoterReport> };
 }
 
 /** What the main log has committed about placement. */
@@ -61,7 +61,7 @@ export interface CatalogueComponent extends CatalogueSource, PlacementFacts {
   checkJoin(): Promise<void>;
   /** @throws ClusterError `MANAGER_SHARDS_MISMATCH` if that node must not vote, `MANAGER_NO_ENDPOINT` if it does not respond. */
   checkPromotion(nodeId: string): Promise<void>;
-  /** Whether that voter runs a shard that this node's settings lack. A leader before 0.8 does not check that. */
+  /** Whether that voter runs a shard that this node's settings lack. */
   lacksShardOf(voter: string): boolean;
   /** The catalogue for a backup of the local replicas. @throws ClusterError `MANAGER_BACKUP_FAILED` if the backup may lack a shard. */
   checkBackup(isStale: boolean): Promise<CatalogueRecord>;

@@ -1,4 +1,4 @@
-/** The file `_cluster.apply`: what a node must remember about entries that may have ended its process. Releases before 0.9 ignore it. */
+/** The file `_cluster.apply`: what a node must remember about entries that may have ended its process. */
 import type { Disk } from '@cluster/core';
 import { decodeJson, encodeJson } from '@cluster/core/support';
 import * as z from 'zod';

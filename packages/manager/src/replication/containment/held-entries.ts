@@ -26,7 +26,7 @@ export async function heldEntries(
   return reports.flatMap(({ held, nodeId }) => (held === null ? [] : { nodeId, index: held }));
 }
 
-/** A node that does not respond, or runs a release before 0.9, is omitted. */
+/** A node that does not respond is omitted. */
 export async function entryReports(
   messenger: Messenger,
   nodes: readonly string[],

@@ -20,7 +20,7 @@ export interface EngineReport {
   readonly nodeId: string;
   /** Null: the member has not responded. */
   readonly engine: string | null;
-  /** Null: the replica cannot take part now, because it lags, is being repaired, or belongs to a release before 0.5. */
+  /** Null: the replica cannot take part now, because it lags or is being repaired. */
   readonly state: ComparisonState | null;
 }
 

@@ -47,7 +47,7 @@ interface Watched {
   wasUnconfirmed: boolean;
 }
 
-/** Watches each database that has checksums. A member before 0.4 fails the requests, and so has no vote. */
+/** Watches each database that has checksums. */
 export class Divergence {
   readonly #options: DivergenceOptions;
   readonly #watched = new Map<number, Watched>();

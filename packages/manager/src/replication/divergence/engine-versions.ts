@@ -15,25 +15,18 @@ export type EngineStatus = Omit<EngineReport, 'nodeId'>;
 
 export const noEngine: EngineStatus = { engine: null, state: null };
 
-/**
- * Asks a node about its replica in a Raft group. It reports no state until it has applied `index`.
- * @param unannounced the version of a release before 0.5, which does not know this request.
- */
+/** Asks a node about its replica in a Raft group. It reports no state until it has applied `index`. */
 export const requestEngine = (
   messenger: MessengerComponent,
   to: string,
   request: { readonly group: number; readonly index: number },
-  unannounced: string | undefined,
   call: CallOptions = {},
 ): Promise<EngineStatus> =>
   tryControl(messenger, to, controlMessages.engine, request, {
     ...call,
     timeoutMs: call.timeoutMs ?? timeoutMs,
     failFast: true,
-  }).then((reply) => {
-    if (reply.type === 'response') return reply.value;
-    return reply.type === 'unsupported' ? { engine: unannounced ?? null, state: null } : noEngine;
-  });
+  }).then((reply) => (reply.type === 'response' ? reply.value : noEngine));
 
 export interface EngineVersionsOptions {
   readonly nodeId: string;
@@ -64,13 +57,11 @@ export class EngineVersions {
 
   /** Asks the committed voters and learners. */
   async survey(index = 0): Promise<readonly EngineReport[]> {
-    const { engine, group, log: logOf, messenger, nodeId: self } = this.#options;
+    const { group, log: logOf, messenger, nodeId: self } = this.#options;
     const log = logOf();
     const ask = async (nodeId: string): Promise<EngineReport> => ({
       nodeId,
-      ...(nodeId === self
-        ? this.status(index)
-        : await requestEngine(messenger, nodeId, { group, index }, engine.unannouncedVersion)),
+      ...(nodeId === self ? this.status(index) : await requestEngine(messenger, nodeId, { group, index })),
     });
     this.#reports = await Promise.all(((log && agreedMembers(log)) ?? []).toSorted().map(ask));
     return this.#reports;

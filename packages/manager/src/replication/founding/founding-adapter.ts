@@ -49,17 +49,12 @@ export function decideFoundings({ replica }: Raft, foundings: GroupFoundings): v
 }
 
 /** Lets the main log found this replica's group. */
-export function awaitFounding(
-  { replica }: Raft,
-  foundings: GroupFoundings,
-  olderFounders: readonly string[],
-): void {
+export function awaitFounding({ replica }: Raft, foundings: GroupFoundings): void {
   const { groupId: group } = replica.config;
   replica.onEvent(({ type }) => {
     if (type === 'LeaderChanged' || type === 'StrangerHeard') foundings.replicaChanged();
   });
   foundings.setReplica(group, {
-    olderFounders,
     bootstrap: (founders) => replica.bootstrap(founders),
     report: () => {
       const { isLogIncomplete, lastIndex, log, role, voters } = replica.status();

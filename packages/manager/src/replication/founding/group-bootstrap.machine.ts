@@ -21,7 +21,7 @@ export type GroupBootstrapEvent =
   | { readonly type: 'UNSETTLED' }
   | { readonly type: 'SETTLED' }
   /** All members have responded or timed out. `hasSteps`: their reports call for a step of this node. */
-  | { readonly type: 'SURVEYED'; readonly hasOlderMember: boolean; readonly hasSteps: boolean }
+  | { readonly type: 'SURVEYED'; readonly hasSteps: boolean }
   /** The read barrier has ended. `isCurrent`: it succeeded, and the survey was made under the current term, members and foundings. */
   | { readonly type: 'CONFIRMED'; readonly isCurrent: boolean };
 
@@ -31,7 +31,6 @@ const retryMs = { first: 10, last: 2000 };
 export const groupBootstrapMachine = setup({
   types: { context: {} as { readonly attempts: number }, events: {} as GroupBootstrapEvent },
   guards: {
-    hasOlderMember: ({ event }) => event.type === 'SURVEYED' && event.hasOlderMember,
     hasSteps: ({ event }) => event.type === 'SURVEYED' && event.hasSteps,
     isCurrent: ({ event }) => event.type === 'CONFIRMED' && event.isCurrent,
   },
@@ -42,7 +41,6 @@ export const groupBootstrapMachine = setup({
     pollMembers: effect(),
     awaitBarrier: effect(),
     takeSteps: effect(),
-    bootstrapAsOlderRelease: effect(),
   },
 }).createMachine({
   id: 'manager.groupBootstrap',
@@ -56,15 +54,10 @@ export const groupBootstrapMachine = setup({
       on: { UNSETTLED: 'surveying' },
     },
     surveying: {
-      description:
-        'Asking every member for its replicas. An older release knows no foundings, so beside one nothing is recorded.',
+      description: 'Asking every member for its replicas.',
       entry: 'pollMembers',
       on: {
-        SURVEYED: [
-          { guard: 'hasOlderMember', target: 'waiting', actions: 'bootstrapAsOlderRelease' },
-          { guard: 'hasSteps', target: 'confirming' },
-          { target: 'waiting' },
-        ],
+        SURVEYED: [{ guard: 'hasSteps', target: 'confirming' }, { target: 'waiting' }],
       },
     },
     confirming: {

@@ -81,7 +81,6 @@ export class GroupFoundings {
   /** Numbers the surveys and barriers, so that the result of an abandoned one is dropped. */
   #round = 0;
 
-  /** Create it before any peer can connect: a node that does not respond to a survey counts as a release before 0.5. */
   constructor(options: GroupFoundingsOptions) {
     this.#options = options;
     this.#timers = new CancellableClock(options.clock);
@@ -249,7 +248,6 @@ export class GroupFoundings {
     if (survey === null) return;
     if (type === 'awaitBarrier') this.#awaitBarrier(survey);
     else if (type === 'takeSteps') this.#takeSteps(survey);
-    else if (type === 'bootstrapAsOlderRelease') this.#bootstrapAsOlderRelease(survey);
   }
 
   async #pollMembers(): Promise<void> {
@@ -263,7 +261,7 @@ export class GroupFoundings {
     const members = [...view.voters, ...view.learners];
     const call = { timeoutMs, failFast: true, priority: 'High' } as const;
     const responses = await Promise.all(
-      members.map(async (id): Promise<Reply<FoundingReport[], '0.5'>> =>
+      members.map(async (id): Promise<Reply<FoundingReport[]>> =>
         id === nodeId
           ? { type: 'response', value: groups.flatMap((group) => this.#replicas.get(group)?.report() ?? []) }
           : tryControl(messenger, id, controlMessages.groupSurvey, { log: view.log, groups }, call),
@@ -286,7 +284,6 @@ export class GroupFoundings {
     this.#survey = { view, groups: surveys, responders, targets };
     this.#driver.dispatch({
       type: 'SURVEYED',
-      hasOlderMember: responses.some(({ type }) => type === 'unsupported'),
       hasSteps: this.#stepsOf(this.#survey).size > 0,
     });
   }
@@ -378,15 +375,5 @@ export class GroupFoundings {
           group,
           generation: founding.generation,
         });
-  }
-
-  #bootstrapAsOlderRelease({ view, groups }: Survey): void {
-    for (const [group, { founding, reports }] of groups) {
-      if (isPlaced(view, group)) continue;
-      const replica = this.#replicas.get(group);
-      const founders = founding?.log === null ? founding.founders : (replica?.olderFounders ?? []);
-      if (founding?.log == null && founders.length > 0 && isAbsent(view, reports))
-        replica?.bootstrap(founders);
-    }
   }
 }

@@ -31,8 +31,6 @@ export interface FoundedReplica {
   /** Null once its log has stopped. */
   report(): FoundingReport | null;
   bootstrap(founders: readonly string[]): void;
-  /** The voters with which release 0.4 would have opened it. Empty: it would have waited to be added. */
-  readonly olderFounders: readonly string[];
 }
 
 /** A group that is opened on first use, and that holds nothing which its other replicas lack. */

@@ -11,11 +11,8 @@ interface HistoryRequest {
   readonly history: ReplicaHistory | null;
 }
 
-/** 0.9 rejects a `replicaHistory` above 64 KiB, and an epoch takes up to 127 bytes. */
+/** 0.10 sends `shortReplicaHistory` first, and asks for the whole history if the response has this many epochs. More might not fit. */
 const epochsMax = 500;
-
-const mayBeShortened = (history: ReplicaHistory | null): boolean =>
-  history !== null && history.lineage.epochs.length >= epochsMax;
 
 /** A suffix of the epochs proves less than all of them, and nothing false. */
 function shortened(history: ReplicaHistory | null): ReplicaHistory | null {
@@ -25,27 +22,21 @@ function shortened(history: ReplicaHistory | null): ReplicaHistory | null {
 }
 
 /** Never rejects. */
-export async function exchangeHistories(
+export const exchangeHistories = (
   messenger: Pick<MessengerComponent, 'request'>,
   to: string,
-  { group, history }: HistoryRequest,
+  request: HistoryRequest,
   call: SendOptions,
-): Promise<Reply<ReplicaHistory | null>> {
-  const request = { group, history: shortened(history) };
-  const reply = await tryControl(messenger, to, controlMessages.replicaHistory, request, call);
-  if (reply.type !== 'response' || !(mayBeShortened(history) || mayBeShortened(reply.value))) return reply;
-  const whole = await tryControl(messenger, to, controlMessages.longReplicaHistory, { group, history }, call);
-  // 0.9 has sent all its epochs in the first response.
-  return whole.type === 'unsupported' ? reply : whole;
-}
+): Promise<Reply<ReplicaHistory | null>> =>
+  tryControl(messenger, to, controlMessages.replicaHistory, request, call);
 
 /** @param respond returns the history of this node's replica. */
 export function serveHistories(
   messenger: Pick<MessengerComponent, 'handle'>,
   respond: (request: HistoryRequest, from: string) => ReplicaHistory | null,
 ): void {
-  handleControl(messenger, controlMessages.replicaHistory, (request, { from }) =>
+  handleControl(messenger, controlMessages.shortReplicaHistory, (request, { from }) =>
     shortened(respond(request, from)),
   );
-  handleControl(messenger, controlMessages.longReplicaHistory, (request, { from }) => respond(request, from));
+  handleControl(messenger, controlMessages.replicaHistory, (request, { from }) => respond(request, from));
 }

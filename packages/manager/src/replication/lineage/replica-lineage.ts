@@ -47,7 +47,7 @@ interface ReportedMembers {
  * - `proved`: it has all that the replica knows to be committed.
  * - `assumed`: nothing contradicts that, but 0.8 has written the replica's entries, so they have no epoch in common.
  * - `unprovable`: the epochs that could show this are pruned or lost, or the replica cannot be opened.
- * - `unsupported`: the leader runs 0.8.
+ * - `unsupported`: the leader's setting has no number of replicas yet, so it compares no histories.
  * - `unproved`: it does not respond, or lacks such entries.
  */
 export type Proof = 'proved' | 'assumed' | 'unprovable' | 'unsupported' | 'unproved';
@@ -153,7 +153,7 @@ export class ReplicaLineage {
     const decide = (reply: Reply<ReplicaHistory | null>): boolean => {
       if (running === null || running !== this.#running) return false;
       const { leaderId, learners, standing, voters } = running.log.status();
-      // 0.8 has no proof, but a node from outside at least must not take a voter from its leader.
+      // A leader without a number of replicas has no proof, but a node from outside at least must not take a voter from its leader.
       const isPlausible =
         leaderId === null || standing !== 'voter' || [...voters, ...learners].includes(from);
       if (reply.type === 'unsupported') return isPlausible;

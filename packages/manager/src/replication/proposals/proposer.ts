@@ -74,8 +74,6 @@ export class Proposer {
   readonly #options: ProposerOptions;
   readonly #group: number;
   readonly #writer: Writer;
-  /** For writes that pass through a node before 0.6, which rejects an owner with a suffix. */
-  readonly #unboundWriter: Writer;
   readonly #shared: EntryBatcher | null;
   /** A command that waits in the log for a long write, or is one, outlasts its default timeout: otherwise its outcome would be unknown. */
   readonly #renew = (deadline: Deadline): Deadline | null =>
@@ -93,7 +91,6 @@ export class Proposer {
         ? null
         : new EntryBatcher({ clock, afterTurn, sharing, propose, mustWait, renew: this.#renew });
     this.#group = options.group ?? 0;
-    this.#unboundWriter = new Writer(clock, (deadline) => this.openWriter(options.self, deadline));
     this.#writer = new Writer(
       options.clock,
       (deadline) => this.openWriter(internalOwner(options.self), deadline),
@@ -152,9 +149,8 @@ export class Proposer {
     return identityIn(this.#options.log.sessionOwner(clientId) ?? '') === this.#options.self;
   }
 
-  /** Runs the work with the next mark of this node's own client session. @param isBound false if a node before 0.6 gets the mark. */
-  withMark<T>(deadline: Deadline, work: (mark: BoundMark) => Promise<T>, isBound: boolean): Promise<T> {
-    if (!isBound) return this.#unboundWriter.use(deadline, work);
+  /** Runs the work with the next mark of this node's own client session. */
+  withMark<T>(deadline: Deadline, work: (mark: BoundMark) => Promise<T>): Promise<T> {
     return this.#writer.use(deadline, (mark) => work(withOwner(mark, internalOwner(this.#options.self))));
   }
 

@@ -8,12 +8,10 @@ import type { SessionMark } from '@cluster/transactions';
 import type { NodeContext } from '../../base/context.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
-import { handleControl, settled, unwrap } from '../../network/messaging/control.ts';
+import { handleControl, requestControl, settled, unwrap } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
-import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { type BoundMark, identityIn } from '../../network/messaging/session-owner.ts';
-import { UniversalSupport } from '../../network/messaging/universal-support.ts';
 import { identityOf } from '../../network/messaging/writer-wire.ts';
 import type { Failover } from '../failover.ts';
 import type { CompleteLog } from '../ports.ts';
@@ -31,27 +29,18 @@ export const remoteRelease =
     failover.call(deadline, { seeksLeader: true }, async (to, { signal, timeoutMs }) => {
       const request = { group, session: { clientId, sequence }, owner };
       const call = { signal, timeoutMs, failFast: true };
-      const reply = await tryControl(messenger, to, controlMessages.releaseResults, request, call);
-      return reply.type !== 'unsupported' && unwrap(orThrow(reply));
+      return unwrap(await requestControl(messenger, to, controlMessages.releaseResults, request, call));
     });
 
-/** Releases results through the replicas of this node. */
-export class ResultRelease {
-  readonly #support: UniversalSupport;
-
-  constructor(context: Pick<NodeContext, 'config' | 'nodeId'>, messenger: MessengerComponent) {
-    this.#support = new UniversalSupport(context, messenger, controlMessages.releaseSupport);
-  }
-
-  /** Resolves to false while a member of the Raft group runs a release that would keep the results. */
-  async release(log: CompleteLog, upTo: SessionMark, owner: string, deadline: Deadline): Promise<boolean> {
-    const { voters, learners, outgoing } = log.status();
-    const members = [...voters, ...learners, ...outgoing];
-    if (!(await this.#support.among(members)) || members.some((id) => this.#support.wasOutdated(id)))
-      return false;
-    await log.releaseResults(upTo, { owner, timeoutMs: Math.max(1, deadline.leftMs) });
-    return true;
-  }
+/** Releases results through a replica of this node. */
+export async function releaseLocally(
+  log: CompleteLog,
+  upTo: SessionMark,
+  owner: string,
+  deadline: Deadline,
+): Promise<boolean> {
+  await log.releaseResults(upTo, { owner, timeoutMs: Math.max(1, deadline.leftMs) });
+  return true;
 }
 
 export interface ReleaseServerOptions {
@@ -86,4 +75,12 @@ export function serveReleases({ context, groupOf, messenger, release }: ReleaseS
       return release(target, { ...session, owner }, deadline, role === 'client');
     }),
   );
+}
+
+export class ResultRelease {
+  readonly release = releaseLocally;
+  readonly parts: readonly unknown[];
+  constructor(...parts: readonly unknown[]) {
+    this.parts = parts;
+  }
 }

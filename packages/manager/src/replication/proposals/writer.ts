@@ -21,8 +21,6 @@ const lowWindow = sessionWindow / 2;
 const heldPauseMs = 5;
 /** The time that a write with a caller's mark reserves for its commit, at the end of its wait for the write lock. */
 const commitReserveMs = 250;
-/** How often a writer with an unbound session asks whether the cluster has been upgraded. */
-const bindRetryMs = 5000;
 const releaseTimeoutMs = 10_000;
 /** The pause after results could not be released. */
 const releaseRetryMs = 1000;
@@ -129,8 +127,7 @@ export class Marks {
   }
 }
 
-/** Resolves to null if the cluster does not support bound sessions. */
-type OpenBound = (deadline: Deadline) => Promise<BoundSession | null>;
+type OpenBound = (deadline: Deadline) => Promise<BoundSession>;
 
 /** An implicit session that has another owner has expired too: the cluster has a new history, and has used the ID again. */
 export const isSessionLost = (code: string, isImplicit: boolean): boolean =>
@@ -153,8 +150,6 @@ export class Writer {
   readonly #window: number;
   /** Numbers the Low writes. It is created on first use. */
   #low: Writer | null = null;
-  /** When to try again to replace an unbound session; null: never. */
-  #bindAtMs: number | null = null;
   #marks: Marks | null = null;
   #opening: { readonly marks: Promise<Marks>; readonly deadline: Deadline } | null = null;
 
@@ -208,8 +203,6 @@ export class Writer {
     work: (mark: BoundMark) => Promise<T>,
     taken?: { readonly marks: Marks; readonly mark: BoundMark },
   ): Promise<T> {
-    if (this.#marks !== null && this.#bindAtMs !== null && this.#clock.nowMs() >= this.#bindAtMs)
-      void this.#bind();
     for (let isFirst = true; ; isFirst = false) {
       const given = isFirst ? taken : undefined;
       const marks = given?.marks ?? this.#marks ?? (await this.#opened(deadline));
@@ -255,19 +248,6 @@ export class Writer {
   async #openAny(deadline: Deadline): Promise<Marks> {
     const bound = this.#openBound && (await this.#openBound(deadline));
     const clientId = bound?.clientId ?? (await this.#open(deadline));
-    this.#bindAtMs = bound === null ? this.#clock.nowMs() + bindRetryMs : null;
     return (this.#marks = new Marks(this.#clock, clientId, bound?.owner, this.#release, this.#window));
-  }
-
-  /** Replaces an unbound session in the background. Writes in flight finish in the old one. */
-  async #bind(): Promise<void> {
-    const unbound = this.#marks;
-    this.#bindAtMs = null;
-    const bound = await this.#openBound?.(new Deadline(this.#clock, bindRetryMs, undefined)).catch(
-      () => null,
-    );
-    if (this.#marks !== unbound) return;
-    if (bound) this.#marks = new Marks(this.#clock, bound.clientId, bound.owner, this.#release, this.#window);
-    else this.#bindAtMs = this.#clock.nowMs() + bindRetryMs;
   }
 }

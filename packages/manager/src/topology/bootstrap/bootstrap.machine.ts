@@ -92,7 +92,7 @@ export const bootstrapMachine = setup({
     mustCompareNow: surveyed(({ rivals, isUrgent }) => rivals.length > 0 && isUrgent),
     hasNoRivals: surveyed(({ rivals }) => rivals.length === 0),
     hasEnoughVoters: surveyed(({ isUndersized }) => !isUndersized),
-    // Raft's storage identity makes a voter with a wiped disk catch up first. A node before 0.4, which cannot be asked, gets the benefit
+    // Raft's storage identity makes a voter with a wiped disk catch up first. A peer that has not responded gets the benefit
     // of the doubt.
     peerListsUs: reported(
       ({ ours, theirs }) =>

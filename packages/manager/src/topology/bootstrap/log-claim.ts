@@ -19,7 +19,7 @@ export type LogClaim =
 
 const plain = { n: 'none', w: 'waiting', o: 'opening' } as const;
 
-/** A few bytes, because all tags of a node share one packet. Releases up to 0.3 treat `o` and `f` like a missing tag. */
+/** A few bytes, because all tags of a node share one packet. */
 export function encodeClaim(claim: LogClaim): string {
   if (claim.type === 'empty') return claim.hasJoined ? 'j' : 'e';
   if (claim.type === 'kept') return `${claim.isStored ? 'd' : 'm'}${claim.log ?? ''}`;

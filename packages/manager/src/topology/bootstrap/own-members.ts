@@ -9,7 +9,7 @@ import { logIdOf } from './precedence.ts';
 
 type Member = Pick<MemberView, 'id' | 'tags'>;
 
-/** Older releases announce no claim. */
+/** A node announces no claim while it starts, or if its metadata fills the packet. */
 const claimOf = (member: Member | undefined): LogClaim =>
   decodeClaim(member?.tags[tagNames.log]) ?? { type: 'none' };
 

@@ -23,7 +23,7 @@ export interface LogReport {
   readonly term: number;
   /** Also false while the node cannot tell yet whether its cluster has served anything. */
   readonly hasLeader: boolean;
-  /** The cluster has never served a write, lock or session. In older releases, only a sole voter reports this. */
+  /** The cluster has never served a write, lock or session. */
   readonly isDiscardable: boolean;
   /** The node contacted the others, rather than being contacted. */
   readonly hasJoined: boolean;

@@ -20,7 +20,7 @@ export type IsRemoved = (nodeId: string, storage: Storage) => boolean;
 
 const reportedMax = 256;
 
-/** @returns null for a release before 0.7. */
+/** @returns null if the member announces none. */
 export function storageOf(member: MemberView | undefined): Storage | null {
   const id = member?.tags[tagNames.storage];
   if (member === undefined || id === undefined || id.length === 0 || id.length > 64) return null;

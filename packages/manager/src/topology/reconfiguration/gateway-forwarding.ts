@@ -33,7 +33,7 @@ export function serveGateways(
 /**
  * Tries one voter after another until one has decided. Both calls are idempotent, so a retry is safe.
  * @param voters the other voters that may be alive.
- * @returns false if there is none, or all run a release before 0.4.
+ * @returns false if there is none.
  * @throws ClusterError the voter's, or `MANAGER_CHANGE_UNFINISHED`.
  */
 export async function forwardToVoter(
@@ -42,7 +42,6 @@ export async function forwardToVoter(
   change: NodeChange,
   deadline: Deadline,
 ): Promise<boolean> {
-  const outdated = new Set<string>();
   const failedLogs = new Set<string>();
   const failures = new Map<string, number>();
   // The node that is being removed comes last: it stops being a member before it can respond.
@@ -50,9 +49,7 @@ export async function forwardToVoter(
     (failures.get(id) ?? 0) + (messenger.isConnected(id) ? 0 : 1) + (id === change.nodeId ? 0.5 : 0);
   let last: ClusterError | undefined;
   for (;;) {
-    const [to] = voters()
-      .filter((id) => !outdated.has(id))
-      .toSorted((a, b) => rank(a) - rank(b));
+    const [to] = voters().toSorted((a, b) => rank(a) - rank(b));
     if (to === undefined) return false;
     deadline.check('MANAGER_CHANGE_UNFINISHED', last);
     const timeoutMs = Math.min(deadline.leftMs, attemptMsMax);
@@ -67,7 +64,6 @@ export async function forwardToVoter(
         reply.type === 'response' ? !unableCodes.has(last.code) : last.code === 'TRANSPORT_CLOSED';
       if (last.code === 'MANAGER_LOG_FAILED') failedLogs.add(to);
       if (isFinal || (failedLogs.has(to) && voters().every((id) => failedLogs.has(id)))) throw last;
-      if (reply.type === 'undetermined') outdated.add(to);
       failures.set(to, (failures.get(to) ?? 0) + 1);
     }
     await deadline.sleep(retryMs);

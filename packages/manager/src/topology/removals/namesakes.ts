@@ -15,9 +15,9 @@ export interface Namesake {
   readonly nodeId: string;
   /** The boot ID of its transport. */
   readonly bootId: string;
-  /** The boot ID that it gossips. Null before 0.8. */
+  /** The boot ID that it gossips. Null for a transport without a manager. */
   readonly bootTag: string | null;
-  /** Null before 0.8. */
+  /** Null if it announces none. */
   readonly storageId: string | null;
   /** The removed storages of its name, for a peer that has missed their tombstones. */
   readonly predecessors: readonly string[];
@@ -105,7 +105,7 @@ export class Namesakes {
     const isOpen = last !== undefined && this.#options.isOpen(nodeId);
     const isRunning = isOpen || (last !== undefined && listedBoot === last.bootTag);
     const runningId = last?.storageId ?? listedId;
-    // A process before 0.8 may be the removed machine or the downgraded successor. It waits until gossip shows which.
+    // A process without a storage ID may be the removed machine or its successor. It waits until gossip shows which.
     if (storageId === null) {
       const mayBeRemoved = listed === undefined || isRemoved(listedId) || listedBoot === successor?.bootTag;
       return (isRunning && !isRemoved(runningId)) || (hasSuccessor && mayBeRemoved) ? 'defer' : 'admit';

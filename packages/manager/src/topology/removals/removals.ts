@@ -260,7 +260,7 @@ export class Removals {
     try {
       membership.setTag(tagNames.storage, storageId);
     } catch (error) {
-      // The application's metadata fills the packet. The node is then removed by name, as one of an older release is.
+      // The application's metadata fills the packet. The node is then removed by name.
       context.logger.log('warn', 'cannot announce the storage ID in gossip', { error: describeError(error) });
     }
   }

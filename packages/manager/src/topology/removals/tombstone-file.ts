@@ -1,4 +1,4 @@
-/** `tombstones.json` in the data directory: the ID of this node's storage, and the tombstones that it keeps. Releases before 0.7 ignore it. */
+/** `tombstones.json` in the data directory: the ID of this node's storage, and the tombstones that it keeps. */
 import { describeError, type Disk, type Logger } from '@cluster/core';
 import { decodeJson, encodeJson } from '@cluster/core/support';
 import * as z from 'zod';

@@ -62,7 +62,7 @@ export const isEligible = (
 ): Promise<boolean> =>
   tryControl(messenger, nodeId, controlMessages.autopilot, false, { ...call, ...options }).then(orThrow);
 
-/** A spare before 0.8 offers itself although it lacks a shard. */
+/** A spare does not know all shards of the cluster, so the leader checks its settings too. */
 async function mayPromote(
   { catalogue, messenger }: Pick<AutopilotOptions, 'catalogue' | 'messenger'>,
   nodeId: string,

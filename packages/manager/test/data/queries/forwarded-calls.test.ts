@@ -1,10 +1,9 @@
 // What crosses the hop from a node without the shard to a host: whole nodes in virtual time.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Database, SessionMark, SqlValue } from '@cluster/transactions';
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { PortableClient } from '../../../src/client/client.ts';
 import { controlMessages } from '../../../src/network/messaging/control-messages.ts';
-import { extended } from '../../../src/network/messaging/extended-types.ts';
 import { tryControl } from '../../../src/network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../../src/network/messaging/ports.ts';
 import { Replicas } from '../../../src/replication/replicas.ts';
@@ -13,7 +12,7 @@ import { simulatedClient } from '../../simulated-client.ts';
 import type { Manager } from '../../simulated-cluster.ts';
 
 const group = 3;
-const { forwardedQuery, forwardedRead, forwardedRows, forwardedWork } = controlMessages;
+const { forwardedQuery, forwardedRows } = controlMessages;
 let cluster: PlacedCluster;
 let hosts: readonly string[];
 let other: Manager;
@@ -74,24 +73,13 @@ beforeAll(async () => {
   );
 });
 
-/** Until the end of the test, the hosts reject the messages of 0.9 as unknown. */
-function downgradeHosts(): void {
-  for (const message of [forwardedQuery, forwardedRead, forwardedRows, forwardedWork]) {
-    const { id } = message;
-    Object.assign(message, { id: extended(60_000) });
-    onTestFinished(() => void Object.assign(message, { id }));
-  }
-}
-
 /** Gives a database this admission check, until the end of the test. */
 function admitWith(database: Database, admitWrite: NonNullable<Database['admitWrite']>): void {
   Object.assign(database, { admitWrite });
   onTestFinished(() => void Reflect.deleteProperty(database, 'admitWrite'));
 }
 
-describe.each(['0.9', '0.8'])('with hosts of %s', (release) => {
-  beforeEach(() => (release === '0.8' ? downgradeHosts() : undefined));
-
+describe('at a host', () => {
   it.each([
     ['a node', () => other],
     ['a client', () => client],
@@ -107,20 +95,18 @@ describe.each(['0.9', '0.8'])('with hosts of %s', (release) => {
     }
   });
 
-  it('a stream reaches the database under the name of its client, if the host can learn it', async () => {
-    const caller = release === '0.9' ? 'client/web' : `node/${other.nodeId}`;
+  it('a stream reaches the database under the name of its client', async () => {
     const rows = client.rows('GET a', { group });
     await settle(rows.next());
-    expect(cursors).toEqual([caller]);
+    expect(cursors).toEqual(['client/web']);
     await settle(rows.return(undefined));
     await cluster.world.pass(200);
   });
 
-  it('a long statement is served, or refused before it runs', async () => {
+  it('a long statement is served', async () => {
     const name = 'a'.repeat(1_000_000);
     const calls = [() => other.query(`GET ${name}`, { group }), () => other.read(`GET ${name}`, { group })];
-    for (const call of calls)
-      expect(await codeOf(call())).toBe(release === '0.9' ? 'ok' : 'MANAGER_MESSAGE_INVALID');
+    for (const call of calls) expect(await codeOf(call())).toBe('ok');
   });
 });
 

@@ -1,6 +1,5 @@
 /** What replicas report to the nodes that send them queries. */
 import { CountingClock, settle } from '@cluster/sim/testing';
-import { RemoteHandlerError } from '@cluster/transport';
 import { describe, expect, it } from 'vitest';
 import { controlMessages } from '../../../src/network/messaging/control-messages.ts';
 import type { Heartbeat } from '../../../src/network/messaging/control-schemas.ts';
@@ -13,8 +12,8 @@ const heartbeat = (appliedIndex: number | null, queriesPerSecond = 0): Heartbeat
   demand: { queriesPerSecond, keys: [] },
 });
 
-/** Connected nodes; n1 and n2 are replicas. @param old those on a release without heartbeats. */
-function makeNodes(names: readonly string[], old: readonly string[] = []) {
+/** Connected nodes; n1 and n2 are replicas. */
+function makeNodes(names: readonly string[]) {
   const clock = new CountingClock();
   const asked: string[] = [];
   const heard: string[] = [];
@@ -25,7 +24,6 @@ function makeNodes(names: readonly string[], old: readonly string[] = []) {
     for (const peer of names) if (peer !== name) messenger.connected.add(peer);
     messenger.requestPlan = async (to, _typeId, bytes) => {
       asked.push(`${name} ${to}`);
-      if (old.includes(to)) throw new RemoteHandlerError(to, 'TRANSPORT_NO_HANDLER', 'no handler');
       return body.encode((nodes.get(to) as Heartbeats).receive(name, body.decode(bytes)));
     };
     const heartbeats = new Heartbeats({
@@ -73,12 +71,6 @@ describe('heartbeats', () => {
     const asked = await pass(20, ['n1', 'n2']);
     expect(asked.length).toBeGreaterThanOrEqual(19);
     expect(asked.length).toBeLessThanOrEqual(22);
-  });
-
-  it('go to a node of an earlier release once a minute', async () => {
-    const { pass } = makeNodes(['n1', 'n2', 'n3'], ['n2']);
-    const asked = await pass(70, ['n3']);
-    expect(asked.filter((one) => one === 'n3 n2')).toHaveLength(2);
   });
 
   it('are rejected if malformed', () => {

@@ -146,33 +146,9 @@ describe('a query with a group', () => {
     }
   });
 
-  it('is not sent with a shard key while only nodes before 0.8 respond', async () => {
-    const { cluster, connect, stored, value } = await setUp();
-    let outdated = voters;
-    const client = await connect(voters, (messenger) => ({
-      ...messenger,
-      request: (to, type, ...rest) =>
-        type === controlMessages.catalogue.id && outdated.includes(to)
-          ? Promise.reject(failure('TRANSPORT_UNKNOWN_TYPE'))
-          : messenger.request(to, type, ...rest),
-    }));
-    expect(await value(client.query('SET a 1', { shardKey: 'acme' }))).toBe('MANAGER_GROUP_UNAVAILABLE');
-    outdated = ['n1', 'n2'];
-    expect(await cluster.world.settle(client.shards())).toEqual([{ group, name: 'stock' }]);
-    expect(await value(client.query('SET a 1', { shardKey: 'acme' }))).toBe('MANAGER_ARGUMENT_INVALID');
-    expect(await stored()).toEqual({ main: null, shard: null });
-  });
-
   it('fails clearly, and writes nothing, if no node can serve the group', async () => {
     const { cluster, connect, stored, streamed, value } = await setUp();
-    let outdated = voters;
-    const client = await connect(voters, (messenger) => ({
-      ...messenger,
-      request: (to, type, ...rest) =>
-        type === controlMessages.groupCall.id && outdated.includes(to)
-          ? Promise.reject(failure('TRANSPORT_UNKNOWN_TYPE'))
-          : messenger.request(to, type, ...rest),
-    }));
+    const client = await connect(voters);
     const outcomes = async (
       caller: Pick<PortableClient, 'query' | 'rows'>,
       to: number,
@@ -183,13 +159,12 @@ describe('a query with a group', () => {
         await streamed(caller.rows('GET a', { group: to })),
       ]),
     ];
-    expect(await outcomes(client, group)).toEqual(['MANAGER_GROUP_UNAVAILABLE']);
-    outdated = ['n1', 'n2'];
     expect(await outcomes(client, group)).toEqual([1]);
     expect(await outcomes(client, 9)).toEqual(['MANAGER_GROUP_UNAVAILABLE']);
     expect(await outcomes(cluster.at('n1'), 9)).toEqual(['MANAGER_NOT_VOTER']);
     // A handler may authorize clients, so they must not get past it.
-    cluster.at('n3').onMessage('Query', () => ({ kind: 'QueryResult', nodeId: 'n3', rows: [['handled']] }));
+    for (const nodeId of voters)
+      cluster.at(nodeId).onMessage('Query', () => ({ kind: 'QueryResult', nodeId, rows: [['handled']] }));
     expect(await outcomes(client, group)).toEqual(['MANAGER_GROUP_UNAVAILABLE']);
     expect(await value(client.query('GET a', { group: 0 }))).toBe('handled');
     expect(await stored()).toEqual({ main: null, shard: 1 });

@@ -1,6 +1,6 @@
 // Sessions whose handlers call other sessions.
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { decode, encode, failure } from '@cluster/sim/testing';
+import { decode, encode } from '@cluster/sim/testing';
 import { RemoteHandlerError } from '@cluster/transport';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { controlTypeIds } from '../../../src/network/messaging/control-messages.ts';
@@ -103,19 +103,6 @@ test('a stopped node no longer tracks promises', async () => {
   const left = [...used].filter((context) => !disable.mock.contexts.includes(context));
   vi.restoreAllMocks();
   expect([used.size > 0, left]).toEqual([true, []]);
-});
-
-test('a node of an older release gets session calls in the old format, and cannot end sessions', async () => {
-  await serve(false);
-  const refuse = (): Promise<never> => Promise.reject(failure('TRANSPORT_UNKNOWN_TYPE', 'safe', 'caller'));
-  for (const { messenger } of cluster.nodes.values())
-    messenger.handlers.set(controlTypeIds.sessionRequest, refuse);
-  expect(decode((await call('x y z')).value)).toBe('x+ y+ z+ ');
-  const { value } = await cluster.ended(cluster.manager('a').sessions.get('x'));
-  const other = ['a', 'b'].find((id) => id !== value?.ownerId) as string;
-  await expect(cluster.ended(cluster.manager(other).sessions.end('x'))).rejects.toMatchObject({
-    code: 'MANAGER_UPGRADE_UNFINISHED',
-  });
 });
 
 /** Every node rejects requests with extras as the transport reports it, until the returned function is called. */

@@ -1,9 +1,8 @@
 // Sessions that emit events, and their listeners.
-import { decodeSessionRequest, type OpenSession, type SessionEvent } from '@cluster/sessions';
+import type { OpenSession, SessionEvent } from '@cluster/sessions';
 import { decode, encode } from '@cluster/sim/testing';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { controlTypeIds } from '../../../src/network/messaging/control-messages.ts';
-import type { ByteResponder } from '../../../src/network/messaging/ports.ts';
 import { ManagerCluster } from '../../manager-cluster.ts';
 
 let cluster: ManagerCluster;
@@ -131,23 +130,6 @@ describe('a listener', () => {
     await say('a', 'one');
     await cluster.clock.advance(100);
     expect([texts(first.heard), texts(second.heard)]).toEqual([[], ['one']]);
-  });
-
-  test('polls an owner of an older release, which rejects event channels', async () => {
-    for (const id of ['a', 'b', 'c']) {
-      const handlers = cluster.nodes.get(id)?.messenger.handlers;
-      const handle = handlers?.get(controlTypeIds.sessionCall) as ByteResponder;
-      handlers?.set(controlTypeIds.sessionCall, async (bytes, peer) => {
-        // An older release reads the mark as the flags of a request.
-        if (bytes[0] === 0x42) decodeSessionRequest(bytes);
-        return handle(bytes, peer);
-      });
-    }
-    const { heard } = hear('outside', 0);
-    await cluster.clock.advance(70_000);
-    await say('a', 'one two');
-    await cluster.clock.advance(100);
-    expect(texts(heard)).toEqual(['one', 'two']);
   });
 
   test('ends with its signal, and with its node', async () => {

@@ -18,7 +18,6 @@ import { FakeMessenger } from '../../fakes.ts';
 const number = json('number', z.number());
 const double = {
   id: extended(258),
-  since: '0.1',
   from: ['node'],
   request: number,
   response: number,
@@ -45,10 +44,15 @@ describe('control message IDs', () => {
     expect(ids.filter((id) => id >= 64 && id < extended(0))).toEqual([]);
   });
 
+  it('are not reused', () => {
+    const retired = [40, 54, extended(4), extended(15), extended(35)];
+    expect(Object.values(controlTypeIds).filter((id) => retired.includes(id))).toEqual([]);
+  });
+
   it('keep their released values', () => {
     const released = `openSession roster coordination sessionCall sessionCopy transactionWork nodeAddresses introduction
-      nodeReport pathReport pathMatrix pathTrain heartbeat commandRules sessionRequest forgetMember nodeHealth departure
-      leader rows - - nodeActivity checksum bootstrap autopilot nodeChange - topology gatewayTransaction sqlStream
+      - pathReport pathMatrix pathTrain heartbeat commandRules sessionRequest forgetMember nodeHealth departure
+      leader rows - - - checksum bootstrap autopilot nodeChange - topology gatewayTransaction sqlStream
       replicaProgress`;
     const from32 = released.split(/\s+/).flatMap((name, at) => (name === '-' ? [] : [[name, 32 + at]]));
     expect(controlTypeIds).toMatchObject({ raft: 1, ...Object.fromEntries(from32) });

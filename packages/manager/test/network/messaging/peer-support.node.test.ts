@@ -3,9 +3,8 @@ import { engineOf } from '@cluster/transport/engine';
 import { startTransport } from '@cluster/transport/node';
 import { expect, it, onTestFinished } from 'vitest';
 import { codeOf } from '../../../src/base/errors.ts';
-import { raw } from '../../../src/network/messaging/control.ts';
+import type { ControlMessage } from '../../../src/network/messaging/control.ts';
 import { controlMessages, controlTypeIds } from '../../../src/network/messaging/control-messages.ts';
-import { extended } from '../../../src/network/messaging/extended-types.ts';
 import { tryControl } from '../../../src/network/messaging/peer-support.ts';
 import { messengerComponent } from '../../../src/network/messaging/transport-adapter.ts';
 import { createAuthority, issueNodeCertificate } from '../../../src/node/authority.ts';
@@ -39,43 +38,20 @@ it.each([
   expect(await request(typeId)).toBe('TRANSPORT_UNKNOWN_TYPE');
 });
 
-/** The highest message ID in the sources of each release. */
-const lastIds = {
-  '0.1': 33,
-  '0.2': 44,
-  '0.3': 51,
-  '0.4': extended(7),
-  '0.5': extended(14),
-  '0.6': extended(19),
-  '0.7': extended(35),
-  '0.8': extended(86),
-  '0.9': extended(187),
-  '0.10': Infinity,
-};
-
-it('each message declares the first release that has its ID', () => {
-  for (const [name, { id, since }] of Object.entries(controlMessages))
-    expect([name, since]).toEqual([name, Object.entries(lastIds).find(([, last]) => id <= last)?.[0]]);
-});
-
 it.each([
-  ...Object.entries(lastIds).map(([release, lastId]) => ({ peer: release, lastId, saysStarting: false })),
-  { peer: '0.4, starting', lastId: 0, saysStarting: false },
-  { peer: '0.6, starting', lastId: 0, saysStarting: true },
-])('classifies the reply to every message from a peer of $peer', async ({ lastId, saysStarting }) => {
+  { isStarting: true, type: 'failed' },
+  { isStarting: false, type: 'unsupported' },
+])('a message without a handler is $type if isStarting is $isStarting', async ({ isStarting, type }) => {
   const receiver = await start('n1');
   const { messenger } = await start('n2', receiver.messenger.address.port);
-  receiver.engine.isStarting = saysStarting;
-  for (const id of Object.values(controlTypeIds))
-    if (id <= lastId) receiver.messenger.handle(id, ['node'], (bytes) => bytes);
-  const expected = (id: number): string => {
-    if (id <= lastId) return 'response';
-    if (saysStarting) return 'failed';
-    return id > lastIds['0.4'] ? 'unsupported' : 'undetermined';
-  };
-  for (const [name, message] of Object.entries(controlMessages)) {
-    const echo = { ...message, request: raw, response: raw };
-    const { type } = await tryControl(messenger, 'n1', echo, Uint8Array.of(7), {});
-    expect([name, type]).toEqual([name, expected(message.id)]);
-  }
+  receiver.engine.isStarting = isStarting;
+  receiver.messenger.handle(controlTypeIds.releaseSupport, ['node'], () => undefined);
+  const replyTo = async (message: ControlMessage<void, unknown>): Promise<string> =>
+    (await tryControl(messenger, 'n1', message, undefined, {})).type;
+  const { learners, nodeHealth, releaseSupport } = controlMessages;
+  expect(await Promise.all([releaseSupport, nodeHealth, learners].map(replyTo))).toEqual([
+    'response',
+    type,
+    type,
+  ]);
 });

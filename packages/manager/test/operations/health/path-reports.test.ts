@@ -13,8 +13,8 @@ interface Node {
   readonly messenger: FakeMessenger;
 }
 
-/** Connected nodes that monitor each other. @param old those on a release without path reports. */
-function makeNodes(names: readonly string[], old: readonly string[] = []) {
+/** Connected nodes that monitor each other. */
+function makeNodes(names: readonly string[]) {
   const clock = new VirtualClock();
   const nodes = new Map<string, Node>();
   const asked: string[] = [];
@@ -38,8 +38,7 @@ function makeNodes(names: readonly string[], old: readonly string[] = []) {
     messenger.requestPlan = async (to, typeId, bytes) => {
       asked.push(`${name} ${to}`);
       const handler = nodes.get(to)?.messenger.handlers.get(typeId);
-      if (handler === undefined || old.includes(to))
-        throw new RemoteHandlerError(to, 'TRANSPORT_NO_HANDLER', 'no handler');
+      if (handler === undefined) throw new RemoteHandlerError(to, 'TRANSPORT_NO_HANDLER', 'no handler');
       const { signal } = new AbortController();
       return (await handler(bytes, { from: name, role: 'node', signal })) ?? new Uint8Array(0);
     };
@@ -82,16 +81,6 @@ describe('nodes that see requests to a peer fail', () => {
       'failing',
       'failing',
     ]);
-  });
-
-  it('query peers of an earlier release once per connection', async () => {
-    const { nodes, asked, pass } = makeNodes(['n1', 'n2', 'n3', 'n4'], ['n4']);
-    await pass(6, ['n1']);
-    expect(asked.filter((one) => one === 'n1 n2').length).toBeGreaterThan(2);
-    expect(asked.filter((one) => one === 'n1 n4')).toHaveLength(1);
-    nodes.get('n1')?.messenger.tell(true, 'n4');
-    await pass(2, ['n1']);
-    expect(asked.filter((one) => one === 'n1 n4')).toHaveLength(2);
   });
 });
 

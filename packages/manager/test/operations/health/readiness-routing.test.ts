@@ -5,7 +5,6 @@ import { describe, expect, it } from 'vitest';
 import { ReadinessAnnouncer } from '../../../src/operations/health/readiness-announcer.ts';
 import { clientBalancer } from '../../../src/data/queries/balancer-adapter.ts';
 import type { PickRequest } from '../../../src/data/queries/ports.ts';
-import { readinessProblem } from '../../../src/operations/restart/readiness.ts';
 
 it('a node announces a hold immediately, and a failed check only if it lasts', async () => {
   const clock = new ManualClock();
@@ -121,11 +120,4 @@ describe('routing', () => {
     expect(meanwhile === home).toBe(strict);
     expect(targets('', { sessionId: 's' })).toBe(home);
   });
-});
-
-it('a rolling restart counts an older node as ready, but not an unresponsive one', async () => {
-  const failing = (code: string): Promise<string | null> =>
-    readinessProblem({ request: () => Promise.reject(Object.assign(new Error(code), { code })) }, 'a', {});
-  expect(await failing('TRANSPORT_UNKNOWN_TYPE')).toBeNull();
-  await expect(failing('TRANSPORT_TIMEOUT')).rejects.toThrow('TRANSPORT_TIMEOUT');
 });

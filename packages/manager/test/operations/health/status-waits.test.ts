@@ -1,8 +1,6 @@
 // `status()` names the cause of a slow cluster, and no other.
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, test } from 'vitest';
-import { nodeWork } from '../../../src/operations/health/cluster-status.ts';
-import { nodeWorkSchema } from '../../../src/network/messaging/health-schemas.ts';
 import { SimulatedCluster } from '../../simulated-cluster.ts';
 
 const names = ['a', 'b', 'c'];
@@ -87,15 +85,4 @@ test('a wait for the write lock names the node of the holder, until it is over',
   ]);
   await world.pass(31_000);
   expect(await problems(cluster)).toEqual([]);
-});
-
-test('a node of 0.7 gets a wait for the write lock in a form that it knows', () => {
-  const wait = { latencyMs: 900, durationMs: 5000, detail: 'write lock' };
-  const work = nodeWork({
-    activities: [],
-    warnings: ['paths'],
-    slow: [{ ...wait, resource: 'lock', database: 'stock' }],
-  });
-  expect(work).toEqual({ activities: [], slow: [{ ...wait, resource: 'queue' }] });
-  expect(nodeWorkSchema.parse(work)).toEqual(work);
 });

@@ -251,7 +251,7 @@ describe('a recovery of the main group', () => {
     const [cluster, { stale }, [host = '']] = [new PlacedCluster(shards), stopped, others()];
     const source = newPath();
     cpSync(sourceOf(host), source, { recursive: true });
-    const file = join(source, 'shards.json');
+    const file = join(source, '_cluster.shards');
     writeFileSync(file, readFileSync(file, 'utf8').replace(/"generation":\d+/, '"generation":9'));
     const lines: string[] = [];
     cluster.onLog = (_name, message, fields) => void lines.push(message + JSON.stringify(fields));

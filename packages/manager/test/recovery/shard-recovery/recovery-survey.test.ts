@@ -120,7 +120,6 @@ it('names the groups that depend on the revoked nodes, and the transactions in d
 const voting = { ...having(1, 5), has: 'vote' } as const;
 
 it.each([
-  ['gateway runs a release before 0.8', { gateway: 'TRANSPORT_UNKNOWN_TYPE' }],
   ['e does not respond, but b is connected to it', { b: { connected: ['e'] } }],
   ['it has a quorum', { b: voting, c: voting }],
   ['spare has the most advanced replica', { spare: having(2, 6) }],
@@ -128,7 +127,7 @@ it.each([
   await expect(planOf({ a: voting, ...responses })).rejects.toThrow(reason);
 });
 
-it('refuses to stop a quorum that has a voter of 0.8, but takes no timeout for one', async () => {
+it('stops a quorum although a voter does not respond', async () => {
   const reports = new Map(members.map((id) => [id, voting as SurvivorReport]));
   const stopsIf = (code: string): Promise<readonly string[]> => {
     const request = async (to: string): Promise<Uint8Array> => {
@@ -139,6 +138,5 @@ it('refuses to stop a quorum that has a voter of 0.8, but takes no timeout for o
     };
     return votersToStop({ messenger: { request } } as unknown as SurveyParts, 3, current, reports, undefined);
   };
-  await expect(stopsIf('TRANSPORT_UNKNOWN_TYPE')).rejects.toThrow('its voter e runs a release before 0.9');
   expect(await stopsIf('TRANSPORT_TIMEOUT')).toEqual(members);
 });

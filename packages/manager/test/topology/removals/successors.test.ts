@@ -172,8 +172,8 @@ describe('the handshake', () => {
     ['the successor', { boot: '2', '~st': 'new' }, 'defer'],
     ['the removed storage', { boot: '3', '~st': 'old' }, 'defer'],
     ['nothing', undefined, 'defer'],
-    ['the downgraded successor', { boot: '3', '~st': 'new' }, 'admit'],
-  ])('of 0.7 names no storage, and gossip lists %s', (_, tags, admission) => {
+    ['the restarted successor', { boot: '3', '~st': 'new' }, 'admit'],
+  ])('names no storage, and gossip lists %s', (_, tags, admission) => {
     const namesakes = new Namesakes({
       stored: {
         ...stored,
@@ -189,7 +189,7 @@ describe('the handshake', () => {
     expect(namesakes.admissionOf(unnamed)).toBe(admission);
   });
 
-  it('of the successor reinstates it after a process of 0.7 was admitted', () => {
+  it('of the successor reinstates it after a process without a storage ID was admitted', () => {
     const namesakes = new Namesakes({
       stored,
       isOpen: () => true,

@@ -4,7 +4,6 @@ import { sqliteVersion } from '../sqlite/driver.ts';
 import { type ComparisonStatus, encodeComparisonStep } from './comparison-commands.ts';
 
 export class EngineStatus implements DatabaseEngine {
-  readonly unannouncedVersion = 'SQLite 3.53.0';
   /** As the writer thread has last reported it. */
   comparison: ComparisonStatus = { state: 'compared' };
   readonly indexCheck: IndexCheck;

@@ -1,5 +1,5 @@
 /**
- * The streams that a node without the replica reads from a host, for its application or a client. Unlike the released `rows` message,
+ * The streams that a node without the replica reads from a host, for its application or a client. Unlike the `rows` message,
  * `forwardedRows` names that client, and sends a page in parts, so that a row may be larger than a message.
  */
 import type { ClusterError, TimerHandle } from '@cluster/core';
@@ -11,7 +11,7 @@ import { asClusterError, managerError } from '../../../base/errors.ts';
 import { isCancelled } from '../../../network/messaging/cancellation.ts';
 import { handleControl } from '../../../network/messaging/control.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
-import { unlessOutdated } from '../../../network/messaging/forwarded-calls.ts';
+import { unlessTooLarge } from '../../../network/messaging/forwarded-calls.ts';
 import { inGroup } from '../../../network/messaging/group-calls.ts';
 import { orThrow, tryControl } from '../../../network/messaging/peer-support.ts';
 import type { MessengerComponent, PeerContext, SendOptions } from '../../../network/messaging/ports.ts';
@@ -75,24 +75,24 @@ function pagesOfHost(
   { client, deadline, group, priority }: ForwardedStream,
   isLastHost: boolean,
 ): AskPage {
-  const released = pagesOf(group === mainGroup ? messenger : inGroup(messenger, group), to, priority);
-  let isOutdated = false;
+  const plain = pagesOf(group === mainGroup ? messenger : inGroup(messenger, group), to, priority);
+  let isPlain = false;
   const ask = async (
     request: RowsRequest,
     call: SendOptions & { readonly timeoutMs: number },
   ): Promise<RowsPage> => {
     const payload = wideCodec.encode({ kind: 'Query', ...request });
     const body = { group, client, snapshotTimeoutMs: deadline && Math.max(0, deadline.leftMs), payload };
-    let part = unlessOutdated(await tryControl(messenger, to, controlMessages.forwardedRows, body, call));
-    isOutdated = part === null;
-    if (part === null) return released(request, call.timeoutMs);
+    let part = unlessTooLarge(await tryControl(messenger, to, controlMessages.forwardedRows, body, call));
+    isPlain = part === null;
+    if (part === null) return plain(request, call.timeoutMs);
     const parts = [part.payload];
     for (; part.rest !== null; parts.push(part.payload))
       part = orThrow(await tryControl(messenger, to, controlMessages.forwardedRowsPart, part.rest, call));
     return wideCodec.decode('QueryResult', joined(parts));
   };
   return async (request, timeoutMs) => {
-    if (isOutdated) return released(request, timeoutMs);
+    if (isPlain) return plain(request, timeoutMs);
     if (request.minIndex !== 0) return ask(request, { timeoutMs, priority, failFast: true });
     deadline?.check('MANAGER_QUERY_TIMEOUT');
     const call = { timeoutMs: Math.ceil(deadline?.leftMs ?? timeoutMs), priority, failFast: true };

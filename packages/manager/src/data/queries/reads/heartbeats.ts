@@ -6,7 +6,6 @@
 import type { Clock, TimerHandle } from '@cluster/core';
 import { CancellableClock } from '@cluster/core/support';
 import type { MessengerComponent } from '../../../network/messaging/ports.ts';
-import { asClusterError } from '../../../base/errors.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
 import type { Heartbeat } from '../../../network/messaging/control-schemas.ts';
 import { orThrow, tryControl } from '../../../network/messaging/peer-support.ts';
@@ -14,8 +13,6 @@ import { orThrow, tryControl } from '../../../network/messaging/peer-support.ts'
 const intervalMs = 1000;
 /** A node that has sent a heartbeat within this time is not asked. */
 const freshMs = 0.9 * intervalMs;
-/** A node of a release without heartbeats is asked again after this time: it may have been upgraded. */
-const unsupportedPauseMs = 60_000;
 
 export interface HeartbeatsOptions {
   readonly nodeId: string;
@@ -72,14 +69,12 @@ export class Heartbeats {
   }
 
   async #exchange(to: string): Promise<void> {
-    const { clock, messenger, read } = this.#options;
+    const { messenger, read } = this.#options;
     const call = { priority: 'High', timeoutMs: intervalMs } as const;
     try {
       this.#record(to, orThrow(await tryControl(messenger, to, controlMessages.heartbeat, read(), call)));
-    } catch (error) {
+    } catch {
       // Not reported: the next heartbeat may arrive.
-      if (asClusterError(error).code === 'TRANSPORT_REMOTE_ERROR')
-        this.#nextMs.set(to, clock.nowMs() + unsupportedPauseMs);
     }
   }
 

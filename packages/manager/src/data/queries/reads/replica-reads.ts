@@ -9,7 +9,7 @@ import { logMissing, managerError } from '../../../base/errors.ts';
 import { MessageCodec } from '../../../network/messaging/codec.ts';
 import { handleControl, settled, unwrap } from '../../../network/messaging/control.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
-import { unlessOutdated } from '../../../network/messaging/forwarded-calls.ts';
+import { unlessTooLarge } from '../../../network/messaging/forwarded-calls.ts';
 import type { ClusterMessageInput } from '../../../network/messaging/messages.ts';
 import { orThrow, tryControl } from '../../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../../network/messaging/ports.ts';
@@ -273,7 +273,7 @@ export class ReplicaReads {
         const response = await this.#silence.unlessSilent(to, deadline.signal, async (signal) => {
           const call = { timeoutMs, signal, priority, failFast: true };
           const wide = needsWideCodec({ sql, params })
-            ? unlessOutdated(await tryControl(messenger, to, forwardedRead, body(wideCodec), call))
+            ? unlessTooLarge(await tryControl(messenger, to, forwardedRead, body(wideCodec), call))
             : null;
           return wide ?? orThrow(await tryControl(messenger, to, groupRead, body(this.#codec), call));
         });

@@ -183,7 +183,7 @@ export interface StreamedQuery extends CallOptions {
 /** Requests one page from a node. */
 export type AskPage = (request: RowsRequest, timeoutMs: number) => Promise<RowsPage>;
 
-/** Uses the released message. */
+/** Uses the message `rows`. */
 export const pagesOf =
   (messenger: Pick<MessengerComponent, 'request'>, to: string, priority?: Priority): AskPage =>
   async (request, timeoutMs) =>
@@ -219,7 +219,7 @@ export async function* rowsOf(
   };
   let failure = managerError('MANAGER_NO_ENDPOINT', 'No replica is known to read from.');
   for (const ask of nodes) {
-    // A released message cannot be without a statement.
+    // The message requires a statement.
     const later = { ...request, sql: 'next', params: [] };
     let latest: Promise<RowsPage> | undefined;
     let hasBegun = false;

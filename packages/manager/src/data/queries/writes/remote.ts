@@ -10,7 +10,6 @@ import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
 import type { Deadline } from '../../../base/deadline.ts';
 import { managerError } from '../../../base/errors.ts';
 import type { MessageOf } from '../../../network/messaging/messages.ts';
-import { orThrow, type Reply } from '../../../network/messaging/peer-support.ts';
 import { type BoundMark, type BoundSession, plainMark } from '../../../network/messaging/session-owner.ts';
 import type { Priority } from '../../../base/types.ts';
 import type { Failover } from '../../../replication/failover.ts';
@@ -32,8 +31,8 @@ export interface RemotePort {
   query(to: string, message: MessageOf<'Query'>, call: RemoteCall): Promise<MessageOf<'QueryResult'>>;
   /** @param owner the identity for which it is opened; null = this process itself. */
   openWriter(to: string, owner: string | null, call: RemoteCall): Promise<number>;
-  /** As `openWriter`, for a bound session. Null: the cluster does not support them. */
-  openBound?(to: string, owner: string | null, call: RemoteCall): Promise<Reply<BoundSession | null, '0.6'>>;
+  /** As `openWriter`, for a bound session. Null: that node cannot open one. */
+  openBound?(to: string, owner: string | null, call: RemoteCall): Promise<BoundSession | null>;
 }
 
 export interface QueryToSend {
@@ -139,11 +138,13 @@ export class RemoteQueries {
     return this.#open(deadline, (to, call) => this.#options.port.openWriter(to, owner, call));
   }
 
-  /** Null: the cluster does not support bound sessions. */
-  openBound(owner: string | null, deadline: Deadline): Promise<BoundSession | null> {
+  openBound(owner: string | null, deadline: Deadline): Promise<BoundSession> {
     return this.#open(deadline, async (to, call) => {
-      const reply = await this.#options.port.openBound?.(to, owner, call);
-      return reply === undefined || reply.type === 'unsupported' ? null : orThrow(reply);
+      const bound = await this.#options.port.openBound?.(to, owner, call);
+      if (bound) return bound;
+      throw managerError('MANAGER_NO_ENDPOINT', `${to} cannot open a bound client session.`, {
+        retry: 'safe',
+      });
     });
   }
 

@@ -59,7 +59,7 @@ export function quorumChecks(input: QuorumInput): HealthCheck[] {
   if (!input.hasHeardVoter) return check(false, `${detail}, but none of them has reported yet`);
   const hasLeader = reachable.some((id) => {
     const report = reports.get(id);
-    // A voter before 0.4 sends no report, and that of a new connection has not arrived yet.
+    // The report of a new connection may not have arrived yet.
     return typeof report === 'object' ? report.hasLeader : reachable.length >= majority;
   });
   return check(hasLeader, hasLeader ? detail : `${detail}, but none of them has a leader`);

@@ -139,7 +139,7 @@ export function admissionChecks({ isInMemory, log }: RaftInput): HealthCheck[] {
 export function logIdChecks({ log }: RaftInput): HealthCheck[] {
   if (log === null) return [];
   const { strangers, voters } = log.status;
-  // A node of an older release has no log ID. It only needs an upgrade.
+  // A member that sends no log ID may not have learned it yet.
   const odd = strangers.filter((member) => member.log !== null);
   if (odd.length === 0) return [];
   const names = odd.map(({ nodeId }) => nodeId).join(', ');

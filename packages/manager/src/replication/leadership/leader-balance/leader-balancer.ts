@@ -27,7 +27,7 @@ export interface LeaderBalancerOptions {
   /** The voters that may take over a shard, best first. Default: all voters. */
   readonly successors?: (group: number) => readonly string[];
   readonly condition: () => Omit<LeaderReport, 'leads'>;
-  /** Fails for a node before 0.7, which therefore neither gets nor gives shards. */
+  /** Fails for a node without shards, which therefore neither gets nor gives shards. */
   readonly survey: (to: string, done: Done<LeaderReport>) => void;
   readonly offer: (to: string, offer: LeaderOffer, done: Done<OfferVerdict>) => void;
   /** Completes when the local replica has applied all that the leader has committed. */

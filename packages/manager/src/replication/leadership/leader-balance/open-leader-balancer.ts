@@ -63,12 +63,7 @@ export function openLeaderBalancer(options: OpenLeaderBalancerOptions): LeaderBa
     voters: () => [...new Set(ledShards().flatMap(({ voters }) => voters))],
     reportedLeads: () =>
       reports.placement &&
-      new Map(
-        Array.from(reports.all, ([id, report]) => [
-          id,
-          report === 'unknown' ? 0 : (report.placement?.leads ?? 0),
-        ]),
-      ),
+      new Map(Array.from(reports.all, ([id, report]) => [id, report.placement?.leads ?? 0])),
     leaders: () =>
       new Map(
         replicas.all

@@ -159,7 +159,7 @@ export class ReplicaDeletion {
     const voters = votersAt(leaderId);
     const continues = this.#voters !== null && continuesConfiguration(context.nodeId, this.#voters, voters);
     if (proof === 'proved' || continues) return { type: 'CONFIRMED' };
-    // A leader that has not reported its voters yet will do so, and one of 0.8 may be upgraded. Otherwise no more evidence can come.
+    // A leader that has not reported its voters yet will do so, and one without a number of replicas may get it. Otherwise no more evidence can come.
     return proof === 'assumed' && voters.length > 0 ? { type: 'UNPROVABLE' } : this.#refused('unproved');
   }
 

@@ -73,9 +73,9 @@ export class DrainChecks {
         ? null
         : `it is unreachable, and has ${formatDuration(restartMs, 's')} to return and delete its replicas`;
     const reply = await tryControl(messenger, nodeId, controlMessages.drainedReplicas, undefined, call);
-    if (reply.type === 'response') return describe(reply.value);
-    // A release before 0.8 can neither open nor delete a placed replica.
-    return reply.type === 'unsupported' ? null : 'it does not respond. If it is broken, stop it';
+    return reply.type === 'response'
+      ? describe(reply.value)
+      : 'it does not respond. If it is broken, stop it';
   }
 
   async confirmShards(nodeId: string, deadline: Deadline): Promise<string | null> {

@@ -146,9 +146,6 @@ export class Drains {
     if (leaderId === context.nodeId) return this.#leader.serve(request);
     const call = { timeoutMs: drainRequestMs + 1000, failFast: true };
     const reply = await tryControl(messenger, leaderId, controlMessages.drain, request, call);
-    // Under a leader before 0.8, there is no drain to cancel.
-    if (reply.type === 'unsupported' && request?.isDraining === false)
-      return { members: [request.nodeId], drains: [] };
     return unwrap(orThrow(reply));
   }
 }

@@ -8,10 +8,10 @@ it.each([
   { retry: 'safe', outcome: { rowsAffected: 1 }, sessions: [1, 1, 2] },
   { retry: 'unsafe', outcome: { code: 'MANAGER_SESSION_EXPIRED', stateChanged: true }, sessions: [1, 1] },
 ] as const)(
-  'a write whose session a downgraded node rejects gets a new one only if its first attempt was refused ($retry)',
+  'a write whose session another node rejects gets a new one only if its first attempt was refused ($retry)',
   async ({ retry, outcome, sessions }) => {
     const clock = { nowMs: () => 0, setTimer: () => ({ cancel: () => undefined }) };
-    const targets = { all: () => ['leaving', 'old'], first: () => null, failed: () => undefined };
+    const targets = { all: () => ['leaving', 'restored'], first: () => null, failed: () => undefined };
     const sent: unknown[] = [];
     let opened = 0;
     const queries = new RemoteQueries({
