@@ -1,10 +1,11 @@
-import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, truncateSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runCli } from '../src/node/program.ts';
 import { toPromise } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
 import { type RecoveredLog, WriteAheadLog } from '@cluster/raft';
+import { startRaft } from '@cluster/raft/node';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
 let dataDir = '';
@@ -55,11 +56,11 @@ it('reports an intact log as intact, and truncates nothing', async () => {
   await toPromise<void>((done) => log.close(done));
 });
 
-it('points to the WAL of the shards', async () => {
+it.each(['shards', 'records'])('points to the WAL in %s', async (name) => {
   await fill();
-  expect((await wal()).said).not.toContain('shards');
-  mkdirSync(join(dataDir, 'shards/wal'), { recursive: true });
-  expect((await wal()).said).toContain(`Run: cluster wal ${join(dataDir, 'shards')}`);
+  expect((await wal()).said).not.toContain(name);
+  mkdirSync(join(dataDir, name, 'wal'), { recursive: true });
+  expect((await wal()).said).toContain(`Run: cluster wal ${join(dataDir, name)}`);
 });
 
 it('reports where a log is corrupt, exits with 1, changes nothing, and with --truncate makes it open again', async () => {
@@ -75,4 +76,25 @@ it('reports where a log is corrupt, exits with 1, changes nothing, and with --tr
   const { log, recovered } = await open();
   expect(recovered.entries).toHaveLength(1);
   await toPromise<void>((done) => log.close(done));
+});
+
+it('reports a lost end, and with --truncate lets the sole voter start, as its error advises', async () => {
+  const stateMachine = {
+    apply: () => undefined,
+    snapshot: () => new Uint8Array(0),
+    restore: () => undefined,
+  };
+  const start = () => startRaft({ nodeId: 'a', voters: ['a'], dataDir, stateMachine });
+  const raft = await start();
+  await raft.propose(new Uint8Array(5000));
+  await raft.stop();
+  truncateSync(join(dataDir, 'wal/0000000000000001.wal'), 4000);
+  const lost = { code: 1, said: expect.stringContaining('lost its end') as string, report: { ok: false } };
+  expect(await wal()).toMatchObject(lost);
+  const advice = expect.stringContaining('cluster wal <dataDir> --truncate') as string;
+  await expect(start()).rejects.toMatchObject({ code: 'RAFT_LOG_DAMAGED', advice });
+  expect(await wal()).toMatchObject(lost);
+  expect(await wal('--truncate')).toMatchObject({ code: 0, report: { ok: true } });
+  await (await start()).stop();
+  expect(await wal()).toMatchObject({ code: 0, report: { hasLostEnd: false } });
 });

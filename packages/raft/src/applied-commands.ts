@@ -6,9 +6,8 @@
  * applied before the start, a duplicate is recognised by an earlier entry with the same session and sequence.
  */
 import { ClusterError } from '@cluster/core';
-import { copyOf, plainCopyOf } from './bytes.ts';
+import { plainCopyOf } from './bytes.ts';
 import { changesGone, entryEvicted } from './errors.ts';
-import { hasSoleMember } from './core/configuration.ts';
 import type { RaftCore } from './core/raft-core.ts';
 import type { AppliedEntry, Entry } from './core/types.ts';
 
@@ -85,14 +84,13 @@ export class AppliedLog {
   }
 
   #page(entries: Iterable<Entry>, fromIndex: number, bytesMax: number): AppliedCommands {
-    const copy = hasSoleMember(this.#core.configuration) ? copyOf : plainCopyOf;
     const commands: AppliedEntry[] = [];
     let [nextIndex, bytes] = [fromIndex, 0];
     for (const { index, term, kind, session, command } of entries) {
       if (kind === 'command' && !this.#isSkipped(index)) {
         bytes += command.length;
         if (commands.length > 0 && bytes > bytesMax) break;
-        commands.push({ index, term, session, command: copy(command) });
+        commands.push({ index, term, session, command: plainCopyOf(command) });
       }
       nextIndex = index + 1;
     }

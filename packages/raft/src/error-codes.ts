@@ -28,7 +28,7 @@ export const raftErrors = {
     'The Raft group was deleted on this node: `voters` cannot bootstrap it again, or its deletion has not finished.',
   RAFT_GROUP_IN_USE: 'The Raft group has already been opened on this log storage.',
   RAFT_LOG_BEHIND_STATE_MACHINE: 'The state machine is ahead of the Raft log.',
-  RAFT_LOG_DAMAGED: 'The write-ahead log is corrupt.',
+  RAFT_LOG_DAMAGED: 'The write-ahead log is corrupt, or that of a sole voter has lost its end.',
   RAFT_NOTHING_TO_RECOVER: 'The data directories contain no log of this Raft group.',
   RAFT_NOT_LEADER: 'The operation requires the leader.',
   RAFT_NO_LEADER: 'No leader was known before the timeout. The command was not proposed.',

@@ -17,6 +17,17 @@ export function logDamaged(path: string, offset: number, problem: string): Clust
   });
 }
 
+/** The log of a sole voter ends before its high-water mark. */
+export const logLostEnd = (groupId: number, lastIndex: number): ClusterError =>
+  new ClusterError({
+    code: 'RAFT_LOG_DAMAGED',
+    fault: 'environment',
+    message: `The log of Raft group ${groupId} has lost its end: it stops at index ${lastIndex}, and later writes may have been acknowledged.`,
+    advice:
+      'The node does not start, because it is the only voter. Restore the data directory from a complete copy, or from a backup. To accept the loss, run `cluster wal <dataDir> --truncate`, or call cutLog(dataDir).',
+    retry: 'useless',
+  });
+
 /** A snapshot is corrupt. `what` is its file if it is this node's own. */
 export const snapshotDamaged = (what: string, problem: string): ClusterError =>
   new ClusterError({

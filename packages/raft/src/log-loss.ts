@@ -2,7 +2,8 @@
  * What a replica does at its start about a Raft log that is corrupt, or has lost its end.
  *
  * Another voter can replace what was lost, so a replica with such peers discards the corrupt part and starts. Its
- * storage record keeps it from relying on its log until then (see `LogLoss`). A single voter discards nothing by itself.
+ * storage record keeps it from relying on its log until then (see `LogLoss`). A sole voter discards nothing by itself, and
+ * starts only once an operator has accepted the loss.
  */
 import { type Outcome, type Task, wait } from '@cluster/core';
 import type { RaftConfig } from './config.ts';

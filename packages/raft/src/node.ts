@@ -15,7 +15,8 @@ import {
   startReplica,
 } from './node/start-replica.ts';
 import type { Raft } from './raft.ts';
-import { cutWal, inspectWal, type WalReport } from './wal/repair.ts';
+import { acceptLoss } from './wal/accept-loss.ts';
+import { inspectWal, type WalReport } from './wal/repair.ts';
 
 export {
   type GroupStore,
@@ -83,11 +84,11 @@ export const inspectLog = (dataDir: string, directory = 'wal'): Promise<WalRepor
   alone(dataDir, checkUnlocked, (disk) => inspectWal(disk, directory));
 
 /**
- * Truncates a write-ahead log at the first corrupt frame, and saves the rest in separate files. This can lose votes and
- * acknowledged entries, so the node must not rejoin its group as a voter. Run {@link inspectLog} first.
+ * Truncates a write-ahead log at the first corrupt frame, and saves the rest in separate files. It also accepts that loss, or the loss of
+ * the log's end, so that a sole voter starts without those writes. Run {@link inspectLog} first.
  */
 export const cutLog = (dataDir: string, directory = 'wal'): Promise<WalReport> =>
-  alone(dataDir, lockFolder, (disk) => cutWal(disk, directory));
+  alone(dataDir, lockFolder, (disk) => acceptLoss(disk, directory));
 
 async function alone<T>(
   dataDir: string,
@@ -109,8 +110,8 @@ async function alone<T>(
 }
 
 /**
- * Starts a replica with a durable Raft log and snapshots in `dataDir`. It resolves before a leader is elected and before
- * the log is replayed, so await `read()` before you read the state machine. Each port may be in either argument.
+ * Starts a replica with a durable Raft log and snapshots in `dataDir`. A sole voter has replayed its log when this resolves.
+ * Any other replica needs a leader for that, so await `read()` before you read its state machine. Each port may be in either argument.
  *
  * @throws ClusterError `RAFT_ARGUMENT_INVALID`, `RAFT_DATA_LOCKED`, `RAFT_ABORTED`, or as `Raft.start` does.
  */

@@ -16,6 +16,7 @@ import { calls } from './arguments.ts';
 import type { RaftConfigInput } from './generated/options.ts';
 import { type Backup, backupOf, type HeldState } from './backup/backup.ts';
 import type { BackupLabel } from './backup/format.ts';
+import { plainCopyOf } from './bytes.ts';
 import { aborted } from './errors.ts';
 import { ExactlyOnceProposer } from './exactly-once.ts';
 import type { ProposalResult } from './calls.ts';
@@ -96,8 +97,7 @@ export class Raft {
   }
 
   /**
-   * Appends a command to the Raft log, and resolves to its result once the leader has applied it. The log keeps the
-   * bytes without copying them, so do not modify them afterwards.
+   * Appends a command to the Raft log, and resolves to its result once the leader has applied it. The bytes are copied.
    *
    * An error's `retry` is `unsafe` if the command may have been applied. With a session, a retry is always safe.
    *
@@ -107,9 +107,9 @@ export class Raft {
   propose(command: Uint8Array, options: ProposeOptions & WaitOptions = noOptions): Promise<ProposalResult> {
     // The common call has a fast path, because there may be 100,000 a second.
     if (options === noOptions && command instanceof Uint8Array)
-      return toCallPromise(this, (done) => this.#replica.propose(command, options, done));
+      return toCallPromise(this, (done) => this.#replica.propose(plainCopyOf(command), options, done));
     return this.#call(calls.mistake('propose', { command }, options), options, (done) =>
-      this.#replica.propose(command, options, done),
+      this.#replica.propose(plainCopyOf(command), options, done),
     );
   }
 
@@ -122,7 +122,7 @@ export class Raft {
    */
   proposeExactlyOnce(command: Uint8Array, options: WaitOptions = noOptions): Promise<ProposalResult> {
     return this.#call(calls.mistake('proposeExactlyOnce', { command }, options), options, (done) =>
-      this.#exactlyOnce.propose(command, options.timeoutMs ?? Infinity, done),
+      this.#exactlyOnce.propose(plainCopyOf(command), options.timeoutMs ?? Infinity, done),
     );
   }
 

@@ -39,7 +39,6 @@ import {
 } from './config.ts';
 import type { RaftConfigInput } from './generated/options.ts';
 import type { MemberChange } from './core/configuration-changes.ts';
-import { hasSoleMember } from './core/configuration.ts';
 import { RaftCore } from './core/raft-core.ts';
 import { readProblem } from './core/read-back.ts';
 import type { Rules } from './core/rules.ts';
@@ -51,7 +50,7 @@ import {
   type RaftEffect,
   type RaftInput,
 } from './core/inputs-and-effects.ts';
-import type { Annotations, StorageRecord } from './core/storages.ts';
+import { type Annotations, hasUnacceptedLoss, type StorageRecord } from './core/storages.ts';
 import { heldLog, type HeldState } from './backup/backup.ts';
 import type { Draft, Entry, FailureCause, SessionKey, SessionRecord, SnapshotMeta } from './core/types.ts';
 import type { PacedTimer } from './election-pacer.ts';
@@ -154,7 +153,6 @@ export class RaftReplica {
       clock,
       stalls,
       markShared: ports.markShared,
-      isSoleMember: () => hasSoleMember(this.core.configuration),
       log: (level, message, more) => this.#log(level, message, more),
     });
     const { applyEveryMs = 0 } = this.config;
@@ -260,7 +258,8 @@ export class RaftReplica {
   }
 
   /**
-   * Appends a command to the log, through the leader if another node leads. `done` gets the state machine's result.
+   * Appends a command to the log, through the leader if another node leads. `done` gets the state machine's result. The log
+   * keeps the bytes without copying them.
    *
    * @returns a function that stops waiting: `done` then gets RAFT_ABORTED.
    */
@@ -713,10 +712,11 @@ export class RaftReplica {
     if (own.loss !== undefined) {
       this.#isLogIncomplete = mayHavePeers(log, snapshot, this.config);
       this.#metrics.logLosses.add();
+      const lastIndex = lastEntryOf(log).index;
+      if (!this.#isLogIncomplete && hasUnacceptedLoss(own)) throw errors.logLostEnd(groupId, lastIndex);
       const outlook = this.#isLogIncomplete
         ? 'the vote of this node is restricted until it has caught up'
-        : 'there is no other voter to restore them';
-      const lastIndex = lastEntryOf(log).index;
+        : 'an operator has accepted the loss';
       this.#log('error', `Raft log may have lost acknowledged entries: ${outlook}`, {
         loss: own.loss,
         lastIndex,

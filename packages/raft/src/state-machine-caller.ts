@@ -21,7 +21,7 @@ import {
   snapshotsOf,
 } from '@cluster/core/support';
 import type { RaftStatus } from './api.ts';
-import { copyOf, plainCopyOf } from './bytes.ts';
+import { plainCopyOf } from './bytes.ts';
 import type { SessionRecord } from './core/types.ts';
 import { applyCallOf, stateMachineFailed } from './errors.ts';
 import { placeholdersIn, type Sequences, withoutResults } from './placeholders.ts';
@@ -44,8 +44,6 @@ export interface StateMachineCallerOptions {
   /** Times slow calls without the stalls of this process. Default: `clock`. */
   readonly stalls?: RaftPorts['stalls'];
   readonly markShared?: RaftPorts['markShared'];
-  /** Whether this replica is the only member of its Raft group. Default: false. */
-  readonly isSoleMember?: () => boolean;
   readonly log: Logger['log'];
 }
 
@@ -60,7 +58,6 @@ export class StateMachineCaller implements StateMachine {
   /** The call in flight: its name, or the batch that is applied. The state machine gets one call at a time. */
   #inFlight: { readonly call: string | ApplyBatch } | null = null;
   #timer: TimerHandle | null = null;
-  #hasWarnedOfReplay = false;
   /** `restore()` has returned a promise that is still pending, so it is slow, and has not forgotten its callback. */
   #isRestoreWorking = false;
   /** The results that were already released at the start or in the last install. The state machine may have nothing to overwrite. */
@@ -156,18 +153,9 @@ export class StateMachineCaller implements StateMachine {
 
   /** Only the leader that proposed a command has it in the caller's class. Followers and a replay read a plain `Uint8Array`. */
   #forStateMachine(batch: ApplyBatch): ApplyBatch {
-    const { plainCommands, sharedCommands } = this.#stateMachine;
-    const keepsClass = plainCommands !== true && this.#options.isSoleMember?.() === true;
-    if (keepsClass && !this.#hasWarnedOfReplay && hasSubclass(batch)) {
-      this.#hasWarnedOfReplay = true;
-      this.#options.log(
-        'warn',
-        'apply() gets a Buffer now, but a plain Uint8Array after a restart or with more members: propose a plain Uint8Array, and decode it with TextDecoder',
-      );
-    }
-    if (sharedCommands !== true) return mapCommands(batch, keepsClass ? copyOf : plainCopyOf);
+    if (this.#stateMachine.sharedCommands !== true) return mapCommands(batch, plainCopyOf);
     for (const { command } of batch.entries) this.#options.markShared?.(command.buffer);
-    return keepsClass || !hasSubclass(batch) ? batch : mapCommands(batch, plainView);
+    return hasSubclass(batch) ? mapCommands(batch, plainView) : batch;
   }
 
   /** The image is the application's code too. A failure while it is read fails the snapshot. */

@@ -56,7 +56,8 @@ export function openStorage(
   if (unknown.length >= majorityOf(voters.length)) throw votersDiffer(groupId, members, voters);
   const kept = { log: 0, starts: [], missing: 0, ...stored, nodeId, voters: first };
   const isAlone = knownVoters(log, snapshot, config).every((id) => id === nodeId);
-  const loss = log.loss === 'state' && !isAlone ? 'members' : log.loss;
+  // An earlier opening of the log may have recorded the loss, without knowing the voters.
+  const loss = (log.loss ?? stored?.loss) === 'state' && !isAlone ? 'members' : log.loss;
   const marked = loss === undefined ? kept : withLoss(kept, loss);
   // With an empty log, the node would otherwise bootstrap a new group.
   const record = marked.loss === 'members' && isAlone ? { ...marked, voters: [] } : marked;

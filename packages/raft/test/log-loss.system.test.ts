@@ -1,8 +1,9 @@
 /** A node whose write-ahead log is corrupt, or has lost acknowledged entries at its end. */
-import { type Disk, type DiskFile, type Done, memoryDisk, type Outcome, Prng } from '@cluster/core';
+import { type Disk, type DiskFile, type Done, memoryDisk, type Outcome, Prng, runTask } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { type StorageRecord, withLoss } from '../src/core/storages.ts';
 import { type LogStorage, type RecoveredLog, WriteAheadLog } from '../src/index.ts';
+import { acceptLoss } from '../src/wal/accept-loss.ts';
 import { changeAndWait, proposeAndWait, TestGroup, type TestNode, valueOf } from './support/group.ts';
 
 const names = ['a', 'b', 'c'];
@@ -359,6 +360,45 @@ describe('a node that was initially the only voter', () => {
     group.network.filter = (from, to) => replica.status().voters.length !== 1 || (from !== 'a' && to !== 'a');
     group.clock.advance(10_000);
     expect(replica.status()).toMatchObject({ voters: ['a'], role: 'learner' });
+  });
+
+  const accept = (disk: Disk): unknown => now((done) => runTask(acceptLoss(disk, 'wal'), done));
+
+  it.each<[string, Damage, number]>([
+    ['ends within a frame', cutInFrame, 10],
+    ['has zeros in place of its end', zeroedFromOrder10, 10],
+    ['is corrupt', (bytes) => flipAt(bytes, bytes.indexOf('order-10-')), 10],
+    ['is empty', (bytes) => bytes.subarray(0, 0), 0],
+  ])('does not start alone with a log that %s, until each loss is accepted', (_, change, kept) => {
+    const { group, disk } = founded([]);
+    const start = (): unknown => group.replace('a', logOn(disk), ['a']);
+    const refusal = expect.objectContaining({ code: 'RAFT_LOG_DAMAGED' }) as Error;
+    damage(disk, change);
+    // The first attempt lowers the high-water mark.
+    for (let attempt = 0; attempt < 2; attempt++) expect(start).toThrow(refusal);
+    accept(disk);
+    for (let starts = 0; starts < 2; starts++) {
+      start();
+      group.clock.advance(1000);
+      expect(group.node('a').ledger.lines).toEqual(orders.slice(0, kept));
+      group.crash('a');
+    }
+    start();
+    group.clock.advance(1000);
+    valueOf(proposeAndWait(group, 'a', 'latest'));
+    group.crash('a');
+    damage(disk, (bytes) => bytes.subarray(0, bytes.indexOf('latest')));
+    expect(start).toThrow(refusal);
+  });
+
+  it('still waits for its peers if its loss was accepted', () => {
+    const { group, disk } = founded(['b', 'c']);
+    damage(disk, zeroedFromOrder10);
+    accept(disk);
+    group.network.filter = (from, to) => from !== 'a' && to !== 'a';
+    group.replace('a', logOn(disk), ['a']);
+    group.clock.advance(5000);
+    expect(group.node('a').replica.status()).toMatchObject({ role: 'learner', isLogIncomplete: true });
   });
 
   it('rejects a corrupt log and changes nothing if it is still the only voter', () => {

@@ -35,6 +35,50 @@ async function start(options: Partial<StartRaftOptions>): Promise<Raft> {
   return raft;
 }
 
+it.each(['propose', 'proposeExactlyOnce'] as const)(
+  '%s() is not affected if its caller reuses the buffer',
+  async (call) => {
+    const dataDir = directory();
+    const [live, replayed] = [wordList(), wordList()];
+    const raft = await start({ dataDir, stateMachine: live });
+    const buffer = Buffer.from('a');
+    const proposed = raft[call](buffer, wait);
+    buffer.write('b');
+    await proposed;
+    expect(raft.applied(1).commands.map(({ command }) => command)).toStrictEqual([Uint8Array.of(97)]);
+    await raft.stop();
+    await start({ dataDir, stateMachine: replayed });
+    expect([live.list, replayed.list]).toEqual([['a'], ['a']]);
+  },
+);
+
+describe('a sole voter that replays its log', () => {
+  async function written(): Promise<string> {
+    const dataDir = directory();
+    const raft = await start({ dataDir });
+    await raft.propose(text('a'), wait);
+    await raft.stop();
+    return dataDir;
+  }
+
+  it('fails to start if apply() throws, and releases its directory', async () => {
+    const dataDir = await written();
+    const stateMachine = { ...wordList(), apply: () => Promise.reject(new Error('no such column')) };
+    await expect(start({ dataDir, stateMachine })).rejects.toThrow('no such column');
+    expect((await start({ dataDir })).status().role).toBe('leader');
+  });
+
+  it('is aborted by its signal, and releases its directory', async () => {
+    const dataDir = await written();
+    const controller = new AbortController();
+    const stateMachine = { ...wordList(), apply: () => new Promise<void>(() => controller.abort()) };
+    await expect(start({ dataDir, stateMachine, signal: controller.signal })).rejects.toMatchObject({
+      code: 'RAFT_ABORTED',
+    });
+    expect((await start({ dataDir })).status().role).toBe('leader');
+  });
+});
+
 describe.each([
   ['synchronous', false],
   ['async', true],
@@ -54,6 +98,16 @@ describe.each([
     const second = await start({ dataDir, stateMachine });
     expect(await Promise.all([1, 2, 3].map((sequence) => write(second, sequence)))).toEqual(['1', '2', '3']);
     expect(stateMachine.list).toEqual(['w1', 'w2', 'w3']);
+  });
+
+  it('of a sole voter has the whole log when startRaft resolves', async () => {
+    const dataDir = directory();
+    const first = await start({ dataDir, stateMachine: wordList(isAsync) });
+    for (const word of ['a', 'b', 'c']) await first.propose(text(word), wait);
+    await first.stop();
+    const stateMachine = wordList(isAsync);
+    await start({ dataDir, stateMachine });
+    expect(stateMachine.list).toEqual(['a', 'b', 'c']);
   });
 
   it('reaches a new member by a snapshot of several chunks, under load and across its restart', async () => {

@@ -9,13 +9,7 @@ import { Ledger, text, words } from './support/ledger.ts';
 
 function recordingGroup(names: readonly string[], flags: Partial<StateMachine> = {}) {
   const entries: ApplyBatch['entries'][number][] = [];
-  const warnings: string[] = [];
   const group = new TestGroup(names, {
-    logger: {
-      log: (level, message) => {
-        if (level === 'warn') warnings.push(message);
-      },
-    },
     ledger: () => {
       const ledger = new Ledger();
       const apply = ledger.apply.bind(ledger);
@@ -26,25 +20,19 @@ function recordingGroup(names: readonly string[], flags: Partial<StateMachine> =
       return Object.assign(ledger, flags);
     },
   });
-  return { clock: group.clock, leader: group.electLeader().replica, entries, warnings };
+  return { clock: group.clock, leader: group.electLeader().replica, entries };
 }
 
 it.each([
-  [['a', 'b', 'c'], {}, 'Uint8Array', 0],
-  [['a', 'b', 'c'], { sharedCommands: true }, 'Uint8Array', 0],
-  [['a'], {}, 'Buffer', 1],
-  [['a'], { sharedCommands: true }, 'Buffer', 1],
-  [['a'], { plainCommands: true }, 'Uint8Array', 0],
-])('members %j with %j get a proposed Buffer as a %s, and warn %i times', (names, flags, name, count) => {
-  const { clock, entries, leader, warnings } = recordingGroup(names, flags);
-  for (let round = 0; round < 2; round++) {
-    leader.propose(Buffer.from('5'), {}, () => undefined);
-    clock.advance(200);
-  }
-  expect(entries.map(({ command }) => `${command.constructor.name} ${words(command)}`)).toEqual(
-    Array.from({ length: 2 * names.length }, () => `${name} 5`),
-  );
-  expect(warnings).toHaveLength(count);
+  [['a', 'b', 'c'], {}],
+  [['a', 'b', 'c'], { sharedCommands: true }],
+  [['a'], {}],
+  [['a'], { sharedCommands: true }],
+])('members %j with %j get a proposed Buffer as a plain Uint8Array', (names, flags) => {
+  const { clock, entries, leader } = recordingGroup(names, flags);
+  leader.propose(Buffer.from('5'), {}, () => undefined);
+  clock.advance(200);
+  expect(entries.map(({ command }) => command)).toStrictEqual(names.map(() => Uint8Array.of(53)));
 });
 
 it('all replicas get the same session, although the caller reuses its object', () => {

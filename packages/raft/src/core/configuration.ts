@@ -46,7 +46,3 @@ export const jointVotersOf = ({ voters, outgoing }: Configuration): JointVoters 
 export const membersOf = ({ voters, outgoing, learners }: Configuration): readonly string[] => [
   ...new Set([...voters, ...outgoing, ...learners]),
 ];
-
-/** Whether the group has exactly one replica, counting learners. */
-export const hasSoleMember = ({ voters, outgoing, learners }: Configuration): boolean =>
-  voters.length === 1 && outgoing.length + learners.length === 0;

@@ -44,6 +44,8 @@ export interface StorageRecord {
   readonly missing: number;
   /** What the log was found to have lost. The replica clears it when it has caught up with a leader. */
   readonly loss?: LogLoss;
+  /** An operator has accepted that loss, so a sole voter may start. */
+  readonly isLossAccepted?: true;
   /** For a restored or recovered log: see `origin.ts`. */
   readonly origin?: number;
   /** The storage replaces a replica of the same group that was deleted on this node. */
@@ -64,8 +66,12 @@ const logLosses = ['entries', 'state', 'members'] as const;
 export const worstLoss = (...losses: readonly (LogLoss | null | undefined)[]): LogLoss | undefined =>
   logLosses.findLast((loss) => losses.includes(loss));
 
+/** Whether the storage has a loss that no operator has accepted. */
+export const hasUnacceptedLoss = (record: StorageRecord | null): boolean =>
+  record?.loss !== undefined && record.isLossAccepted !== true;
+
 /** The record of a storage after a loss. Without its start IDs, its peers recognize it as a replaced storage. */
-export function withLoss(record: StorageRecord, loss: LogLoss): StorageRecord {
+export function withLoss({ isLossAccepted: _, ...record }: StorageRecord, loss: LogLoss): StorageRecord {
   const marked = { ...record, loss: worstLoss(record.loss, loss) ?? loss };
   if (loss === 'entries') return marked;
   return { ...marked, starts: [], missing: Math.max(record.missing, lastStart(record), 1) };

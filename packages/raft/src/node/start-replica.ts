@@ -2,6 +2,7 @@
 import type { AnyLogger, Metrics, Recording, TraceOptions, Tracer } from '@cluster/core';
 import { systemRandom, withRecording } from '@cluster/core/node';
 import { callUser, onAbort, recordedPorts, startWithSignal } from '@cluster/core/support';
+import type { RaftStatus } from '../api.ts';
 import type { RaftConfigInput } from '../generated/options.ts';
 import type { RaftChannel, RaftPorts, StateMachine, WithSimpleStateMachine } from '../ports.ts';
 import { Raft } from '../raft.ts';
@@ -48,10 +49,13 @@ export function startReplica(
     const stopListening = onAbort(signal, () =>
       callUser(logger, 'abortInstall()', () => (stateMachine as StateMachine).abortInstall?.()),
     );
+    let raft: Raft | undefined;
     try {
-      return await Raft.start(config, all as RaftPorts, close);
+      raft = await Raft.start(config, all as RaftPorts, close);
+      if (isSoleVoter(raft.status())) await replay(raft, signal);
+      return raft;
     } catch (error) {
-      await close();
+      await (raft?.stop() ?? close());
       throw error;
     } finally {
       stopListening();
@@ -62,4 +66,26 @@ export function startReplica(
   return startWithSignal({ signal, ...codes, logger, except }, () =>
     withRecording({ trace, inspect }, source, start),
   );
+}
+
+/** Whether the replica commits its log without any other node. */
+const isSoleVoter = ({ admission, configuration, isLogIncomplete, nodeId }: RaftStatus): boolean =>
+  admission === 'member' &&
+  isLogIncomplete !== true &&
+  configuration.voters.length === 1 &&
+  [...configuration.voters, ...configuration.outgoing].every((voter) => voter === nodeId);
+
+/** Waits until the stored entries are applied, or the signal aborts. Rejects with the error that stops the replica meanwhile. */
+async function replay({ replica }: Raft, signal: AbortSignal | undefined): Promise<void> {
+  const { core } = replica;
+  const { lastIndex } = core;
+  if (core.appliedIndex >= lastIndex) return;
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
+  const removers = [
+    replica.onProgress(() => core.appliedIndex >= lastIndex && resolve()),
+    replica.onEvent((event) => event.type === 'Failed' && reject(event.error)),
+    onAbort(signal, () => resolve()),
+  ];
+  if (!replica.isRunning) resolve();
+  await promise.finally(() => removers.forEach((remove) => remove?.()));
 }

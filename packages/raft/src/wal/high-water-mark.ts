@@ -12,7 +12,16 @@
  *
  *     magic u32 · entries u64 · state u64 · members u64 · crc u32
  */
-import { type Disk, type DiskFile, type Done, type NextWrite, runTask, type Task, wait } from '@cluster/core';
+import {
+  type Disk,
+  type DiskFile,
+  type Done,
+  type NextWrite,
+  type Outcome,
+  runTask,
+  type Task,
+  wait,
+} from '@cluster/core';
 import { ByteReader, ByteWriter } from '../bytes.ts';
 import type { LogLoss } from '../core/storages.ts';
 import { crc32c } from '../crc32c.ts';
@@ -97,6 +106,30 @@ export class HighWaterMark {
     } catch (error) {
       file.close(() => undefined);
       throw error;
+    }
+  }
+
+  /** Reads the mark of a closed log, and creates none. */
+  static *read(disk: Disk, directory: string): Task<Mark | null> {
+    const opened = yield* wait<Outcome<DiskFile>>((done) =>
+      disk.open(markPath(directory), { create: false }, (value) => done({ ok: true, value })),
+    );
+    if (!opened.ok && opened.error.code === 'DISK_NOT_FOUND') return null;
+    if (!opened.ok) throw opened.error;
+    try {
+      return yield* readMark(opened.value);
+    } finally {
+      yield* wait<void>((done) => opened.value.close(done));
+    }
+  }
+
+  /** Overwrites the mark of a closed log. */
+  static *replace(disk: Disk, directory: string, mark: Mark): Task<void> {
+    const file = yield* HighWaterMark.open(disk, directory, () => undefined);
+    try {
+      yield* file.writeDurably(mark);
+    } finally {
+      yield* file.close();
     }
   }
 

@@ -6,13 +6,14 @@
  * replica does this by itself if its group has other voters. For a single voter it is the operator's decision.
  */
 import { ClusterError, type Disk, type DiskFile, type Task, wait } from '@cluster/core';
-import type { LogLoss } from '../core/storages.ts';
+import { hasUnacceptedLoss, type LogLoss } from '../core/storages.ts';
 import { logDamaged } from '../errors.ts';
 import type { Flush } from './flushing.ts';
 import { frameOverheadBytes, readRecords, segmentHeaderBytes, segmentNumber } from './format.ts';
 import { Groups } from './groups.ts';
-import { beyondLog, HighWaterMark, lossBelow, type Mark } from './high-water-mark.ts';
+import { beyondLog, emptyMark, HighWaterMark, lossBelow, type Mark } from './high-water-mark.ts';
 import { type ScannedSegment, type ScanOptions, scanSegment } from './segment-scan.ts';
+import { isTombstone } from './tombstone.ts';
 
 /** The state of one WAL segment. */
 export interface WalSegmentReport {
@@ -34,11 +35,21 @@ export interface WalReport {
   readonly behindDamage: readonly string[];
   /** An inconsistency between valid segments, e.g. a missing first segment. */
   readonly problem: string | null;
+  /** The log has lost durable writes at its end, which no leader has replaced and no operator has accepted. */
+  readonly hasLostEnd: boolean;
 }
+
+type Layout = Omit<WalReport, 'hasLostEnd'>;
 
 /** Reads a log without changing anything. No other process may have it open. */
 export function* inspectWal(disk: Disk, directory: string): Task<WalReport> {
-  return (yield* scanWal(disk, directory)).report;
+  const { report, groups, sequence, isTruncated } = yield* scanWal(disk, directory);
+  const mark = (yield* HighWaterMark.read(disk, directory)) ?? emptyMark;
+  const isRecorded = groups
+    .states()
+    .values()
+    .some(({ storage }) => hasUnacceptedLoss(storage) && !isTombstone(storage));
+  return { ...report, hasLostEnd: isTruncated || isRecorded || lossBelow(mark, sequence) !== null };
 }
 
 /**
@@ -50,13 +61,8 @@ export function* inspectWal(disk: Disk, directory: string): Task<WalReport> {
 export function* cutWal(disk: Disk, directory: string): Task<WalReport> {
   const report = yield* inspectWal(disk, directory);
   if (report.segments.every(({ damage }) => damage === null)) return report;
-  const mark = yield* HighWaterMark.open(disk, directory, () => undefined);
-  try {
-    // The operator accepts the configuration in the remaining log.
-    yield* mark.writeDurably(unknownLoss);
-  } finally {
-    yield* mark.close();
-  }
+  // The operator accepts the configuration in the remaining log.
+  yield* HighWaterMark.replace(disk, directory, unknownLoss);
   yield* cut(disk, directory, report, () => undefined);
   return report;
 }
@@ -91,7 +97,7 @@ export function* discardCorrupt(
 /** The mark of a log whose discarded part may have held a vote. */
 const unknownLoss: Mark = { entries: beyondLog, state: beyondLog, members: 0 };
 
-function* cut(disk: Disk, directory: string, report: WalReport, flush: Flush): Task<void> {
+function* cut(disk: Disk, directory: string, report: Layout, flush: Flush): Task<void> {
   const syncNames = (): Task<void> => {
     flush('recoveredNames', directory);
     return wait<void>((done) => disk.syncDirectory(directory, done));
@@ -110,7 +116,9 @@ function* cut(disk: Disk, directory: string, report: WalReport, flush: Flush): T
 }
 
 interface ScannedWal {
-  readonly report: WalReport;
+  readonly report: Layout;
+  /** Whether the last file ends too early. */
+  readonly isTruncated: boolean;
   /** The groups as of the last valid frame, and the sequence of that frame. */
   readonly groups: Groups;
   readonly sequence: number;
@@ -127,6 +135,7 @@ function* scanWal(disk: Disk, directory: string, isOutline = true): Task<Scanned
   const groups = new Groups(isOutline);
   const segments: WalSegmentReport[] = [];
   let before: ScannedSegment | null = null;
+  let isTruncated = false;
   let sequence = 0;
   for (const [at, path] of paths.entries()) {
     const inspected: Inspected = yield* inspectSegment(disk, path, {
@@ -134,6 +143,7 @@ function* scanWal(disk: Disk, directory: string, isOutline = true): Task<Scanned
       isLast: at === paths.length - 1,
       groups,
       number: first + at,
+      onTruncated: () => void (isTruncated = true),
     });
     segments.push(inspected.report);
     sequence = Math.max(sequence, inspected.sequence);
@@ -143,7 +153,7 @@ function* scanWal(disk: Disk, directory: string, isOutline = true): Task<Scanned
   const missing = groups.missing(first);
   const problem = segments.some(({ damage }) => damage !== null) ? null : (groups.problem ?? missing);
   const report = { segments, behindDamage: paths.slice(segments.length), problem };
-  return { report, groups, sequence, missing };
+  return { report, groups, sequence, missing, isTruncated };
 }
 
 const numberOf = (path: string): number => segmentNumber(path.slice(path.lastIndexOf('/') + 1)) ?? 0;
@@ -158,12 +168,7 @@ interface Inspected {
 function* inspectSegment(
   disk: Disk,
   path: string,
-  {
-    chain,
-    isLast,
-    groups,
-    number,
-  }: Pick<ScanOptions, 'chain' | 'isLast' | 'number'> & { readonly groups: Groups },
+  { groups, ...options }: Omit<ScanOptions, 'file' | 'onFrame'> & { readonly groups: Groups },
 ): Task<Inspected> {
   const file = yield* wait<DiskFile>((done) => disk.open(path, { create: false }, done));
   let frames = 0;
@@ -179,8 +184,8 @@ function* inspectSegment(
   let scanned: ScannedSegment | null = null;
   let damage: string | null = null;
   try {
-    if (numberOf(path) !== number) throw logDamaged(path, 0, 'the previous segment is missing');
-    scanned = yield* scanSegment({ file, number, chain, isLast, onFrame });
+    if (numberOf(path) !== options.number) throw logDamaged(path, 0, 'the previous segment is missing');
+    scanned = yield* scanSegment({ ...options, file, onFrame });
   } catch (error) {
     if (!ClusterError.is(error) || error.code !== 'RAFT_LOG_DAMAGED') throw error;
     damage = error.message;

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { WalReport } from '@cluster/raft/node';
 import { Command } from 'commander';
@@ -15,11 +15,11 @@ interface Options {
 /** Checks the write-ahead log of a stopped node. */
 export const walCommand: MakeCommand = ({ out, err }, done) =>
   new Command('wal')
-    .description('check the write-ahead log (WAL) of a stopped node for corruption')
+    .description('check the write-ahead log (WAL) of a stopped node for corruption and lost writes')
     .argument('<dataDir>', 'data directory of the node')
     .option(
       '--truncate',
-      'truncate the WAL at the first corrupt frame, and save the rest in separate files. This can lose acknowledged writes: first read "Truncate a corrupt log" in docs/guides/disk-faults.md',
+      'truncate the WAL at the first corrupt frame, save the rest in separate files, and accept the loss of acknowledged writes, so that a sole voter starts. First read "Truncate a corrupt log" in docs/guides/disk-faults.md',
     )
     .option('--directory <name>', 'subdirectory of the WAL', 'wal')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
@@ -29,28 +29,33 @@ export const walCommand: MakeCommand = ({ out, err }, done) =>
       const folder = await dataFolderAt(dataDir);
       const work = (truncate ? cutLog : inspectLog)(folder, directory);
       const report = await withElapsedTime('checking', err, work);
-      const isSound = report.problem === null && report.segments.every(({ damage }) => damage === null);
-      const isCut = truncate && report.segments.some(({ damage }) => damage !== null);
-      (json ? err : out)(`${lines(report, isCut).join('\n')}\n`);
-      const shards = join(folder, 'shards');
-      if (existsSync(join(shards, directory)))
-        err(line`The shards have a separate WAL, which was not checked. Run: cluster wal ${shards}`);
-      if (json) out(`${JSON.stringify({ ok: isSound || isCut, cut: isCut, ...report })}\n`);
-      done(isSound || isCut ? 0 : 1);
+      const isCorrupt = report.segments.some(({ damage }) => damage !== null);
+      const isCut = truncate && isCorrupt;
+      const ok = report.problem === null && (truncate || !(isCorrupt || report.hasLostEnd));
+      (json ? err : out)(`${lines(report, truncate).join('\n')}\n`);
+      for (const other of readdirSync(folder).map((name) => join(folder, name)))
+        if (existsSync(join(other, directory)))
+          err(line`A separate WAL was not checked. Run: cluster wal ${other}`);
+      if (json) out(`${JSON.stringify({ ok, cut: isCut, ...report })}\n`);
+      done(ok ? 0 : 1);
     });
 
-function lines({ segments, behindDamage, problem }: WalReport, isCut: boolean): string[] {
+function lines({ segments, behindDamage, hasLostEnd, problem }: WalReport, truncate: boolean): string[] {
   const found = segments.map(({ path, frames, soundBytes, bytes, damage }) => {
     const what = `${path}: ${frames} valid frames in ${soundBytes} of ${bytes} bytes`;
     return damage === null ? what : `${what}. CORRUPT: ${damage}`;
   });
   const behind = behindDamage.map((path) => `${path}: after the corrupt frame, not checked`);
   const verdict = ((): string => {
-    if (isCut)
-      return 'Truncated the WAL at the first corrupt frame; the rest is saved in files that end in .damaged.';
     if (problem !== null) return `CORRUPT: ${problem}`;
-    if (behind.length > 0 || segments.some(({ damage }) => damage !== null))
-      return 'The WAL is corrupt and cannot be opened. Restore the file from an intact copy if you have one.';
+    if (segments.some(({ damage }) => damage !== null))
+      return truncate
+        ? 'Truncated the WAL at the first corrupt frame; the rest is saved in files that end in .damaged.'
+        : 'The WAL is corrupt and cannot be opened. Restore the file from an intact copy if you have one.';
+    if (hasLostEnd)
+      return truncate
+        ? 'Accepted that the WAL has lost its end.'
+        : 'The WAL has lost its end. Other voters restore it; a sole voter needs a complete copy, or --truncate to accept the loss.';
     return 'The WAL is intact.';
   })();
   return [...found, ...behind, verdict];

@@ -26,10 +26,7 @@ it('an error of all databases ejects no node and fails no health check, and that
     for (let i = 0; i < 10 * seconds; i++) {
       for (const name of names) {
         await cluster.outcome(cluster.at(name).query('GET x', { consistency: 'stale' }));
-        most = Math.max(
-          most,
-          Number((await cluster.at(name).getAllMetrics()).loadBalancer['endpoints_ejected']),
-        );
+        most = Math.max(most, Number(cluster.at(name).getAllMetrics().loadBalancer['endpoints_ejected']));
       }
       await cluster.world.pass(100);
     }
