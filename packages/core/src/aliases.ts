@@ -9,11 +9,6 @@ import { ClusterError } from './errors.ts';
 export const settingAliases = {
   rests: 'quiesce',
   snapshotPieceBytes: 'snapshotChunkBytes',
-  lifeTtlMs: 'leaseTtlMs',
-  lives: 'nodeLeases',
-  spareMs: 'leaveQuorumWaitMs',
-  rosterTimeoutMs: 'membershipTimeoutMs',
-  copyAt: 'backupPlacement',
 } as const;
 
 type Aliases = typeof settingAliases;

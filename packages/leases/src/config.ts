@@ -1,5 +1,4 @@
 /** Coordination settings: the control store's backend, and the TTL of node leases. */
-import { resolveAliases, withAliases, withStandardNames } from '@cluster/core/support';
 import * as z from 'zod';
 
 const pem = z.string().min(1);
@@ -35,26 +34,24 @@ export type EtcdConfig = z.output<typeof etcdConfigSchema>;
 /** Schema of the coordination settings. `false` disables coordination. */
 export const coordinationConfigSchema = z.union([
   z.literal(false),
-  z.strictObject(
-    withAliases({
-      lifeTtlMs: z
-        .number()
-        .min(200)
-        .max(600_000)
-        .default(4000)
-        .describe(
-          'TTL of a node lease: how long an unresponsive node keeps its sessions and locks. 300 suits a LAN.',
-        )
-        .meta({ unit: 'ms' }),
-      lives: z
-        .enum(['needed', 'always'])
-        .default('needed')
-        .describe(
-          '`always`: every node holds a lease, so every node failure is reported as a failover, even if the node owned nothing.',
-        ),
-      etcd: etcdConfigSchema.optional().describe('Uses an etcd cluster (3.4 or newer) as the control store.'),
-    }),
-  ),
+  z.strictObject({
+    leaseTtlMs: z
+      .number()
+      .min(200)
+      .max(600_000)
+      .default(4000)
+      .describe(
+        'TTL of a node lease: how long an unresponsive node keeps its sessions and locks. 300 suits a LAN.',
+      )
+      .meta({ unit: 'ms' }),
+    nodeLeases: z
+      .enum(['needed', 'always'])
+      .default('needed')
+      .describe(
+        '`always`: every node holds a lease, so every node failure is reported as a failover, even if the node owned nothing.',
+      ),
+    etcd: etcdConfigSchema.optional().describe('Uses an etcd cluster (3.4 or newer) as the control store.'),
+  }),
 ]);
 
 /** Coordination settings with defaults applied. */
@@ -63,9 +60,7 @@ export type CoordinationConfig = Exclude<z.output<typeof coordinationConfigSchem
 /** Applies the defaults. Returns null if coordination is disabled on this node. */
 export const coordinationSettings = (
   config: z.output<typeof coordinationConfigSchema> | undefined,
-): (CoordinationConfig & { leaseTtlMs: number }) | null => {
-  const settings = coordinationConfigSchema.parse(
-    resolveAliases(coordinationConfigSchema, config ?? {}, 'MANAGER_CONFIG_INVALID'),
-  );
-  return settings === false ? null : withStandardNames(settings);
+): CoordinationConfig | null => {
+  const settings = coordinationConfigSchema.parse(config ?? {});
+  return settings === false ? null : settings;
 };

@@ -1,6 +1,5 @@
 /** What a node needs to be a database: a data directory with SQLite in it, and a port for its probes. */
 import { join, resolve } from 'node:path';
-import { withStandardNames } from '@cluster/core/support';
 import type { CountedShards, CreateOptions, ShardsSetting } from '@cluster/manager/node';
 import { invalidSetting } from './usage.ts';
 
@@ -109,11 +108,7 @@ export async function withDatabase(
   settings: CreateOptions,
   shards: Shards | null = null,
 ): Promise<CreateOptions<ShardsSetting>> {
-  const {
-    dataDir = dataDirDefault,
-    leaveQuorumWaitMs = leaveQuorumWaitMsDefault,
-    admin,
-  } = withStandardNames(settings);
+  const { dataDir = dataDirDefault, leaveQuorumWaitMs = leaveQuorumWaitMsDefault, admin } = settings;
   // Large sorts and VACUUM need temporary files, and /tmp may be read-only or in memory. SQLite reads this when it is loaded.
   process.env['SQLITE_TMPDIR'] ??= resolve(dataDir);
   const { sqlite } = await import('@cluster/sql');

@@ -1,5 +1,4 @@
 /** Derives the failure detection timeouts from `stallToleranceMs`. Settings that the application gives itself take precedence. */
-import { withStandardNames } from '@cluster/core/support';
 
 type Section = Readonly<Record<string, unknown>>;
 
@@ -35,7 +34,7 @@ export function withStallTolerance(input: Timeouts, stallMs: number): Timeouts {
     // A heartbeat passes the holder, the lease controller, and a quorum of the control store, there and back.
     coordination: coordination && {
       ...coordination,
-      leaseTtlMs: withStandardNames(coordination).leaseTtlMs ?? 4000 + 6 * stallMs,
+      leaseTtlMs: coordination.leaseTtlMs ?? 4000 + 6 * stallMs,
     },
     raft: { proposalTimeoutMs: 5000 + 4 * stallMs, ...unlessGiven(input.raft, election, 'heartbeatMs') },
     swim: unlessGiven(input.swim, suspicion, 'preset', 'probePeriodMs'),

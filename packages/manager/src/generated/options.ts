@@ -101,8 +101,6 @@ export type ManagerConfigInput = {
   leaveTimeoutMs?: ManagerConfigInputValues['leaveTimeoutMs'];
   /** How long leave() on a voter may wait until the other voters have a quorum without it. Default: up to 60000, but only while a spare or a replica move can restore that quorum. With a value, the node also waits for a stopped voter to return. Keep its sum with `leaveTimeoutMs` below the grace period. 0 to 3600000 ms. */
   leaveQuorumWaitMs?: ManagerConfigInputValues['leaveQuorumWaitMs'];
-  /** The former name of `leaveQuorumWaitMs`. 0 to 3600000 ms. */
-  spareMs?: ManagerConfigInputValues['spareMs'];
   /** The longest event loop stall that a node survives without losing its locks, sessions or leadership. The node lease TTL and the timeouts of Raft, gossip, the transport and queries follow from it, unless they are set. Default: 0. Use the same value on every node. Failover after a real crash takes up to seven times this much longer. 0 to 30000 ms. */
   stallToleranceMs?: ManagerConfigInputValues['stallToleranceMs'];
   /** How long stop() may take to close the node, after it has drained the message handlers. Default `5000` ms, 100 to 60000. */
@@ -111,8 +109,6 @@ export type ManagerConfigInput = {
   queryTimeoutMs?: ManagerConfigInputValues['queryTimeoutMs'];
   /** Default timeout of addNode() and removeNode(). Allow time for a new node to receive all data. Default `60000` ms, 100 to 3600000. */
   membershipTimeoutMs?: ManagerConfigInputValues['membershipTimeoutMs'];
-  /** The former name of `membershipTimeoutMs`. Default `60000` ms, 100 to 3600000. */
-  rosterTimeoutMs?: ManagerConfigInputValues['rosterTimeoutMs'];
   /** How long a node may be unresponsive before a query is retried on another one. The earlier attempt of a write stays in flight, and the first response counts. A read on a responsive node continues, and may be hedged. Keep it above the longest expected process pause, and above the usual commit latency: each retry of a write may add a Raft log entry. Default `2000` ms, 10 to 600000. */
   attemptTimeoutMs?: ManagerConfigInputValues['attemptTimeoutMs'];
   /** Maximum staleness of a stale read; 0 = unlimited. A replica with more replication lag serves no reads. With 0, stale reads continue without a quorum. Default `10000` ms, 0 to 3600000. */
@@ -170,12 +166,8 @@ export type ManagerConfigInput = {
   coordination?: Exclude<ManagerConfigInputValues['coordination'], object> | {
     /** TTL of a node lease: how long an unresponsive node keeps its sessions and locks. 300 suits a LAN. Default `4000` ms, 200 to 600000. */
     leaseTtlMs?: Extract<ManagerConfigInputValues['coordination'], object>['leaseTtlMs'];
-    /** The former name of `leaseTtlMs`. Default `4000` ms, 200 to 600000. */
-    lifeTtlMs?: Extract<ManagerConfigInputValues['coordination'], object>['lifeTtlMs'];
     /** `always`: every node holds a lease, so every node failure is reported as a failover, even if the node owned nothing. Default `"needed"`. */
     nodeLeases?: Extract<ManagerConfigInputValues['coordination'], object>['nodeLeases'];
-    /** The former name of `nodeLeases`. Default `"needed"`. */
-    lives?: Extract<ManagerConfigInputValues['coordination'], object>['lives'];
     /** Uses an etcd cluster (3.4 or newer) as the control store. */
     etcd?: {
       /** etcd client URLs, such as `https://10.0.0.1:2379`. */
@@ -207,8 +199,6 @@ export type ManagerConfigInput = {
     followCallers?: NonNullable<ManagerConfigInputValues['sessions']>['followCallers'];
     /** Where the backup replica of a migrated session goes. Default: to the same datacenter only if it shared the owner's before. `home`: calls stay within the datacenter. `elsewhere`: sessions survive the loss of the datacenter. */
     backupPlacement?: NonNullable<ManagerConfigInputValues['sessions']>['backupPlacement'];
-    /** The former name of `backupPlacement`. */
-    copyAt?: NonNullable<ManagerConfigInputValues['sessions']>['copyAt'];
   } | undefined;
   /** Settings of Raft: see the `raft` reference. Default `{}`. */
   raft?: ManagerConfigInputValues['raft'];

@@ -15,6 +15,4 @@ export type SessionsConfigInput = {
   followCallers?: SessionsConfigInputValues['followCallers'];
   /** Where the backup replica of a migrated session goes. Default: to the same datacenter only if it shared the owner's before. `home`: calls stay within the datacenter. `elsewhere`: sessions survive the loss of the datacenter. */
   backupPlacement?: SessionsConfigInputValues['backupPlacement'];
-  /** The former name of `backupPlacement`. */
-  copyAt?: SessionsConfigInputValues['copyAt'];
 };

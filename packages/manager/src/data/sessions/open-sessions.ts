@@ -1,6 +1,5 @@
 /** Wires sessions into a running node. */
 import type { ClusterError, EventHub } from '@cluster/core';
-import { withStandardNames } from '@cluster/core/support';
 import { coordinationSettings } from '@cluster/leases';
 import { sessionsConfigSchema } from '@cluster/sessions';
 import type { ManagerMetrics } from '../../base/metrics.ts';
@@ -52,7 +51,7 @@ export function openSessions(options: OpenSessionsOptions): NodeSessions | null 
     messenger: options.messenger,
     guard: options.guard,
     beginCall: () => options.inFlight.begin(),
-    config: withStandardNames(sessionsConfigSchema.parse(config.sessions ?? {})),
+    config: sessionsConfigSchema.parse(config.sessions ?? {}),
     leaseTtlMs: settings.leaseTtlMs,
     withoutRecordsMs: settings.etcd === undefined ? withoutRecordsMs : Infinity,
     timeoutMs: config.queryTimeoutMs,

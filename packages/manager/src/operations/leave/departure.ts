@@ -1,6 +1,6 @@
 /** Wires graceful leave to a running node: this node's own leave, and the permits that it grants as the leader. */
 import { toPromise } from '@cluster/core';
-import { complete, onAbort, withStandardNames } from '@cluster/core/support';
+import { complete, onAbort } from '@cluster/core/support';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import { tagNames, unreadyAmong } from '../../network/membership/node-info.ts';
 import { handleControl } from '../../network/messaging/control.ts';
@@ -44,7 +44,7 @@ export class Departure {
     this.#options = options;
     const { context, messenger, onBug, replicas, reports } = options;
     const { clock, config, nodeId, tracer } = context;
-    const { leaveQuorumWaitMs } = withStandardNames(config);
+    const { leaveQuorumWaitMs } = config;
     // Only automatic voter management replaces a voter.
     this.#waitMs = leaveQuorumWaitMs ?? (config.autopilot === undefined ? 0 : standInWaitMs);
     const status = () => replicas.mainLog?.status() ?? null;
@@ -186,8 +186,7 @@ export class Departure {
   #warnOfShardsAtRisk(): void {
     const { context, knownVoters, membership, replicas, reports } = this.#options;
     // Unless the shards are placed, only a wait that has ended is news: no permit is requested otherwise.
-    const hasWaited =
-      Boolean(withStandardNames(context.config).leaveQuorumWaitMs) && knownVoters.all().length >= 3;
+    const hasWaited = Boolean(context.config.leaveQuorumWaitMs) && knownVoters.all().length >= 3;
     if (this.#leave.isPermitted || (reports.placement === null && !hasWaited)) return;
     // A node that waits for a permit is not ready, and its wait may end at the same moment.
     const leaving = [context.nodeId, ...unreadyAmong(membership.members())];

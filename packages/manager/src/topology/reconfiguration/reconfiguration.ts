@@ -1,6 +1,5 @@
 /** `addNode` and `removeNode`: membership changes that span the Raft groups, the quorum roster, the certificates and the gossip pool. */
 import { type CallOptions, ClusterError } from '@cluster/core';
-import { withStandardNames } from '@cluster/core/support';
 import { twoClusters } from '../bootstrap/diagnostics.ts';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
 import type { CompleteContext } from '../../base/context.ts';
@@ -257,6 +256,6 @@ export class Reconfiguration {
 
   #deadline({ signal, timeoutMs }: CallOptions): Deadline {
     const { clock, config } = this.#options.context;
-    return new Deadline(clock, timeoutMs ?? withStandardNames(config).membershipTimeoutMs, signal);
+    return new Deadline(clock, timeoutMs ?? config.membershipTimeoutMs, signal);
   }
 }

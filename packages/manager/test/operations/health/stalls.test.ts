@@ -12,7 +12,7 @@ test.each([1, 2001, 30_000])(
     const { attemptTimeoutMs, coordination, messaging, raft, swim } = config;
     const timeouts = [
       attemptTimeoutMs,
-      coordination && coordination.lifeTtlMs / 4,
+      coordination && coordination.leaseTtlMs / 4,
       messaging['pingTimeoutMs'],
       raft['electionTimeoutMinMs'],
       Number(swim['suspicionMult']) * 1000,
