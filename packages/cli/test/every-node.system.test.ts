@@ -372,7 +372,7 @@ const onLeader = new Map<Row, Readonly<Record<string, string>>>();
 
 async function enter(manager: ClusterNetworkManager): Promise<void> {
   const { nodeId, transportAddress: address } = manager;
-  const server = await serveSql(manager, { bind: '127.0.0.1:0' });
+  const server = await serveSql(manager, { bind: '127.0.0.1:0', allowAnonymous: true });
   cluster.defer(() => server.close());
   const client = await cluster.connect('web', { nodes: [{ nodeId, address }] });
   places.set(nodeId, { manager, client, url: server.url.replace(/\/$/, '') });

@@ -35,6 +35,7 @@ function startNode() {
     '127.0.0.1:0',
     '--sql',
     'localhost:0',
+    '--sql-allow-anonymous',
   ];
   const say = (text: string): void => void (said += text);
   const code = runCli(args, {

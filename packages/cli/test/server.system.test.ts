@@ -76,6 +76,8 @@ it('refuses an unprotected SQL port and an empty token, before it creates a data
   for (const [flags, message] of [
     [['--sql', ':8080', '--sql-token', at('token')], 'needs a token and a TLS certificate'],
     [['--sql', '127.0.0.1:0', '--sql-token', at('empty')], 'the file is empty'],
+    [['--sql', '127.0.0.1:0'], 'pass --sql-token'],
+    [['--sql', '127.0.0.1:0', '--sql-token', at('token'), '--sql-allow-anonymous'], 'cannot be combined'],
   ] as const) {
     const { code, err } = await cluster(['node', '--data', at('refused'), ...flags]);
     expect([code, JSON.parse(err)]).toMatchObject([
@@ -96,7 +98,7 @@ it.each<[object, string]>([
   [{ tls: { cert: 'missing.pem' } }, 'tls'],
   [{ tls: { cert: '-----BEGIN x', key: '-----BEGIN hush' } }, 'certificate'],
 ])('`config` rejects the sql settings %j, and prints no token', async (sql, message) => {
-  writeFileSync(at('sql.json'), JSON.stringify({ sql: { bind: '127.0.0.1:0', ...sql } }));
+  writeFileSync(at('sql.json'), JSON.stringify({ sql: { bind: '127.0.0.1:0', token: 'all', ...sql } }));
   const { code, err } = await cluster(['config', '--config', at('sql.json')]);
   expect(code).not.toBe(0);
   expect(err).toContain(message);
@@ -104,7 +106,7 @@ it.each<[object, string]>([
 });
 
 it('`config` only warns about missing certificate files', async () => {
-  const sql = { bind: '127.0.0.1:0', tls: { cert: 'missing.pem', key: 'missing.pem' } };
+  const sql = { bind: '127.0.0.1:0', token: 'all', tls: { cert: 'missing.pem', key: 'missing.pem' } };
   writeFileSync(at('sql.json'), JSON.stringify({ sql }));
   const { code, err } = await cluster(['config', '--config', at('sql.json')]);
   expect([code, err]).toEqual([0, expect.stringMatching(/^Warning: .*missing\.pem/)]);

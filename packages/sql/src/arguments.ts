@@ -108,6 +108,7 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
       idleTimeoutMs: rules.whole(1, 86_400_000),
       drainDelayMs: rules.whole(0),
       token: rules.name,
+      allowAnonymous: rules.flag,
       tokens: {
         accepts: (value) =>
           typeof value === 'object' &&

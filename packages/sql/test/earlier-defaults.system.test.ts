@@ -19,7 +19,7 @@ it.each([
   [{}, '4711.0 5000000000.0 1.5'],
   [{ integralFloatsAsIntegers: true }, '4711 5000000000 1.5'],
 ])('with %o, the server binds numbers as %s', async (options, text) => {
-  const server = await serveSql(manager, { bind: '127.0.0.1:0', ...options });
+  const server = await serveSql(manager, { bind: '127.0.0.1:0', allowAnonymous: true, ...options });
   const client = createClient({ url: server.url });
   const { rows } = await client.execute({
     sql: "SELECT concat_ws(' ', :a, :b, :c)",

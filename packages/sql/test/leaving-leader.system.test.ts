@@ -11,7 +11,7 @@ it('the programs of four clients have no lost, partial or duplicate effects when
   const nodes = await Promise.all(
     cluster.nodes.map(async (manager) => ({
       manager,
-      server: await serveSql(manager, { bind: '127.0.0.1:0' }),
+      server: await serveSql(manager, { bind: '127.0.0.1:0', allowAnonymous: true }),
     })),
   );
   for (const { server } of nodes) cluster.defer(() => server.close());

@@ -18,7 +18,7 @@ beforeAll(async () => {
 afterAll(() => cluster.stop());
 
 async function connect(scheme: string, options: ServeSqlOptions = {}): Promise<Client> {
-  const server = await serveSql(manager, { bind: '127.0.0.1:0', ...options });
+  const server = await serveSql(manager, { bind: '127.0.0.1:0', allowAnonymous: true, ...options });
   const client = createClient({ url: server.url.replace('http', scheme) });
   onTestFinished(() => {
     client.close();

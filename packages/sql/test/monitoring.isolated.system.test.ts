@@ -96,7 +96,11 @@ describe.skipIf(lacksPromtool)('alerts', () => {
   ])('for 24-hour certificates after %i hours: %j', async (hours, alerts, warned) => {
     const tls = await identity(1 - hours / 24, hours / 24);
     const { manager, scrape, warnings } = await started({ clusterName: 'shop', nodeId: 'n', tls });
-    const server = await serveSql(manager, { bind: '127.0.0.1:0', tls: { cert: tls.cert, key: tls.key } });
+    const server = await serveSql(manager, {
+      bind: '127.0.0.1:0',
+      allowAnonymous: true,
+      tls: { cert: tls.cert, key: tls.key },
+    });
     onTestFinished(() => server.close());
     expect(warnings.filter((message) => message.endsWith('expires soon'))).toHaveLength(warned);
     expect(firingAlerts(await scrape(), await scrape())).toEqual(alerts);
@@ -109,7 +113,7 @@ describe.skipIf(lacksPromtool)('alerts', () => {
     writeFileSync(tls.cert, old.cert);
     writeFileSync(tls.key, old.key);
     const before = await scrape();
-    const server = await serveSql(manager, { bind: '127.0.0.1:0', tls });
+    const server = await serveSql(manager, { bind: '127.0.0.1:0', allowAnonymous: true, tls });
     onTestFinished(() => server.close());
     await untilWarned('SQL port certificate expires soon');
     writeFileSync(tls.cert, renewed.cert);
@@ -195,7 +199,7 @@ describe('spans', () => {
 
   it('continue a valid traceparent at the SQL port', async () => {
     const { manager, spansOf } = await traced();
-    const server = await serveSql(manager, { bind: '127.0.0.1:0' });
+    const server = await serveSql(manager, { bind: '127.0.0.1:0', allowAnonymous: true });
     onTestFinished(() => server.close());
     const parent = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
     const execute = { type: 'execute', stmt: { sql: 'SELECT a FROM t' } };
@@ -227,7 +231,7 @@ describe('spans', () => {
 
 it('the trace has the error codes that the clients of the SQL port received, and none of their data', async () => {
   const { manager } = await started();
-  const server = await serveSql(manager, { bind: '127.0.0.1:0' });
+  const server = await serveSql(manager, { bind: '127.0.0.1:0', allowAnonymous: true });
   onTestFinished(() => server.close());
   const post = async (body: object): Promise<string> =>
     (await fetch(`${server.url}/v2/pipeline`, { method: 'POST', body: JSON.stringify(body) })).text();

@@ -16,7 +16,7 @@ let server: SqlServer;
 let client: Client;
 beforeAll(async () => {
   manager = await cluster.startNode('n');
-  server = await serveSql(manager, { bind: '127.0.0.1:0' });
+  server = await serveSql(manager, { bind: '127.0.0.1:0', allowAnonymous: true });
   cluster.defer(() => server.close());
   client = createClient({ url: server.url });
   await vi.waitFor(() => turnedOff(25), 30_000);

@@ -35,7 +35,12 @@ const execute = (sql: string, ...args: readonly object[]) => ({ type: 'execute',
 const portOf = ({ url }: SqlServer): number => Number(new URL(url).port);
 
 async function serve(options: ServeSqlOptions = {}): Promise<SqlServer> {
-  const server = await serveSql(manager, { bind: '127.0.0.1:0', transactionMaxMs: 120_000, ...options });
+  const server = await serveSql(manager, {
+    bind: '127.0.0.1:0',
+    transactionMaxMs: 120_000,
+    allowAnonymous: options.token === undefined,
+    ...options,
+  });
   onTestFinished(() => server.close());
   return server;
 }

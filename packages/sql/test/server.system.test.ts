@@ -25,7 +25,7 @@ beforeAll(async () => {
   await manager.query('CREATE TABLE t (id INTEGER PRIMARY KEY, a REAL)');
   // The first transaction waits for the right to decide, longer than those of this test may last.
   await manager.transactions.run((transaction) => transaction.query('SELECT 1'));
-  server = await serveSql(manager, { bind: '127.0.0.1:0', transactionMaxMs: 200 });
+  server = await serveSql(manager, { bind: '127.0.0.1:0', allowAnonymous: true, transactionMaxMs: 200 });
   cluster.defer(() => server.close());
 });
 afterAll(() => cluster.stop());
@@ -334,7 +334,11 @@ it('an expired stream accepts only ROLLBACK, and then continues with its setting
 });
 
 it('rolls back the transaction of a client that disconnects while it waits for the write lock', async () => {
-  const patient = await serveSql(manager, { bind: '127.0.0.1:0', transactionMaxMs: 60_000 });
+  const patient = await serveSql(manager, {
+    bind: '127.0.0.1:0',
+    allowAnonymous: true,
+    transactionMaxMs: 60_000,
+  });
   const begin = { baton: null, requests: [execute('BEGIN IMMEDIATE'), execute('DELETE FROM t')] };
   const send = (body: object): Promise<Response> =>
     fetch(`${patient.url}/v3/pipeline`, { method: 'POST', body: JSON.stringify(body) });
@@ -407,12 +411,28 @@ it('rejects malformed requests, browser requests without a token, and a wrong to
   await guarded.close();
 });
 
+it.each([{}, { tokens: {} }, { allowAnonymous: false }])(
+  'refuses to serve without a token: %j',
+  async (options) => {
+    await expect(serveSql(manager, { bind: '127.0.0.1:0', ...options })).rejects.toMatchObject({
+      code: 'SQL_ARGUMENT_INVALID',
+      message: expect.stringContaining('needs a token'),
+      advice: expect.stringContaining('allowAnonymous'),
+    });
+  },
+);
+
+it('refuses `allowAnonymous` beside a token, which would leave open which of them counts', async () => {
+  const serving = serveSql(manager, { bind: '127.0.0.1:0', token: 'secret', allowAnonymous: true });
+  await expect(serving).rejects.toThrow('cannot be combined with a token');
+});
+
 it('accepts remote connections only with a certificate and a token', async () => {
   expect(() => checkedAddress('db.example:80', false)).toThrow('without a certificate and a token');
   expect(checkedAddress('db.example:80', true)).toEqual({ host: 'db.example', port: 80 });
   expect(() => checkedAddress('127.0.0.1', false)).toThrow('host:port');
   const tls = await issueNodeCertificate(await createAuthority(), { clusterName: 'shop', nodeId: 'n' });
-  const secure = await serveSql(manager, { bind: '127.0.0.1:0', tls });
+  const secure = await serveSql(manager, { bind: '127.0.0.1:0', allowAnonymous: true, tls });
   const status = await new Promise((resolve, reject) => {
     request(`${secure.url}/v2`, { ca: tls.ca, checkServerIdentity: () => undefined }, (answer) =>
       resolve(answer.resume().statusCode),
@@ -449,7 +469,11 @@ it('stops executing a request whose results exceed the limit of a response, and 
     ].map((stmt, at) => ({ stmt, condition: ok(at) })),
     { stmt: { sql: 'ROLLBACK' }, condition: { type: 'not', cond: ok(8) } },
   ];
-  const patient = await serveSql(manager, { bind: '127.0.0.1:0', transactionMaxMs: 600_000 });
+  const patient = await serveSql(manager, {
+    bind: '127.0.0.1:0',
+    allowAnonymous: true,
+    transactionMaxMs: 600_000,
+  });
   onTestFinished(() => patient.close());
   const requests = [{ type: 'batch', batch: { steps } }, execute('SELECT 1'), { type: 'get_autocommit' }];
   const answer = await fetch(`${patient.url}/v3/pipeline`, {

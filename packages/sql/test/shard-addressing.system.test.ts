@@ -203,8 +203,8 @@ describe('a write', () => {
       (sql: string) => node.transactions.run((one) => one.query(sql, conflict)),
       () => cluster.connect('web', { shardKey } as object),
       async (sql: string) => (await cluster.connect('web', { group: 3 } as object)).query(sql),
-      () => serveSql(node, { bind: '127.0.0.1:0', participant: 'shard-3' } as object),
-      () => serveSql(node, { bind: '127.0.0.1:0', shardKey } as object),
+      () => serveSql(node, { bind: '127.0.0.1:0', allowAnonymous: true, participant: 'shard-3' } as object),
+      () => serveSql(node, { bind: '127.0.0.1:0', allowAnonymous: true, shardKey } as object),
     ])
       expect(await landing(write)).toEqual([expect.stringMatching(/_ARGUMENT_INVALID$/)]);
   });
@@ -284,7 +284,7 @@ describe('a placed shard', () => {
   });
 
   it('is served by the SQL port of a node without a replica', async () => {
-    const server = await serveSql(other, { bind: '127.0.0.1:0' });
+    const server = await serveSql(other, { bind: '127.0.0.1:0', allowAnonymous: true });
     placed.defer(() => server.close());
     for (const scheme of ['http', 'ws'])
       for (const write of Object.values(ofLibsql)) {
@@ -411,7 +411,7 @@ describe('the SQL port', () => {
       queryTimeoutMs: 60_000,
     }));
     const node = own.node('a');
-    const server = await serveSql(node, { bind: '127.0.0.1:0' });
+    const server = await serveSql(node, { bind: '127.0.0.1:0', allowAnonymous: true });
     own.defer(() => server.close());
     await node.query('CREATE TABLE t (k)', { group: 7 });
     const client = createClient({ url: `${server.url}/shards/acme/` });
@@ -440,7 +440,7 @@ it('a cluster without shards refuses shard options and shard paths', async () =>
   const node = own.node('a');
   await node.query('CREATE TABLE t (k)');
   const sql = 'INSERT INTO t VALUES (1)';
-  const server = await serveSql(node, { bind: '127.0.0.1:0' });
+  const server = await serveSql(node, { bind: '127.0.0.1:0', allowAnonymous: true });
   own.defer(() => server.close());
   for (const url of [server.url, server.url.replace('http', 'ws')])
     for (const path of ['/shard-1/', '/shards/eu/']) {
@@ -452,7 +452,9 @@ it('a cluster without shards refuses shard options and shard paths', async () =>
   for (const context of [{ shard: 'eu' }, { shardKey }] as object[]) {
     await expect(Promise.try(() => libsqlClient(node, context).execute(sql))).rejects.toMatchObject(refused);
     await expect(migrate(node, [sql], context)).rejects.toMatchObject(refused);
-    await expect(serveSql(node, { bind: '127.0.0.1:0', ...context })).rejects.toMatchObject(refused);
+    await expect(
+      serveSql(node, { bind: '127.0.0.1:0', allowAnonymous: true, ...context }),
+    ).rejects.toMatchObject(refused);
   }
   expect((await node.query('SELECT count(*) FROM t')).rows).toEqual([[0]]);
 });

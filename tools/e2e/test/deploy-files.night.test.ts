@@ -230,7 +230,15 @@ it(
       /^RUN (npm ci[^]*?[^\\])$/m.exec(readFileSync(deployed('Dockerfile'), 'utf8')) ?? [];
     await run('sh', ['-c', install], directory);
     const cluster = 'node_modules/.bin/cluster';
-    const node = processes.start('node', [cluster, 'node', '--bind', '127.0.0.1:0', '--sql', '127.0.0.1:0']);
+    const node = processes.start('node', [
+      cluster,
+      'node',
+      '--bind',
+      '127.0.0.1:0',
+      '--sql',
+      '127.0.0.1:0',
+      '--sql-allow-anonymous',
+    ]);
     await vi.waitFor(() => expect(node.output).toContain('serving SQL'), patiently);
     expect(await processes.run(cluster, 'sql', '--csv', 'SELECT 6 * 7 AS answer')).toContain('42');
     await expect(processes.run(cluster, 'lab')).rejects.toThrow('The lab is not installed');

@@ -54,7 +54,8 @@ export function usePlacedNodes(shards: readonly string[], settings: Readonly<Rec
   async function start(ids: readonly string[], bootstrap: 'auto' | 'never' = 'never'): Promise<void> {
     const seeds = [...nodes.keys(), ...ids].map(hostOf).join();
     for (const id of ids) {
-      const flags = `--id ${id} --data ${id} --bootstrap ${bootstrap} --join ${seeds}`.split(' ');
+      const flags =
+        `--sql-allow-anonymous --id ${id} --data ${id} --bootstrap ${bootstrap} --join ${seeds}`.split(' ');
       const addresses = ['--bind', '--sql', '--admin'].flatMap((flag) => [flag, hostOf(id)]);
       const node = processes.start(id, [...clusterCommand, 'node', ...flags, ...addresses]);
       nodes.set(id, node);

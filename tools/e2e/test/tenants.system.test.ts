@@ -68,7 +68,7 @@ const nodes = new Map<string, Child>();
 async function start(ids: readonly string[], bootstrap: 'auto' | 'never'): Promise<void> {
   for (const id of ids) {
     const addresses = ['--bind', '--sql', '--admin'].flatMap((flag) => [flag, hostOf(id)]);
-    const flags = `--id ${id} --data ${id} --shards 8 --voters-expect 3 --bootstrap ${bootstrap} --join ${founders.map(hostOf).join()}`;
+    const flags = `--sql-allow-anonymous --id ${id} --data ${id} --shards 8 --voters-expect 3 --bootstrap ${bootstrap} --join ${founders.map(hostOf).join()}`;
     nodes.set(id, processes.start(id, [...clusterCommand, 'node', ...flags.split(' '), ...addresses]));
   }
   await vi.waitFor(async () => {

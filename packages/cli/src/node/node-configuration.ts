@@ -18,6 +18,7 @@ export interface NodeOptions {
   readonly admin?: string;
   readonly sql?: string;
   readonly sqlToken?: string;
+  readonly sqlAllowAnonymous?: boolean;
   readonly sqlCert?: string;
   readonly sqlKey?: string;
   readonly join?: string;
@@ -61,6 +62,7 @@ export async function sourcesOf(options: NodeOptions) {
       'admin.bind': options.admin,
       'sql.bind': options.sql,
       'sql.token': await secretIn(options.sqlToken),
+      'sql.allowAnonymous': options.sqlAllowAnonymous === true ? 'true' : undefined,
       'sql.tls.cert': options.sqlCert,
       'sql.tls.key': options.sqlKey,
       join: options.join,

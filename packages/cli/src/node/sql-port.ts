@@ -9,6 +9,7 @@ export const sqlSettings = {
   'sql.bind': 'string',
   'sql.token': 'string',
   'sql.tokens': 'object',
+  'sql.allowAnonymous': 'boolean',
   'sql.sharedPragmas': 'string[]',
   'sql.tls.cert': 'string',
   'sql.tls.key': 'string',
@@ -52,6 +53,15 @@ export async function sqlPortOptions(
       cause,
     );
   }
+  if (hasToken === (sql.allowAnonymous === true))
+    throw invalidSetting(
+      hasToken
+        ? 'sql.allowAnonymous cannot be combined with a token.'
+        : 'The SQL port needs a token, or every user of this machine could read and write the database.',
+      hasToken
+        ? 'Remove one of them.'
+        : 'Create one with `openssl rand -hex 32 > sql.token`, give it to the clients as `authToken`, and then pass --sql-token sql.token. To serve without one, pass --sql-allow-anonymous.',
+    );
   return { ...sql, bind };
 }
 

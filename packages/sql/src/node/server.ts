@@ -35,8 +35,10 @@ export interface ServeSqlOptions extends ConnectionOptions {
   readonly extendedErrorCodes?: boolean;
   /** `host:port`; port 0 picks a free one. Default `127.0.0.1:8080`. A non-loopback address needs `tls` and a token. */
   readonly bind?: string;
-  /** The `authToken` of clients with all permissions. Without any token, every local process has them. */
+  /** The `authToken` of clients with all permissions. The server needs this, `tokens` or `allowAnonymous`. */
   readonly token?: string;
+  /** Serves without any token, on a loopback address only. Every user of this machine can then read and write the database. */
+  readonly allowAnonymous?: boolean;
   /** Further tokens by client name, as in `{ report: 'a secret' }`. The manager's `clients` setting defines their permissions. */
   readonly tokens?: Readonly<Record<string, string>>;
   /**
@@ -113,6 +115,7 @@ export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {
   const { bind = serverDefaults.bind, tls } = options;
   const tokens = new Tokens(options);
   const { host, port } = checkedAddress(bind, tokens.areRequired && tls !== undefined);
+  tokens.checkAccess();
   const certificate = tls && (await ServerCertificate.load(tls));
   const server =
     certificate === undefined

@@ -15,7 +15,7 @@ const manager = await ClusterNetworkManager.create({
 });
 await manager.start();
 if (seed !== '') await manager.joinCluster(seed);
-const { url } = await serveSql(manager, { bind: '127.0.0.1:0' });
+const { url } = await serveSql(manager, { bind: '127.0.0.1:0', allowAnonymous: true });
 const { host, port } = manager.gossipAddress;
 const report = (): void =>
   void process.send?.({

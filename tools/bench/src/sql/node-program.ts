@@ -77,7 +77,7 @@ serveParent({
   startPlain,
   run: (order: SqlRunOrder) => runLoad(works, order),
   serve: async (options: ServeSqlOptions | null) =>
-    manager && (await serveSql(manager, { bind: '127.0.0.1:0', ...options })).url,
+    manager && (await serveSql(manager, { bind: '127.0.0.1:0', allowAnonymous: true, ...options })).url,
   query: async (sql: string) => {
     await manager?.query(sql);
   },

@@ -67,9 +67,10 @@ export const nodeCommand =
       )
       .option(
         '--sql <address>',
-        'listen address for libSQL clients, host:port; beyond loopback it needs a token and a certificate',
+        'listen address for libSQL clients, host:port; it needs a token, and beyond loopback a certificate',
       )
       .option('--sql-token <file>', 'file with the token that SQL clients must send')
+      .option('--sql-allow-anonymous', 'serve SQL on loopback without a token, to every user of this machine')
       .option(
         '--sql-cert <file>',
         'certificate of the SQL port (PEM), which must name the host that clients connect to',

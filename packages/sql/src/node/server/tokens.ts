@@ -9,16 +9,19 @@ const hashOf = (text: string): string => hash('sha256', text);
 export class Tokens {
   /** Client names by the hash of their Authorization header, so that the lookup time reveals nothing. Null: all permissions. */
   readonly #clients: ReadonlyMap<string, string | null>;
+  readonly #allowsAnonymous: boolean;
 
   /** @throws ClusterError `SQL_ARGUMENT_INVALID` */
   constructor({
     token,
     tokens = {},
     sharedPragmas = [],
+    allowAnonymous = false,
   }: {
     readonly token?: string;
     readonly tokens?: Readonly<Record<string, string>>;
     readonly sharedPragmas?: readonly string[];
+    readonly allowAnonymous?: boolean;
   }) {
     const unknown = sharedPragmas.findIndex((name) => !Object.hasOwn(tokens, name));
     // The entry is not quoted, because it may be the secret instead of its name.
@@ -32,6 +35,23 @@ export class Tokens {
     this.#clients = new Map(named.map(([secret, name]) => [hashOf(`Bearer ${secret}`), name]));
     if (this.#clients.size < named.length)
       throw argumentError('SQL_ARGUMENT_INVALID', 'two clients of serveSql() have the same token', undefined);
+    if (allowAnonymous && this.areRequired)
+      throw argumentError(
+        'SQL_ARGUMENT_INVALID',
+        'serveSql(options.allowAnonymous) cannot be combined with a token',
+      );
+    this.#allowsAnonymous = allowAnonymous;
+  }
+
+  /** @throws ClusterError `SQL_ARGUMENT_INVALID` if the port would be open without its user having said so. */
+  checkAccess(): void {
+    if (this.areRequired || this.#allowsAnonymous) return;
+    throw argumentError(
+      'SQL_ARGUMENT_INVALID',
+      'serveSql() needs a token, or every user of this machine could read and write the database',
+      undefined,
+      'Give the clients a secret as `authToken`, and then pass it as `token`. To serve without one, pass `allowAnonymous: true`.',
+    );
   }
 
   get areRequired(): boolean {
