@@ -496,8 +496,7 @@ export class Balancer {
     const nowMs = this.#nowMs();
     const changes = this.#hotspots.advance(nowMs);
     if (changes.length > 0) this.#hotspotsChanged(changes);
-    const holders =
-      key === undefined ? undefined : this.#hotKeys.replicasFor(key, request.readOnly === false);
+    const holders = key === undefined ? undefined : this.#hotKeys.replicasFor(key, request.readOnly === true);
     this.#holders = holders;
     const replicas = request.prefersReplicas === true ? undefined : holders;
     const pinned = sessionId === undefined ? undefined : this.#affinity.nodeOf(sessionId, nowMs);

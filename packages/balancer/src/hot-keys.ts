@@ -35,7 +35,7 @@ export class HotKeys {
    * The nodes that hold the key, with the spare ones for a read while it is hot. Counts a query for it.
    * @throws ClusterError `BALANCER_KEY_OVERLOADED`
    */
-  replicasFor(key: string, isWrite: boolean): readonly string[] | undefined {
+  replicasFor(key: string, isRead: boolean): readonly string[] | undefined {
     const { hotspots } = this.#ports;
     hotspots.countKey(key);
     const replicas = this.replicasOf(key, false);
@@ -47,7 +47,7 @@ export class HotKeys {
       throw keyOverloaded(key, keyQueriesMax);
     }
     state.granted++;
-    const spare = spread && !isWrite && replicas !== undefined ? this.replicasOf(key, true) : undefined;
+    const spare = spread && isRead && replicas !== undefined ? this.replicasOf(key, true) : undefined;
     if (spare === undefined || replicas === undefined || spare.length === 0) return replicas;
     this.#relieved(key, state, 'spread');
     return [...replicas, ...spare];

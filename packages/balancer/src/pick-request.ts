@@ -7,7 +7,7 @@ export interface PickRequest {
    * Default false: only the replicas may be picked.
    */
   readonly prefersReplicas?: boolean | undefined;
-  /** If false, the request never goes to a spare replica of a hot key. */
+  /** If true, the request may go to a spare replica of a hot key. Default false. */
   readonly readOnly?: boolean | undefined;
   /** Only these nodes. */
   readonly candidates?: readonly string[] | undefined;

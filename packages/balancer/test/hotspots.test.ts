@@ -14,7 +14,7 @@ function load(hotspots: BalancerConfigInput['hotspots'] = {}) {
   const seen = { a: 0, b: 0, c: 0, d: 0, refused: 0 };
   const ask = (): void => {
     try {
-      const route = bench.balancer.pick({ key: 'hot' });
+      const route = bench.balancer.pick({ key: 'hot', readOnly: true });
       seen[route?.nodeId as 'a']++;
       route?.done({ ok: true });
     } catch (error) {
@@ -67,8 +67,8 @@ describe('a hot key', () => {
   it('is never written at a spare replica', () => {
     const { run, balancer } = load();
     run(5, 2000);
-    const pick = (readOnly: boolean) => balancer.pick({ key: 'hot', readOnly, exclude: ['a'] })?.nodeId;
-    expect([pick(true), pick(false)]).toEqual(['d', undefined]);
+    const pick = (readOnly?: boolean) => balancer.pick({ key: 'hot', readOnly, exclude: ['a'] })?.nodeId;
+    expect([pick(true), pick(false), pick()]).toEqual(['d', undefined, undefined]);
     expect(balancer.replicasOf('hot')).toEqual(['a']);
   });
 
@@ -147,7 +147,7 @@ describe('a node’s demand report', () => {
     for (let i = 0; i < seconds * 10; i++) {
       clock.advance(100);
       if (i % 10 === 0) for (const [nodeId, said] of told) balancer.reportDemand(nodeId, said);
-      balancer.pick({ key: 'hot', candidates })?.done({ ok: true });
+      balancer.pick({ key: 'hot', readOnly: true, candidates })?.done({ ok: true });
     }
   };
 

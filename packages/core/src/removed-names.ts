@@ -28,6 +28,11 @@ export const removedNames: readonly RemovedName[] = [
   { of: 'cluster remove', name: '--bar', use: '--revoke' },
   { of: 'cluster wal', name: '--cut', use: '--truncate' },
   {
+    of: 'stateMachine',
+    name: 'plainCommands',
+    step: 'delete it, because every command is a plain Uint8Array',
+  },
+  {
     of: 'sqlite()',
     name: 'skipEntries',
     step: 'delete it, and run `cluster recover --skip-entry` if a replica stops at such an entry again',

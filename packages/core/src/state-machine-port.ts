@@ -65,7 +65,7 @@ export interface StateMachinePort<Meta = InstallMeta> {
   restore(done: Done<{ readonly appliedIndex: number; readonly sessions: readonly SessionRecord[] }>): void;
   /**
    * Applies a batch, and returns one result per entry. Only one batch is in flight, and retries of a session's commands
-   * are already filtered out. Each command has its own `ArrayBuffer`, unless `sharedCommands` is set. An error stops
+   * are already filtered out. Each command is a plain `Uint8Array` with its own `ArrayBuffer`, unless `sharedCommands` is set. An error stops
    * the replica, so reject a command by returning a result.
    */
   apply(batch: ApplyBatch, done: Done<readonly Uint8Array[]>): void;
@@ -74,11 +74,6 @@ export interface StateMachinePort<Meta = InstallMeta> {
    * `byteOffset`, and must not modify, transfer or retain a command. Default: false.
    */
   readonly sharedCommands?: boolean | undefined;
-  /**
-   * Passes every command as a plain `Uint8Array`, as a Raft group with several members always does. By default, a sole member
-   * passes a proposed `Buffer` as a `Buffer`, and warns once, because a replay does not.
-   */
-  readonly plainCommands?: boolean | undefined;
   /** Takes and installs snapshots. Without it, the log is never compacted. */
   readonly snapshots?: SnapshotPort<Meta> | undefined;
   /** The former name of `snapshots`. If both are set, this one is used. */

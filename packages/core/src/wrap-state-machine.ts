@@ -1,6 +1,7 @@
 /** The one place that rebuilds a state machine, so that no wrapper can drop a member of the port. */
 import { snapshotsOf } from './aliases.ts';
 import { callRestore } from './call-restore.ts';
+import { refuseRemoved } from './removed-names.ts';
 import type { SnapshotPort, StateMachinePort } from './state-machine-port.ts';
 
 /** Replaces a method. `next` calls the wrapped one; return its result, so that Raft sees the rejection of an `async` method. */
@@ -32,6 +33,7 @@ export function wrapStateMachine<Meta>(
   inner: StateMachinePort<Meta>,
   overrides: StateMachineOverrides<Meta>,
 ): StateMachinePort<Meta> {
+  refuseRemoved('stateMachine', inner, 'RAFT_ARGUMENT_INVALID');
   const given = snapshotsOf(inner);
   const snapshots: EveryMember<SnapshotPort<Meta>> | undefined = given && {
     take: (done) => given.take(done),
@@ -44,7 +46,6 @@ export function wrapStateMachine<Meta>(
     restore: overridden((done) => callRestore(inner, done), overrides.restore),
     apply: overridden((batch, done) => inner.apply(batch, done), overrides.apply),
     sharedCommands: inner.sharedCommands,
-    plainCommands: inner.plainCommands,
     snapshots,
     images: snapshots,
     onCorruption: overridden((listener) => inner.onCorruption?.(listener), overrides.onCorruption),

@@ -515,14 +515,16 @@ export class PortableManager implements AsyncDisposable {
       }
       const { groupHealth, queries } = this.#runtime.running('propose');
       const { writes } = queries;
+      // The Raft log and retries keep the bytes, and the caller may reuse its buffer.
+      const copy = new Uint8Array(command);
       // The fast path adds no promise, so it cannot explain an error.
       if (this.#isPlain(options) && !groupHealth.wasMainLost)
-        return writes.propose(command, options, this.#proposeRejected);
+        return writes.propose(copy, options, this.#proposeRejected);
       return this.#traced(
         () => callSpan('propose'),
         () =>
           this.#shards.inGroup('propose', options, (call) =>
-            writes.propose(command, call, this.#proposeRejected),
+            writes.propose(copy, call, this.#proposeRejected),
           ),
       );
     });

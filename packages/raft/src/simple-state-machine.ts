@@ -5,7 +5,7 @@
  * the client sessions, and replays the Raft log after it. So the application stores neither an index nor sessions.
  */
 import { runTask, type Task, wait } from '@cluster/core';
-import { complete, isPromise, rules, snapshotsOf } from '@cluster/core/support';
+import { complete, isPromise, refuseRemoved, rules, snapshotsOf } from '@cluster/core/support';
 import { stateMachineFailed } from './errors.ts';
 import type { ApplyBatch, ByteSource, SimpleStateMachine, StateImages, StateMachine } from './ports.ts';
 
@@ -17,8 +17,10 @@ export const isSimple = (given: StateMachine | SimpleStateMachine): given is Sim
   snapshotsOf(given as StateMachine) === undefined;
 
 /** Converts `{ apply, snapshot, restore }` to the port, for one start of a replica. A port is returned unchanged. */
-export const toStateMachine = (given: StateMachine | SimpleStateMachine, groupId = 0): StateMachine =>
-  isSimple(given) ? new SimpleStateMachineAdapter(given, groupId) : given;
+export function toStateMachine(given: StateMachine | SimpleStateMachine, groupId = 0): StateMachine {
+  refuseRemoved('stateMachine', given, 'RAFT_ARGUMENT_INVALID');
+  return isSimple(given) ? new SimpleStateMachineAdapter(given, groupId) : given;
+}
 
 const chunkBytes = 1024 * 1024;
 const empty = new Uint8Array(0);

@@ -35,7 +35,7 @@ import type {
   StateImages,
   StateMachine,
 } from './ports.ts';
-import { isSimple, SimpleStateMachineAdapter } from './simple-state-machine.ts';
+import { SimpleStateMachineAdapter, toStateMachine } from './simple-state-machine.ts';
 
 export interface StateMachineCallerOptions {
   readonly stateMachine: StateMachine | SimpleStateMachine;
@@ -66,7 +66,7 @@ export class StateMachineCaller implements StateMachine {
   constructor(options: StateMachineCallerOptions) {
     this.#options = options;
     const { stateMachine: given, groupId } = options;
-    this.#stateMachine = isSimple(given) ? new SimpleStateMachineAdapter(given, groupId) : given;
+    this.#stateMachine = toStateMachine(given, groupId);
     this.#stalls = new StallWatch(options.clock, options.log);
     const images = snapshotsOf(this.#stateMachine);
     this.images = images && {

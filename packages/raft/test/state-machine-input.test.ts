@@ -35,6 +35,10 @@ it.each([
   expect(entries.map(({ command }) => command)).toStrictEqual(names.map(() => Uint8Array.of(53)));
 });
 
+it('refuses plainCommands', () => {
+  expect(() => recordingGroup(['a'], { plainCommands: true } as object)).toThrow('plainCommands was removed');
+});
+
 it('all replicas get the same session, although the caller reuses its object', () => {
   const { clock, entries, leader } = recordingGroup(['a', 'b', 'c']);
   const session = { clientId: 0, sequence: 1, user: 'ann' };

@@ -9,7 +9,6 @@ const succeed = (done: Done<void>): void => done({ ok: true, value: undefined })
 /** A class with private state, whose methods fail without their receiver. A new member of the port does not compile until it is here. */
 class Recorder implements Record<Exclude<keyof StateMachinePort, 'images'>, unknown> {
   readonly sharedCommands = true;
-  readonly plainCommands = true;
   readonly commands: Uint8Array[] = [];
   readonly #calls = new Set<string>();
   canFlush = false;
@@ -69,12 +68,34 @@ async function start(...names: readonly string[]) {
 
 it('a manager passes the flags of a state machine on to Raft', async () => {
   const { cluster, of } = await start('a');
-  const propose = () => cluster.at('a').propose(Buffer.from('SET k 1'));
-  await cluster.world.settle(Promise.all([propose(), propose()]));
-  const [first, second] = of('a').commands;
-  expect(first?.constructor).toBe(Uint8Array);
-  // Without sharedCommands, each has its own.
-  expect(first?.buffer).toBe(second?.buffer);
+  const { buffer } = Uint8Array.of(1, 2, 3);
+  Object.assign(cluster.at('a').database as object, { encodeWrite: () => new Uint8Array(buffer, 1) });
+  await cluster.query('a', 'SET k 1');
+  // Without sharedCommands, it would have its own.
+  expect(of('a').commands[0]?.buffer).toBe(buffer);
+});
+
+it.each([[['a']], [['a', 'b', 'c']]])(
+  '%j apply plain bytes, whatever the caller does with its Buffer',
+  async (names) => {
+    const { cluster, of } = await start(...names);
+    const buffer = Buffer.from('a');
+    const proposed = cluster.at('a').propose(buffer);
+    buffer.write('b');
+    await cluster.world.settle(proposed);
+    await cluster.world.pass(1000);
+    for (const name of names) expect(of(name).commands).toStrictEqual([Uint8Array.of(97)]);
+  },
+);
+
+it("a manager refuses plainCommands of a database's state machine", async () => {
+  const cluster = new SimulatedCluster('a');
+  cluster.createDatabase = () => {
+    const database = new KvDatabase();
+    Object.assign(database.stateMachine, { plainCommands: true });
+    return database;
+  };
+  await expect(cluster.start('a', {})).rejects.toThrow('plainCommands was removed');
 });
 
 it('a manager passes the methods of a state machine on to Raft', async () => {

@@ -435,7 +435,6 @@ export class SqliteDatabase implements Database {
   };
 
   readonly stateMachine: StateMachine = {
-    plainCommands: true,
     // oxlint-disable-next-line typescript/no-misused-promises -- a pending promise tells the replica that `done` is not forgotten
     restore: (done) => {
       let opened = (): void => undefined;

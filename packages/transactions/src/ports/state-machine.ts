@@ -5,7 +5,6 @@ import type { StateMachine } from './database.ts';
 export function volatileStateMachine(): StateMachine {
   const nothing = new Uint8Array(0);
   return {
-    plainCommands: true,
     restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
     apply: ({ entries }, done) => done({ ok: true, value: entries.map(() => nothing) }),
   };

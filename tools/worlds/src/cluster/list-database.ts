@@ -87,7 +87,6 @@ export class ListDatabase implements Database {
     this.#state = { group: options.group, lists: {}, holder: null, appliedIndex: 0, sessions: {} };
     const flush = (done: Done<void>): void => done({ ok: true, value: this.#store() });
     this.stateMachine = {
-      plainCommands: true,
       restore: this.#restore,
       apply: this.#apply,
       images: { take: this.#take, install: this.#install, ...(options.flushes && { flush }) },

@@ -10,7 +10,6 @@ import { piecesOf, readImage } from '../snapshot-chunks.ts';
 
 export function controlStoreStateMachine(replica: RecordsReplica): StateMachine {
   return {
-    plainCommands: true,
     restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
     apply: ({ entries }, done) => {
       const answers = entries.map(({ index, command }) => replica.apply(index, command));

@@ -11,7 +11,6 @@ import { piecesOf, readImage } from '../snapshot-chunks.ts';
 /** @param onApplied called with the index up to which this process has applied the log, as soon as it has. */
 export function leaseMachine(replica: LeaseReplica, onApplied: (index: number) => void): StateMachine {
   return {
-    plainCommands: true,
     restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
     apply: ({ entries, lastIndex }, done) => {
       const answers = entries.map(({ index, command }) => replica.apply(index, command));

@@ -16,7 +16,6 @@ import type { EngineOptions, StorageEngine } from './storage-engine.ts';
  * close it when they stop. It stores the applied index and the client sessions, and makes snapshot installs crash-safe.
  */
 export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> implements StateMachine {
-  readonly plainCommands: boolean = true;
   /** The directory of a manager's Raft log if it has no `dataDir`. */
   readonly logDir: string;
   readonly #dir: string;
