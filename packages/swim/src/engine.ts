@@ -54,7 +54,6 @@ import { swimMetrics } from './metrics.ts';
 import type { SwimPorts } from './ports.ts';
 import type { QueryRequest } from './serf/messages.ts';
 import type { Coordinate } from './serf/vivaldi.ts';
-import { isOurs } from './wire/former-version.ts';
 import type { Tags } from './wire/meta.ts';
 import { envelopeBytes, outgoingCipher } from './wire/packet.ts';
 import { encodeStreamUser } from './wire/stream.ts';
@@ -182,7 +181,6 @@ export class SwimEngine {
     this.#streams = new Streams({
       ...context,
       delegate: serf === null ? delegate : { localState: () => serf.localState() },
-      isOurs: (name) => this.#core.records().some((record) => record.name === name && isOurs(record)),
     });
     this.#savedState = new SavedState(context, () => this.#core.missing);
     this.#seeds = new GivenSeeds(context, (address) => this.#isOther(address));

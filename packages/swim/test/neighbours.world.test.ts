@@ -1,6 +1,5 @@
 /**
- * Other implementations and our former version, in the simulator: their stream traffic is scripted here, following the sources of
- * memberlist, of Serf and of the former version.
+ * Other implementations in the simulator: their stream traffic is scripted here, following the sources of memberlist and of Serf.
  */
 import { createCipheriv } from 'node:crypto';
 import { keyring } from '@cluster/swim/node';
@@ -104,7 +103,7 @@ const labelOf = (bytes: Uint8Array): string => new TextDecoder().decode(splitLab
 describe('in a pool with a label, over TCP', () => {
   it.each([
     ['memberlist, without a label before the answer', false],
-    ['our former version, with one', true],
+    ['0.10, with one', true],
   ])('our member joins through %s', (_name, isLabelled) => {
     const other = new Neighbour({ label });
     const answer = half([other.record()], noBytes);
@@ -142,17 +141,14 @@ describe('in a pool with a label, over TCP', () => {
   });
 
   it.each([
-    ['memberlist', noBytes, noBytes, false],
-    ['an agent of Serf', noBytes, goState(), false],
-    ['an agent of Serf that has one of ours first in its list', ourMeta, goState(), false],
-    ['our former version', ourMeta, ourState, true],
-    ['our former version without metadata', noBytes, ourState, true],
-    ['our former version without Serf', ourMeta, noBytes, true],
-  ])('%s gets its response in the format that it expects', (_name, meta, userState, isLabelled) => {
+    ['memberlist', noBytes, noBytes],
+    ['an agent of Serf', noBytes, goState()],
+    ['one of our members', ourMeta, ourState],
+  ])('%s gets its response without the label', (_name, meta, userState) => {
     const other = new Neighbour({ label });
     const answer = other.ask(withLabel(half([other.record(meta), peer('x')], userState)));
-    expect(labelOf(answer)).toBe(isLabelled ? label : '');
-    const decoder = new StreamDecoder({ ...wire, label: isLabelled ? labelBytes : noBytes });
+    expect(labelOf(answer)).toBe('');
+    const decoder = new StreamDecoder({ ...wire, label: noBytes });
     const read = decoder.push(answer);
     expect(read?.kind === 'pushPull' && read.content.members.map(({ name }) => name).sort()).toEqual([
       'other',
@@ -161,17 +157,14 @@ describe('in a pool with a label, over TCP', () => {
     ]);
   });
 
-  it('each peer’s ping is acked in the format that it expects', () => {
-    for (const [meta, expected] of [
-      [noBytes, ''],
-      [ourMeta, label],
-    ] as const) {
+  it('each peer’s ping is acked without the label', () => {
+    for (const meta of [noBytes, ourMeta]) {
       const other = new Neighbour({ label });
       const record = other.record(meta);
       other.ask(withLabel(half([record], noBytes)));
       const source = { address: record.address, node: 'other' };
       const ping = encodeMessage({ type: 'ping', seqNo: 7, node: 'ours', source });
-      expect(labelOf(other.ask(withLabel(ping)))).toBe(expected);
+      expect(labelOf(other.ask(withLabel(ping)))).toBe('');
     }
   });
 });
@@ -260,7 +253,7 @@ describe('without Serf', () => {
 
   it.each([
     ['Serf, which answers first and then refuses', false],
-    ['our former version, which refuses', true],
+    ['one of our members, which refuses', true],
   ])('a lone member joins %s by announcing its versions', (_name, refuses) => {
     const rig = new CoreRig({ serf: { enabled: false } });
     rig.start();

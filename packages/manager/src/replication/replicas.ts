@@ -26,7 +26,7 @@ import type { CompleteLog, LogChange } from './ports.ts';
 import { watchLongWrites } from './progress/progress-channel.ts';
 import { RemoteLog, serveRemoteLogs } from './proposals/remote-log.ts';
 import { Replica, type ReplicaOptions } from './replica.ts';
-import { ResultRelease } from './proposals/result-release.ts';
+import { releaseLocally } from './proposals/result-release.ts';
 import type { ReportTable } from './report-table.ts';
 import type { Shard } from './shard.ts';
 import { internalOwner, SessionIds } from './proposals/session-ids.ts';
@@ -90,7 +90,6 @@ export class Replicas {
   readonly #data: Group;
   readonly #locators = new Map<number, GroupLocator>();
   readonly #listeners: ((group: number) => void)[] = [];
-  readonly #results: ResultRelease;
   #isStopped = false;
 
   constructor(options: ReplicasOptions) {
@@ -98,7 +97,6 @@ export class Replicas {
     const { context, databases, logs, messenger } = options;
     this.self = identityOf('node', context.nodeId);
     this.databases = databases;
-    this.#results = new ResultRelease(context, messenger);
     for (const id of new Set([mainGroup, ...logs.keys(), ...databases.map(({ group }) => group)])) {
       const shard = databases.find(({ group }) => group === id);
       const locator = this.addLocator({
@@ -330,7 +328,7 @@ export class Replicas {
     mayForward: boolean,
   ): Promise<boolean> {
     if (mayForward && this.serving(group) === null) return this.remote(group).release(upTo, deadline);
-    return this.#results.release(this.requireServing(group).log, upTo, upTo.owner, deadline);
+    return releaseLocally(this.requireServing(group).log, upTo, upTo.owner, deadline);
   }
 
   /** Calls the listener when this node enters or leaves the configuration of a group. */
@@ -360,8 +358,8 @@ export class Replicas {
   }
 
   /**
-   * A replica also yields to a reported configuration with a higher index in which it has no vote. That is only a hint, but the only one
-   * that a host of 0.8 gives. A fork stops reporting its configuration once it has compared histories with this replica.
+   * A replica also yields to a reported configuration with a higher index in which it has no vote. That is only a hint.
+   * A fork stops reporting its configuration once it has compared histories with this replica.
    */
   #isSuperseded({ group, log }: Replica): boolean {
     if (log.isSuperseded?.() === true) return true;
@@ -424,7 +422,7 @@ export class Replicas {
       group: id,
       log,
       maxStalenessMs,
-      release: (upTo, deadline) => this.#results.release(log, upTo, internalOwner(this.self), deadline),
+      release: (upTo, deadline) => releaseLocally(log, upTo, internalOwner(this.self), deadline),
       ...this.#sessionsOf(group),
       self: this.self,
       shard,

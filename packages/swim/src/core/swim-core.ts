@@ -526,7 +526,7 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
 
   /**
    * Adopts versions that agree with the pool. A member without a delegate has no delegate protocol of its own. While it is alone, it adopts
-   * the versions of the pool that it meets, plain memberlist's or Serf's. Our own earlier releases always announced Serf's.
+   * the versions of the pool that it meets, plain memberlist's or Serf's.
    */
   #adoptVersions(candidates: readonly Uint8Array[], others: readonly PeerRecord[]): boolean {
     const { options, self } = this.#context;

@@ -9,7 +9,6 @@ import { noBytes, type PeerRecord, type Ping, type PushPull, type RejectReason }
 import { seedFailureCode } from '../errors.ts';
 import type { SwimDelegate } from '../ports.ts';
 import { dialable } from '../wire/addresses.ts';
-import { expectsLabel } from '../wire/former-version.ts';
 import { encodeMessage, nameBytesMax } from '../wire/messages.ts';
 import {
   encodePushPull,
@@ -24,8 +23,6 @@ import { LogOnce } from './log-once.ts';
 
 export interface StreamsOptions extends EngineContext {
   readonly delegate: SwimDelegate | undefined;
-  /** Whether the member of this name runs this software, not memberlist or Serf; false for an unknown name. */
-  readonly isOurs: (name: string) => boolean;
 }
 
 /** An open stream, begun by this member or by a peer. */
@@ -34,8 +31,6 @@ interface Conversation {
   /** Null while the stream is being dialled. */
   stream: Duplex | null;
   settled: boolean;
-  /** Whether the peer that dialled expects the label before the response, too. */
-  wantsLabel: boolean;
 }
 
 type Effect<T extends SwimEffect['type']> = Extract<SwimEffect, { type: T }>;
@@ -89,7 +84,7 @@ export class Streams {
       stream.destroy();
     };
     const timer = ports.clock.setTimer(config.streamTimeoutMs, expire);
-    const conversation: Conversation = { timer, stream, settled: false, wantsLabel: false };
+    const conversation: Conversation = { timer, stream, settled: false };
     this.#inbound.set(id, conversation);
     stream.handlers = {
       onData: (bytes) => {
@@ -105,8 +100,6 @@ export class Streams {
         if (message === undefined) return;
         if (message.kind === 'rejected') {
           reject(message.content);
-          // The label in the response shows our own members what is wrong. memberlist would not respond at all.
-          conversation.wantsLabel = message.content === 'label';
           this.#refuse(conversation, message.content);
         } else {
           release();
@@ -207,14 +200,12 @@ export class Streams {
     conversation.settled = true;
     switch (message.kind) {
       case 'pushPull': {
-        conversation.wantsLabel = this.#options.wire.label.length > 0 && expectsLabel(message.content);
         const content = this.#admitted(message, from);
         if (content !== null) return dispatch({ type: 'EXCHANGE_ASKED', stream: id, from, content });
         reject('vetoed');
         return this.refuse(id, 'vetoed');
       }
       case 'ping':
-        conversation.wantsLabel = this.#options.isOurs(message.content.source?.node ?? '');
         return dispatch({ type: 'STREAM_PING', stream: id, ping: message.content });
       case 'user':
         dispatch({
@@ -254,15 +245,16 @@ export class Streams {
     if (conversation !== undefined) this.#writeResponse(conversation, body);
   }
 
-  #writeResponse({ stream, wantsLabel }: Conversation, body: Uint8Array): void {
-    const { wire } = this.#options;
-    stream?.write(wantsLabel ? sealStream(body, wire) : sealAnswer(body, wire));
+  #writeResponse({ stream }: Conversation, body: Uint8Array, seal = sealAnswer): void {
+    stream?.write(seal(body, this.#options.wire));
     stream?.end();
   }
 
   /** Sends the reason, so that a peer with the wrong key sees more than a closed stream. */
   #refuse(conversation: Conversation, reason: RejectReason): void {
-    this.#writeResponse(conversation, encodeStreamError(refusalTexts[reason] ?? `${refusedPrefix}${reason}`));
+    const body = encodeStreamError(refusalTexts[reason] ?? `${refusedPrefix}${reason}`);
+    // The label in the response shows our own members what is wrong. memberlist would not respond at all.
+    this.#writeResponse(conversation, body, reason === 'label' ? sealStream : sealAnswer);
   }
 
   #request(
@@ -288,7 +280,6 @@ export class Streams {
       timer: ports.clock.setTimer(config.streamTimeoutMs, expire),
       stream: null,
       settled: false,
-      wantsLabel: false,
     };
     this.#outbound.set(id, conversation);
     const failClosed = (): void =>

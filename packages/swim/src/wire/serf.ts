@@ -221,13 +221,6 @@ export function decodeSerfState(bytes: Uint8Array): SerfState | RejectReason {
   }
 }
 
-/** The event slots in a Serf state, true for an empty one; null when the bytes are not a Serf state. */
-export function eventSlots(state: Uint8Array): readonly boolean[] | null {
-  return readOrNull(state, serfType.pushPull, (fields) =>
-    arrayOf(fields.value('Events')).map((slot) => slot === null),
-  );
-}
-
 function readEvents(value: Value): EventsOfTime {
   const map = mapOf(value);
   const events = arrayOf(map.get('Events')).map((item) => {

@@ -95,8 +95,6 @@ export type ComparisonState = 'due' | 'scanning' | 'scanned' | 'compared';
 export interface DatabaseEngine {
   /** Its name and version, such as `SQLite 3.53.4`. */
   readonly version: string;
-  /** The version at nodes whose release announces none. */
-  readonly unannouncedVersion?: string;
   /** The state after the last applied entry. It must be stored with the data. */
   comparisonState(): ComparisonState;
   /**

@@ -33,6 +33,3 @@ export function orThrow<Response>(reply: Reply<Response>): Response {
   if (reply.type !== 'response') throw reply.error;
   return reply.value;
 }
-
-export const classify = (error: unknown, _since: string): 'undetermined' | 'failed' =>
-  codeOf(error) === 'TRANSPORT_UNKNOWN_TYPE' ? 'undetermined' : 'failed';

@@ -11,7 +11,7 @@ import { dataFolderAt, ownerOfFolder } from '../data-folder.ts';
 import { shareableCheck } from '../shareable-check.ts';
 import { savedTraces, traceDirectoryOf } from './saved-traces.ts';
 import { parseTraceNames, type TraceName } from './trace-name.ts';
-import { tooOld, type TraceRequest, type TraceResponse } from './trace-service.ts';
+import type { TraceRequest, TraceResponse } from './trace-service.ts';
 
 /** One redacted, gzipped trace. */
 export interface CollectedTrace extends TraceName {
@@ -59,7 +59,6 @@ export async function collectTraces(dataDir: string, timeoutMs: number): Promise
   const collectFrom = async (nodeId: string): Promise<void> => {
     const ask: Ask = async (request) => {
       const text = await askRunning(dataDir, '/trace', { nodeId, timeoutMs, ...request }, call);
-      if (!text.startsWith('{')) throw new Error(nodeId === local ? tooOld : `${local} cannot relay traces.`);
       return JSON.parse(text) as Awaited<ReturnType<Ask>>;
     };
     const names = parseTraceNames((await ask({ file: null, offset: 0 })).files);

@@ -8,8 +8,7 @@ import { fromDiskFailure, gzipTrace, systemWallClock } from '@cluster/core/node'
 import type { ManagerConfig } from '../../base/config.ts';
 import { managerError } from '../../base/errors.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
-import { handleControl, settled, unwrap } from '../../network/messaging/control.ts';
-import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
+import { handleControl, requestControl, settled, unwrap } from '../../network/messaging/control.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { savedTraces, traceDirectoryOf } from './saved-traces.ts';
 import { parseTraceNames, traceFileName } from './trace-name.ts';
@@ -34,8 +33,6 @@ export interface TraceServiceOptions {
   readonly config: Pick<ManagerConfig, 'dataDir' | 'messaging'>;
   readonly recording: Recording;
 }
-
-export const tooOld = 'It runs a release before 0.6, which does not serve traces.';
 
 const nothing: TraceResponse = { files: [], isPending: false, payload: new Uint8Array(0) };
 const pendingMs = 250;
@@ -76,9 +73,7 @@ export class TraceService {
     if (nodeId === this.#options.nodeId) return this.#respond(request);
     if (this.#messenger === null) throw managerError('MANAGER_NOT_RUNNING', 'The transport is not open.');
     const options = { timeoutMs, failFast: true };
-    const reply = await tryControl(this.#messenger, nodeId, controlMessages.trace, request, options);
-    if (reply.type === 'unsupported') throw managerError('MANAGER_NO_HANDLER', tooOld);
-    return unwrap(orThrow(reply));
+    return unwrap(await requestControl(this.#messenger, nodeId, controlMessages.trace, request, options));
   }
 
   async #respond({ file, offset }: TraceRequest): Promise<TraceResponse> {

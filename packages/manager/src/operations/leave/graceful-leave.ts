@@ -8,7 +8,6 @@ import {
   type Outcome,
   type Tracer,
 } from '@cluster/core';
-import { classify } from '../../network/messaging/peer-support.ts';
 import type { LogStatus } from '../../replication/ports.ts';
 import { type LeaveEvent, leaveMachine, type LeaveTimings } from './leave.machine.ts';
 
@@ -185,8 +184,6 @@ export class GracefulLeave {
     }
     const sentMs = clock.nowMs();
     requestPermit(leaderId, timings.retryMs, (outcome) => {
-      // A leader before 0.3 grants no permits.
-      if (!outcome.ok && classify(outcome.error, '0.3') === 'undetermined') return this.waive();
       // After a process pause, a stale response can be handled before its timeout fires.
       const isInTime = outcome.ok && clock.nowMs() - sentMs <= timings.retryMs;
       const reason = isInTime ? outcome.value : 'the leader did not respond';

@@ -30,7 +30,7 @@ export interface BackupOptions {
   readonly stale?: boolean | undefined;
   /**
    * The Raft groups of shards to leave out, such as a lost one. The file records them. A restore refuses it unless it is told to
-   * start those shards empty, and releases before 0.9 cannot read it.
+   * start those shards empty.
    */
   readonly omit?: readonly number[] | undefined;
 }
@@ -106,7 +106,7 @@ export class Backups {
     this.#gates.stop();
   }
 
-  /** The groups that a node must have itself. Unless the shards are placed, its peers may run a release before 0.8, which serves no parts. */
+  /** The groups that a node must have itself. Other nodes contribute only placed shards. */
   get #localGroups(): readonly number[] {
     const { catalogue, replicas } = this.#options;
     return catalogue.replicas === null ? replicas.ids : [mainGroup];

@@ -76,11 +76,3 @@ export function serveReleases({ context, groupOf, messenger, release }: ReleaseS
     }),
   );
 }
-
-export class ResultRelease {
-  readonly release = releaseLocally;
-  readonly parts: readonly unknown[];
-  constructor(...parts: readonly unknown[]) {
-    this.parts = parts;
-  }
-}
