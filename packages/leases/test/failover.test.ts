@@ -19,8 +19,8 @@ function failoverOf(lease: string) {
     return effects;
   };
   for (const type of ['WANTED', 'CLAIMED'] as const) send({ type });
-  send({ type: 'LEARNED', lives: [] });
-  send({ type: 'FAILOVERS', lives: [lease] });
+  send({ type: 'LOADED', leases: [] });
+  send({ type: 'FAILOVERS', leases: [lease] });
   return {
     finish: (step: 'sessions' | 'transactions' | 'load') =>
       send({ type: 'SCANNED', step, finished: [lease] }),

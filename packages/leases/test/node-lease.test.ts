@@ -294,16 +294,16 @@ describe('the lease controller', () => {
         core.handle(input, atMs, {
           observer: null,
           emit: (effect) => {
-            if (effect.type === 'endLife') ended.push(effect.life);
+            if (effect.type === 'expireLease') ended.push(effect.lease);
           },
         });
     };
     const [b, c] = ['b.life0001', 'c.life0001'] as const;
-    handle(0, { type: 'WANTED' }, { type: 'CLAIMED' }, { type: 'LEARNED', lives: [b, c] });
-    handle(1000, { type: 'BEAT', life: b }, { type: 'BEAT', life: c });
+    handle(0, { type: 'WANTED' }, { type: 'CLAIMED' }, { type: 'LOADED', leases: [b, c] });
+    handle(1000, { type: 'HEARTBEAT', lease: b }, { type: 'HEARTBEAT', lease: c });
     handle(4400, { type: 'TIMER', timer: 'silence' });
     // The process was paused until now. Its timers come first, then the heartbeats.
-    handle(5450, { type: 'TIMER', timer: 'silence' }, { type: 'BEAT', life: b });
+    handle(5450, { type: 'TIMER', timer: 'silence' }, { type: 'HEARTBEAT', lease: b });
     expect(ended).toEqual([]);
     handle(5550, { type: 'TIMER', timer: 'silence' });
     expect(ended).toEqual([c]);

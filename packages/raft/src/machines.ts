@@ -7,5 +7,5 @@ export { quiescenceMachine } from './core/quiescence.machine.ts';
 export { readmissionMachine } from './core/readmission.machine.ts';
 export { repairMachine } from './core/repair.machine.ts';
 export { roleMachine } from './core/role.machine.ts';
-export { sendingMachine } from './core/sending.machine.ts';
+export { snapshotTransferMachine } from './core/snapshot-transfer.machine.ts';
 export { snapshotMachine } from './core/snapshot.machine.ts';

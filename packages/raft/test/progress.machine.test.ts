@@ -169,7 +169,7 @@ describe('a follower that needs compacted entries', () => {
       node.accept('c');
     }
     node.input({ type: 'SNAPSHOT', ref: 900 });
-    node.input({ type: 'IMAGE_TAKEN' });
+    node.input({ type: 'SNAPSHOT_TAKEN' });
     node.input({ type: 'SNAPSHOT_SAVED', id: snapshotOf(9, 2) });
     node.clear();
     node.pass(50);

@@ -21,14 +21,14 @@ describe('a node that takes a snapshot', () => {
     expect(node.of('takeSnapshot')).toMatchObject([{ meta: { index: 4, term: 2 } }]);
     node.propose('x');
     expect(node.of('apply')).toEqual([]);
-    node.input({ type: 'IMAGE_TAKEN' });
+    node.input({ type: 'SNAPSHOT_TAKEN' });
     expect(node.of('apply')).toMatchObject([{ lastIndex: 5 }]);
   });
 
   it('keeps the whole log until the snapshot is durable', () => {
     const node = alone();
     ask(node);
-    node.input({ type: 'IMAGE_TAKEN' });
+    node.input({ type: 'SNAPSHOT_TAKEN' });
     node.propose('x');
     expect([node.core.log.firstIndex, ended(node)]).toEqual([1, []]);
     node.input({ type: 'SNAPSHOT_SAVED', id: snapshotOf(4, 2) });
@@ -41,7 +41,7 @@ describe('a node that takes a snapshot', () => {
   it('can take another afterwards, and returns the existing one immediately if nothing has changed', () => {
     const node = alone();
     ask(node);
-    node.input({ type: 'IMAGE_TAKEN' });
+    node.input({ type: 'SNAPSHOT_TAKEN' });
     node.input({ type: 'SNAPSHOT_SAVED', id: snapshotOf(4, 2) });
     node.clear();
     ask(node, 901);
@@ -55,7 +55,7 @@ describe('a node that takes a snapshot', () => {
     const node = alone();
     ask(node);
     ask(node, 901);
-    node.input({ type: 'IMAGE_TAKEN' });
+    node.input({ type: 'SNAPSHOT_TAKEN' });
     node.input({ type: 'SNAPSHOT_SAVED', id: snapshotOf(4, 2) });
     expect(node.of('takeSnapshot')).toHaveLength(1);
     expect(ended(node)).toHaveLength(2);
@@ -76,7 +76,7 @@ describe('a node that takes a snapshot', () => {
   it('continues with an unchanged log when the image cannot be written, and can retry', () => {
     const node = alone();
     ask(node);
-    node.input({ type: 'IMAGE_TAKEN' });
+    node.input({ type: 'SNAPSHOT_TAKEN' });
     node.input({ type: 'SNAPSHOT_FAILED', reason: 'disk full' });
     expect([node.core.log.firstIndex, ended(node)]).toEqual([1, [{ status: 'failed', reason: 'disk full' }]]);
     ask(node, 901);
@@ -93,7 +93,7 @@ describe('a node that takes a snapshot', () => {
     ({ bytes, snapshotEntriesMax, entries }) => {
       const node = alone({ snapshotEntries: 5, snapshotEntriesMax });
       ask(node);
-      node.input({ type: 'IMAGE_TAKEN' });
+      node.input({ type: 'SNAPSHOT_TAKEN' });
       node.input({ type: 'SNAPSHOT_SAVED', id: { ...snapshotOf(4, 2), bytes } });
       node.clear();
       for (let i = 0; i < 25; i++) node.propose('x'.repeat(1000));
@@ -117,7 +117,7 @@ describe('a node that takes a snapshot', () => {
     const node = follower({ entries: log(1, 1, 1) });
     ask(node);
     node.receive('b', piece(snapshotOf(9), 0));
-    node.input({ type: 'IMAGE_TAKEN' });
+    node.input({ type: 'SNAPSHOT_TAKEN' });
     node.receive('b', piece(snapshotOf(9), 0));
     expect(node.of('writePiece')).toEqual([]);
     expect(node.sent('snapshotAnswer').map(({ status }) => status)).toEqual(['busy', 'busy']);
@@ -232,7 +232,7 @@ describe('a node that receives a snapshot', () => {
   it('abandons a stalled transfer, so that it can take its own snapshot', () => {
     const node = follower({ entries: log(1, 1, 1) });
     node.receive('b', piece(snapshotOf(9), 0));
-    node.input({ type: 'PIECE_WRITTEN', id: snapshotOf(9), end: 100 });
+    node.input({ type: 'CHUNK_WRITTEN', id: snapshotOf(9), end: 100 });
     ask(node);
     node.pass(1999);
     expect(node.of('takeSnapshot')).toEqual([]);
@@ -255,7 +255,7 @@ describe('a node that receives a snapshot', () => {
     const node = follower();
     node.receive('b', piece(snapshotOf(9), 0));
     node.pass(1500);
-    node.input({ type: 'PIECE_WRITTEN', id: snapshotOf(9), end: 100 });
+    node.input({ type: 'CHUNK_WRITTEN', id: snapshotOf(9), end: 100 });
     node.pass(1500);
     expect(node.core.snapshotState).toBe('receiving');
     node.receive('b', piece(snapshotOf(12), 0));

@@ -149,7 +149,7 @@ describe('a follower that receives a snapshot (thesis 5.1, figure 5.3)', () => {
     node.receive('b', piece(id, 100));
     node.receive('b', piece(id, 0));
     node.receive('b', piece(id, 0));
-    node.input({ type: 'PIECE_WRITTEN', id, end: 100 });
+    node.input({ type: 'CHUNK_WRITTEN', id, end: 100 });
     node.receive('b', piece(id, 0));
     node.receive('b', piece(id, 200));
     expect(node.of('writePiece').map(({ offset }) => offset)).toEqual([0]);
@@ -160,7 +160,7 @@ describe('a follower that receives a snapshot (thesis 5.1, figure 5.3)', () => {
     const node = follower();
     const id = snapshotOf(9);
     node.receive('b', piece(id, 0));
-    node.input({ type: 'PIECE_WRITTEN', id, end: 100 });
+    node.input({ type: 'CHUNK_WRITTEN', id, end: 100 });
     node.pass(5000);
     node.receive('b', piece(id, 0, 0, node.core.currentTerm));
     expect(node.sent('snapshotAnswer').at(-1)).toMatchObject({ offset: 100 });

@@ -12,38 +12,38 @@ export type ElectionEvent =
   /** The record `steward` names this term. */
   | { readonly type: 'CLAIMED' }
   /** The leases have been read after the record `steward` was written. */
-  | { readonly type: 'LEARNED' }
+  | { readonly type: 'LOADED' }
   /** The record `steward` names another term. */
   | { readonly type: 'LOST' };
 
 /** Whether this node is the lease controller. */
 export const electionMachine = setup({
   types: { events: {} as ElectionEvent },
-  actions: { claim: effect(), learn: effect(), serve: effect(), leave: effect() },
+  actions: { claim: effect(), loadLeases: effect(), serve: effect(), resign: effect() },
 }).createMachine({
-  id: 'office',
-  initial: 'out',
+  id: 'leases.election',
+  initial: 'standby',
   states: {
-    out: {
+    standby: {
       description: 'Another node is the lease controller, or none is needed.',
       on: { WANTED: 'claiming' },
     },
     claiming: {
       description: 'Writing the `steward` record, which fences all later writes of the previous controller.',
       entry: 'claim',
-      on: { CLAIMED: 'learning', UNWANTED: 'out' },
+      on: { CLAIMED: 'loading', UNWANTED: 'standby' },
     },
-    learning: {
+    loading: {
       description:
         'Loading the leases. No heartbeat is acknowledged yet: the previous controller may have expired its lease.',
-      entry: 'learn',
-      on: { LEARNED: 'serving', LOST: 'out', UNWANTED: 'out' },
+      entry: 'loadLeases',
+      on: { LOADED: 'serving', LOST: 'standby', UNWANTED: 'standby' },
     },
     serving: {
       description: 'Acknowledges heartbeats, expires leases and runs failovers.',
       entry: 'serve',
-      exit: 'leave',
-      on: { LOST: 'out', UNWANTED: 'out' },
+      exit: 'resign',
+      on: { LOST: 'standby', UNWANTED: 'standby' },
     },
   },
 });

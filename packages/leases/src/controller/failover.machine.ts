@@ -14,29 +14,29 @@ export type FailoverMachineEvent =
   /** Every participant has applied the decisions of the failed coordinator. */
   | { readonly type: 'ALL_ACKNOWLEDGED' }
   /** The slots are evenly distributed. */
-  | { readonly type: 'EVEN' };
+  | { readonly type: 'BALANCED' };
 
 /** The steps of a failover, which follows the end of a lease. */
 export const failoverMachine = setup({
   types: { events: {} as FailoverMachineEvent },
   delays: {
     // Slots stay orphaned for as long as no node serves sessions.
-    headStart: 1000,
+    exclusivePeriod: 1000,
     // A participant that is down must not delay the other steps. It learns the outcomes when it returns.
-    participantsAway: 30_000,
+    participantTimeout: 30_000,
   },
   actions: {
     reconcile: effect(),
     storeStep: effect<{ step: FailoverStep }>(),
   },
 }).createMachine({
-  id: 'failover',
+  id: 'leases.failover',
   meta: failures({
     what: 'failover step timed out',
     code: 'MANAGER_PARTICIPANT_FAILED',
     warns: true,
     on: {
-      'after participantsAway': 'a participant has not acknowledged the commits of the failed coordinator',
+      'after participantTimeout': 'a participant has not acknowledged the commits of the failed coordinator',
     },
   }),
   initial: 'sessions',
@@ -49,7 +49,7 @@ export const failoverMachine = setup({
         exclusive: {
           description:
             'Callers wait for the slots, so the reconcilers of later steps do not run: they may wait for unreachable nodes.',
-          after: { headStart: { target: 'shared', actions: 'reconcile' } },
+          after: { exclusivePeriod: { target: 'shared', actions: 'reconcile' } },
         },
         shared: { description: 'Slots are still orphaned. The reconcilers of all steps run.' },
       },
@@ -57,13 +57,13 @@ export const failoverMachine = setup({
     transactions: {
       description: "Retrying the failed coordinator's commits until all participants acknowledge them.",
       entry: { type: 'storeStep', params: { step: 'transactions' } },
-      after: { participantsAway: { target: 'load', actions: 'reconcile' } },
-      on: { ALL_ACKNOWLEDGED: 'load' },
+      after: { participantTimeout: { target: 'rebalancing', actions: 'reconcile' } },
+      on: { ALL_ACKNOWLEDGED: 'rebalancing' },
     },
-    load: {
+    rebalancing: {
       description: 'Rebalancing slots across the remaining nodes.',
       entry: { type: 'storeStep', params: { step: 'load' } },
-      on: { EVEN: 'done' },
+      on: { BALANCED: 'done' },
     },
     done: {
       description: 'The failover is complete.',

@@ -26,21 +26,21 @@ import { suspicionMachine } from './suspicion.machine.ts';
 
 /** An input of the core. */
 export type LeaseControllerInput =
-  | Exclude<ElectionEvent, { type: 'LEARNED' }>
+  | Exclude<ElectionEvent, { type: 'LOADED' }>
   /** The leases that have not ended. */
-  | { readonly type: 'LEARNED'; readonly lives: readonly string[] }
-  | { readonly type: 'LIFE_BEGUN'; readonly life: string }
+  | { readonly type: 'LOADED'; readonly leases: readonly string[] }
+  | { readonly type: 'LEASE_BEGAN'; readonly lease: string }
   /** The node has ended its lease itself. */
-  | { readonly type: 'LIFE_ENDED'; readonly life: string }
+  | { readonly type: 'LEASE_ENDED'; readonly lease: string }
   /** The record of the node's ended lease has been garbage-collected. */
-  | { readonly type: 'LIFE_REMOVED'; readonly node: string }
-  | { readonly type: 'BEAT'; readonly life: string }
+  | { readonly type: 'LEASE_REMOVED'; readonly node: string }
+  | { readonly type: 'HEARTBEAT'; readonly lease: string }
   /** The store was slow, so the silence of a node may not be the node's fault. */
   | { readonly type: 'STORE_SLOW' }
-  | { readonly type: 'END_COMMITTED'; readonly life: string }
-  | { readonly type: 'END_REFUSED'; readonly life: string }
+  | { readonly type: 'END_COMMITTED'; readonly lease: string }
+  | { readonly type: 'END_REFUSED'; readonly lease: string }
   /** A pass begins. `leases`: the ended leases whose failover is unfinished in the control store. */
-  | { readonly type: 'FAILOVERS'; readonly lives: readonly string[] }
+  | { readonly type: 'FAILOVERS'; readonly leases: readonly string[] }
   /** The reconcilers of this step have processed a revision from after the end of these leases, and have nothing left to do for them. */
   | {
       readonly type: 'SCANNED';
@@ -50,15 +50,15 @@ export type LeaseControllerInput =
 
 /** An effect of the lease controller's core. */
 export type LeaseControllerEffect =
-  | { readonly type: 'claim' | 'learn' | 'serve' | 'leave' | 'reconcile' }
-  | { readonly type: 'storeStep'; readonly life: string; readonly step: FailoverStep }
-  | { readonly type: 'endLife'; readonly life: string };
+  | { readonly type: 'claim' | 'loadLeases' | 'serve' | 'resign' | 'reconcile' }
+  | { readonly type: 'storeStep'; readonly lease: string; readonly step: FailoverStep }
+  | { readonly type: 'expireLease'; readonly lease: string };
 
 interface LeaseControllerCheckpoint {
-  readonly office: InstanceCheckpoint | null;
+  readonly election: InstanceCheckpoint | null;
   readonly suspicions: TableCheckpoint;
   readonly failovers: TableCheckpoint;
-  readonly lastBeats: readonly (readonly [life: string, atMs: number])[];
+  readonly lastHeartbeats: readonly (readonly [lease: string, atMs: number])[];
   readonly silent: readonly string[];
   readonly dueMs: number | null;
 }
@@ -67,31 +67,31 @@ const electionStepper = new Stepper(electionMachine);
 const suspicionStepper = new Stepper(suspicionMachine);
 const failoverStepper = new Stepper(failoverMachine);
 const silenceTimer = 'silence';
-const doneEvents = { sessions: 'NONE_ORPHANED', transactions: 'ALL_ACKNOWLEDGED', load: 'EVEN' } as const;
+const doneEvents = { sessions: 'NONE_ORPHANED', transactions: 'ALL_ACKNOWLEDGED', load: 'BALANCED' } as const;
 
-const isElectionEvent = (input: LeaseControllerInput): input is Exclude<ElectionEvent, { type: 'LEARNED' }> =>
+const isElectionEvent = (input: LeaseControllerInput): input is Exclude<ElectionEvent, { type: 'LOADED' }> =>
   input.type === 'WANTED' || input.type === 'UNWANTED' || input.type === 'CLAIMED' || input.type === 'LOST';
 
 /** The pure core of the lease controller. */
 export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, LeaseControllerEffect> {
   readonly #timings: LeaseTimings;
   readonly #election = new MachineInstance<typeof electionMachine, LeaseControllerEffect>(
-    'office',
+    'election',
     electionStepper,
     (action, _, out) => out.emit({ type: action.type }),
   );
   readonly #suspicions = new MachineTable<typeof suspicionMachine, LeaseControllerEffect>(
     'suspicion',
     suspicionStepper,
-    (lease, _action, _now, out) => out.emit({ type: 'endLife', life: lease }),
+    (lease, _action, _now, out) => out.emit({ type: 'expireLease', lease }),
   );
   readonly #failovers = new MachineTable<typeof failoverMachine, LeaseControllerEffect>(
     'failover',
     failoverStepper,
-    (life, action, _now, out) =>
+    (lease, action, _now, out) =>
       out.emit(
         action.type === 'storeStep'
-          ? { type: 'storeStep', life, step: action.params.step }
+          ? { type: 'storeStep', lease, step: action.params.step }
           : { type: 'reconcile' },
       ),
   );
@@ -106,28 +106,23 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
     this.#timings = timings;
   }
 
-  get election(): 'out' | 'claiming' | 'learning' | 'serving' {
-    return this.#election.started ? (this.#election.state as 'out') : 'out';
+  get election(): 'standby' | 'claiming' | 'loading' | 'serving' {
+    return this.#election.started ? (this.#election.state as 'standby') : 'standby';
   }
 
   /** Whether this node acknowledges heartbeats. */
-  get answersHeartbeats(): boolean {
+  get acknowledgesHeartbeats(): boolean {
     return this.election === 'serving';
   }
 
   /** The state of a lease at this controller. Undefined if the lease is unknown. */
-  opinionOf(lease: string): 'standing' | 'ending' | 'ended' | undefined {
-    return this.#suspicions.state(lease) as 'standing' | undefined;
+  stateOf(lease: string): 'live' | 'expiring' | 'ended' | undefined {
+    return this.#suspicions.state(lease) as 'live' | undefined;
   }
 
   /** Whether this lease is valid, so that its heartbeats may be acknowledged. */
   stands(lease: string): boolean {
-    return this.opinionOf(lease) === 'standing';
-  }
-
-  /** The step of the failover of an ended lease. Undefined: the lease has no unfinished failover. */
-  stepOf(lease: string): FailoverStep | undefined {
-    return this.#failovers.state(lease)?.split('.')[0] as FailoverStep | undefined;
+    return this.stateOf(lease) === 'live';
   }
 
   /** Whether the failovers let the reconcilers of this step run now. */
@@ -139,7 +134,7 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
 
   /** Trace view: the election state, the state of each lease, and the step of each failover. */
   view(changed: readonly MachineStep[] | null): TraceView {
-    return { office: this.election, ...this.#suspicions.view(changed), ...this.#failovers.view(changed) };
+    return { election: this.election, ...this.#suspicions.view(changed), ...this.#failovers.view(changed) };
   }
 
   handle(input: LeaseControllerInput | TimerInput, nowMs: number, out: Sink<LeaseControllerEffect>): void {
@@ -147,10 +142,10 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
     if (input.type === 'TIMER') {
       if (input.timer === silenceTimer) this.#scanForSilence(nowMs, out);
       else this.#failovers.fire(input.timer, nowMs, out);
-    } else if (input.type === 'LEARNED') {
-      if (!this.#election.in('learning')) return;
-      for (const lease of input.lives) this.#addLease(lease, nowMs, out);
-      this.#election.send({ type: 'LEARNED' }, nowMs, out);
+    } else if (input.type === 'LOADED') {
+      if (!this.#election.in('loading')) return;
+      for (const lease of input.leases) this.#addLease(lease, nowMs, out);
+      this.#election.send({ type: 'LOADED' }, nowMs, out);
     } else if (isElectionEvent(input)) {
       this.#election.send(input, nowMs, out);
       if (!this.#election.in('serving')) this.#clear(out);
@@ -159,53 +154,53 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
 
   checkpoint(): Uint8Array {
     return packPlain({
-      office: this.#election.started ? this.#election.checkpoint() : null,
+      election: this.#election.started ? this.#election.checkpoint() : null,
       suspicions: this.#suspicions.checkpoint(),
       failovers: this.#failovers.checkpoint(),
-      lastBeats: [...this.#lastHeartbeats],
+      lastHeartbeats: [...this.#lastHeartbeats],
       silent: [...this.#silent],
       dueMs: this.#dueMs,
     } satisfies LeaseControllerCheckpoint);
   }
 
   restore(bytes: Uint8Array): void {
-    const { office, suspicions, failovers, lastBeats, silent, dueMs } = unpackPlain(
+    const { election, suspicions, failovers, lastHeartbeats, silent, dueMs } = unpackPlain(
       bytes,
     ) as LeaseControllerCheckpoint;
-    if (office !== null) this.#election.restore(office);
+    if (election !== null) this.#election.restore(election);
     this.#suspicions.restore(suspicions);
     this.#failovers.restore(failovers);
-    this.#lastHeartbeats = new Map(lastBeats);
+    this.#lastHeartbeats = new Map(lastHeartbeats);
     this.#silent = new Set(silent);
     this.#dueMs = dueMs;
   }
 
   #serve(
-    input: Exclude<LeaseControllerInput, ElectionEvent | { type: 'LEARNED' }>,
+    input: Exclude<LeaseControllerInput, ElectionEvent | { type: 'LOADED' }>,
     nowMs: number,
     out: Sink<LeaseControllerEffect>,
   ): void {
     switch (input.type) {
-      case 'LIFE_BEGUN':
-        return this.#addLease(input.life, nowMs, out);
-      case 'LIFE_ENDED':
+      case 'LEASE_BEGAN':
+        return this.#addLease(input.lease, nowMs, out);
+      case 'LEASE_ENDED':
       case 'END_COMMITTED':
-        return this.#markEnded(input.life, nowMs, out);
-      case 'LIFE_REMOVED':
+        return this.#markEnded(input.lease, nowMs, out);
+      case 'LEASE_REMOVED':
         for (const lease of this.#leasesOf(input.node))
-          if (this.opinionOf(lease) === 'ended') this.#suspicions.remove(lease, out);
+          if (this.stateOf(lease) === 'ended') this.#suspicions.remove(lease, out);
         return;
-      case 'BEAT':
-        if (this.stands(input.life)) this.#lastHeartbeats.set(input.life, nowMs);
+      case 'HEARTBEAT':
+        if (this.stands(input.lease)) this.#lastHeartbeats.set(input.lease, nowMs);
         return;
       case 'STORE_SLOW':
         return this.#restartSilences(nowMs);
       case 'END_REFUSED':
-        if (this.#suspicions.has(input.life))
-          this.#suspicions.send(input.life, { type: 'REFUSED' }, nowMs, out);
+        if (this.#suspicions.has(input.lease))
+          this.#suspicions.send(input.lease, { type: 'REFUSED' }, nowMs, out);
         return this.#arm(nowMs, out);
       case 'FAILOVERS': {
-        const open = new Set(input.lives);
+        const open = new Set(input.leases);
         for (const [lease] of this.#failovers.checkpoint().states)
           if (!open.has(lease)) this.#failovers.remove(lease, out);
         for (const lease of open) if (!this.#failovers.has(lease)) this.#failovers.add(lease, nowMs, out);
@@ -256,7 +251,7 @@ export class LeaseControllerCore implements ProtocolCore<LeaseControllerInput, L
     // After a process pause, timers fire before the heartbeats that arrived meanwhile are read. So only the second consecutive scan
     // ends a lease. Otherwise a pause of the lease controller could end all leases together, and with them the sessions.
     for (const lease of silent)
-      if (this.#silent.has(lease)) this.#suspicions.send(lease, { type: 'OUTLASTED' }, nowMs, out);
+      if (this.#silent.has(lease)) this.#suspicions.send(lease, { type: 'TTL_EXPIRED' }, nowMs, out);
     this.#silent = new Set(silent);
     this.#arm(nowMs, out);
   }

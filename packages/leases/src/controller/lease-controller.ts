@@ -112,12 +112,12 @@ export class LeaseController {
     this.#core = options.controllerCore ?? new LeaseControllerCore(timings);
     this.#driver = new Driver({
       node: nodeId,
-      name: 'steward',
+      name: 'leaseController',
       completions: {
         CLAIMED: ['claim'],
-        LEARNED: ['learn'],
-        END_COMMITTED: ['endLife', 'life'],
-        END_REFUSED: ['endLife', 'life'],
+        LOADED: ['loadLeases'],
+        END_COMMITTED: ['expireLease', 'lease'],
+        END_REFUSED: ['expireLease', 'lease'],
       },
       core: this.#core,
       clock,
@@ -143,7 +143,7 @@ export class LeaseController {
 
   /** Sets whether this node should be the lease controller. Idempotent. */
   want(wanted: boolean): void {
-    if (this.#stopped || wanted === (this.#core.election !== 'out')) return;
+    if (this.#stopped || wanted === (this.#core.election !== 'standby')) return;
     this.#driver.dispatch({ type: wanted ? 'WANTED' : 'UNWANTED' });
   }
 
@@ -151,7 +151,7 @@ export class LeaseController {
   heartbeat(lease: string, done: Done<boolean>): void {
     // Also after `stop`: a heartbeat that is batched then would never get a response.
     if (!this.isServing || !this.#core.stands(lease)) return done({ ok: true, value: false });
-    this.#driver.dispatch({ type: 'BEAT', life: lease });
+    this.#driver.dispatch({ type: 'HEARTBEAT', lease });
     this.#heartbeats.push({ lease, done });
     if (this.#heartbeats.length === 1)
       this.#timers.setTimer(this.#options.timings.collectMs, () => this.#acknowledgeHeartbeats());
@@ -163,7 +163,7 @@ export class LeaseController {
     this.#timers.stop();
     this.#driver.stop();
     this.#retries.stop();
-    this.#leave();
+    this.#resign();
   }
 
   #execute(effect: LeaseControllerEffect): void {
@@ -171,22 +171,22 @@ export class LeaseController {
       case 'claim':
         this.#term = this.#options.randomId();
         return this.#claim(this.#term);
-      case 'learn':
-        return this.#learn(this.#term);
+      case 'loadLeases':
+        return this.#loadLeases(this.#term);
       case 'serve':
         return this.#begin();
-      case 'leave':
-        return this.#leave();
-      case 'endLife':
-        return this.#endLease(effect.life);
+      case 'resign':
+        return this.#resign();
+      case 'expireLease':
+        return this.#endLease(effect.lease);
       case 'reconcile':
         return this.#schedulePass();
       case 'storeStep':
-        return void this.#unstored.set(effect.life, effect.step);
+        return void this.#unstored.set(effect.lease, effect.step);
     }
   }
 
-  #leave(): void {
+  #resign(): void {
     this.#passTimer?.cancel();
     this.#passTimer = null;
     this.#record = null;
@@ -229,14 +229,14 @@ export class LeaseController {
     this.#driver.dispatch({ type: 'CLAIMED' });
   }
 
-  #learn(term: string): void {
+  #loadLeases(term: string): void {
     const { controlStore, logger } = this.#options;
     const isCurrent = (): boolean =>
-      !this.#stopped && this.#term === term && this.#core.election === 'learning';
+      !this.#stopped && this.#term === term && this.#core.election === 'loading';
     if (!isCurrent()) return;
     controlStore.read([controllerRecord.key(), nodeLeaseRecord.prefix], (outcome) => {
       if (!isCurrent()) return;
-      if (!outcome.ok) return void this.#timers.setTimer(pauseMs, () => this.#learn(term));
+      if (!outcome.ok) return void this.#timers.setTimer(pauseMs, () => this.#loadLeases(term));
       const { entries } = outcome.value;
       const own = entries.find(({ key }) => key === controllerRecord.key());
       if (controllerRecord.tryDecode(own)?.term !== term) return this.#driver.dispatch({ type: 'LOST' });
@@ -245,11 +245,11 @@ export class LeaseController {
         .map((entry) => nodeLeaseRecord.tryDecode(entry))
         .flatMap((lease) => (lease === undefined || lease.ended ? [] : [lease.id]));
       logger.log('info', 'this node became the lease controller', { leases: leases.length });
-      this.#driver.dispatch({ type: 'LEARNED', lives: leases });
+      this.#driver.dispatch({ type: 'LOADED', leases });
     });
   }
 
-  /** Adds the leases that have begun since `#learn` read them. The watch may have notified of them already, and does so only once. */
+  /** Adds the leases that have begun since `#loadLeases` read them. The watch may have notified of them already, and does so only once. */
   #begin(): void {
     const nodes = this.#options.records.all(nodeLeaseRecord).keys();
     this.#recordsChanged(new Set([...nodes].map((node) => nodeLeaseRecord.key(node))));
@@ -267,7 +267,8 @@ export class LeaseController {
       if (outcome.ok && !isOurs && record === this.#record) this.#driver.dispatch({ type: 'LOST' });
       for (const { lease, done } of heartbeats)
         if (!outcome.ok) done(outcome);
-        else done({ ok: true, value: isOurs && this.#core.answersHeartbeats && this.#core.stands(lease) });
+        else
+          done({ ok: true, value: isOurs && this.#core.acknowledgesHeartbeats && this.#core.stands(lease) });
     });
   }
 
@@ -286,8 +287,8 @@ export class LeaseController {
       const [entry] = now.value.entries;
       const value = nodeLeaseRecord.tryDecode(entry);
       if (entry === undefined || value?.id !== lease || value.ended)
-        return this.#driver.dispatch({ type: 'END_COMMITTED', life: lease });
-      if (wasRefused) return this.#driver.dispatch({ type: 'END_REFUSED', life: lease });
+        return this.#driver.dispatch({ type: 'END_COMMITTED', lease });
+      if (wasRefused) return this.#driver.dispatch({ type: 'END_REFUSED', lease });
       const ended = nodeLeaseRecord.put(nodeOfLease(lease), { ...value, ended: true });
       const failover = failoverRecord.put(lease, { step: 'sessions', at: wallClock.nowMs() });
       const change = {
@@ -301,7 +302,7 @@ export class LeaseController {
         // Either the lease was rewritten meanwhile, or an earlier attempt without a response was committed. The record shows which.
         if (outcome.value.result !== 'committed') return this.#endLease(lease, record, true);
         logger.log('warn', 'node lease expired: no heartbeat within the TTL', { lease });
-        this.#driver.dispatch({ type: 'END_COMMITTED', life: lease });
+        this.#driver.dispatch({ type: 'END_COMMITTED', lease });
       });
     });
   }
@@ -369,10 +370,10 @@ export class LeaseController {
       const node = nodeLeaseRecord.nameOf(key);
       if (node === null) continue;
       const lease = records.get(nodeLeaseRecord, node);
-      if (lease === undefined) this.#driver.dispatch({ type: 'LIFE_REMOVED', node });
+      if (lease === undefined) this.#driver.dispatch({ type: 'LEASE_REMOVED', node });
       if (lease === undefined || lease.revision <= this.#termRevision) continue;
       const { id, ended } = lease.value;
-      this.#driver.dispatch({ type: ended ? 'LIFE_ENDED' : 'LIFE_BEGUN', life: id });
+      this.#driver.dispatch({ type: ended ? 'LEASE_ENDED' : 'LEASE_BEGAN', lease: id });
     }
     this.#schedulePass();
   }
@@ -416,7 +417,7 @@ export class LeaseController {
     const open = [...this.#options.records.all(failoverRecord)]
       .filter(([, { value }]) => value.step !== 'done')
       .map(([lease]) => lease);
-    this.#driver.dispatch({ type: 'FAILOVERS', lives: open });
+    this.#driver.dispatch({ type: 'FAILOVERS', leases: open });
     let againMs = Infinity;
     for (const step of ['sessions', 'transactions', 'load'] as const) {
       if (!this.#core.selects(step)) break;

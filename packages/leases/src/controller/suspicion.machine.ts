@@ -5,7 +5,7 @@ import { setup } from 'xstate';
 
 export type SuspicionEvent =
   /** The lease was silent for longer than any confirmed heartbeat is valid. */
-  | { readonly type: 'OUTLASTED' }
+  | { readonly type: 'TTL_EXPIRED' }
   /** The end of the lease is in the control store. */
   | { readonly type: 'COMMITTED' }
   /** The control store has rejected the end of the lease, because the lease was rewritten meanwhile. */
@@ -14,28 +14,28 @@ export type SuspicionEvent =
 /** Whether the lease controller considers a node lease valid, or expires it. */
 export const suspicionMachine = setup({
   types: { events: {} as SuspicionEvent },
-  actions: { endLife: effect() },
+  actions: { expireLease: effect() },
 }).createMachine({
-  id: 'suspicion',
+  id: 'leases.suspicion',
   meta: failures({
     what: 'node lease revoked',
     code: 'MANAGER_LIFE_LOST',
     on: {
-      OUTLASTED: 'the lease controller received no heartbeat within the TTL',
+      TTL_EXPIRED: 'the lease controller received no heartbeat within the TTL',
     },
   }),
-  initial: 'standing',
+  initial: 'live',
   states: {
-    standing: {
+    live: {
       description: 'Heartbeats arrive and are acknowledged.',
       // COMMITTED: the node has ended its lease itself.
-      on: { OUTLASTED: 'ending', COMMITTED: 'ended' },
+      on: { TTL_EXPIRED: 'expiring', COMMITTED: 'ended' },
     },
-    ending: {
+    expiring: {
       description:
         'One commit marks the lease as ended and starts its failover. Its heartbeats are no longer acknowledged.',
-      entry: 'endLife',
-      on: { COMMITTED: 'ended', REFUSED: 'standing' },
+      entry: 'expireLease',
+      on: { COMMITTED: 'ended', REFUSED: 'live' },
     },
     ended: {
       description: 'The lease has ended permanently. It is remembered so that stale updates are ignored.',

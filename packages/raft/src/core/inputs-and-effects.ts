@@ -135,7 +135,7 @@ export type RaftInput =
   | { readonly type: 'SNAPSHOTS_REMOVED' }
   | { readonly type: 'STATE_CORRUPT'; readonly reason: string }
   /** The state machine has made its image, so entries may be applied again. */
-  | { readonly type: 'IMAGE_TAKEN' }
+  | { readonly type: 'SNAPSHOT_TAKEN' }
   | { readonly type: 'SNAPSHOT_SAVED'; readonly id: SnapshotId }
   /** A step of a snapshot or of a compaction has failed. */
   | { readonly type: 'SNAPSHOT_FAILED'; readonly reason: string; readonly code?: string }
@@ -147,7 +147,7 @@ export type RaftInput =
       readonly offset: number;
       readonly bytes: Uint8Array | null;
     }
-  | { readonly type: 'PIECE_WRITTEN'; readonly id: SnapshotId; readonly end: number }
+  | { readonly type: 'CHUNK_WRITTEN'; readonly id: SnapshotId; readonly end: number }
   /** A received snapshot was verified. It is durable and equals the sender's; `meta` is null if it is corrupt. */
   | { readonly type: 'SNAPSHOT_CHECKED'; readonly id: SnapshotId; readonly meta: SnapshotMeta | null }
   | { readonly type: 'SNAPSHOT_INSTALLED' }
@@ -188,7 +188,7 @@ export type RaftEffect =
   | { readonly type: 'respond'; readonly ref: number; readonly answer: Answer }
   | { readonly type: 'transferred'; readonly ref: number; readonly outcome: TransferOutcome }
   | { readonly type: 'snapshotEnded'; readonly ref: number; readonly outcome: SnapshotOutcome }
-  /** Answered by IMAGE_TAKEN, and then by SNAPSHOT_SAVED or SNAPSHOT_FAILED. */
+  /** Answered by SNAPSHOT_TAKEN, and then by SNAPSHOT_SAVED or SNAPSHOT_FAILED. */
   | { readonly type: 'takeSnapshot'; readonly meta: SnapshotMeta }
   /** Answered by SNAPSHOT_READ. */
   | {
@@ -198,7 +198,7 @@ export type RaftEffect =
       readonly offset: number;
       readonly length: number;
     }
-  /** Answered by PIECE_WRITTEN or SNAPSHOT_FAILED. */
+  /** Answered by CHUNK_WRITTEN or SNAPSHOT_FAILED. */
   | {
       readonly type: 'writePiece';
       readonly id: SnapshotId;
@@ -253,12 +253,12 @@ export const raftCompletions: Completions<RaftInput, RaftEffect> = {
   ENTRIES_READ: ['readEntries', 'reader'],
   // A failure of the state machine has no sequence, like its effects.
   FAILED: [['persist', 'apply', 'installSnapshot'], 'sequence'],
-  IMAGE_TAKEN: ['takeSnapshot'],
+  SNAPSHOT_TAKEN: ['takeSnapshot'],
   SNAPSHOT_SAVED: ['takeSnapshot'],
   SNAPSHOT_FAILED: [['takeSnapshot', 'writePiece', 'flushState', 'saveMeta', 'dryRunCompaction']],
   DRY_RUN_PASSED: ['dryRunCompaction'],
   SNAPSHOT_READ: ['readSnapshot', 'to'],
-  PIECE_WRITTEN: ['writePiece'],
+  CHUNK_WRITTEN: ['writePiece'],
   SNAPSHOT_CHECKED: ['checkSnapshot'],
   SNAPSHOT_INSTALLED: ['installSnapshot'],
   SNAPSHOTS_REMOVED: ['removeSnapshots'],

@@ -373,15 +373,15 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
         return this.#parts.snapshots.completed('REMOVED', nowMs, out);
       case 'STATE_CORRUPT':
         return this.#parts.repair.corrupt(input.reason, nowMs, out);
-      case 'IMAGE_TAKEN':
-        return this.#parts.snapshots.completed('IMAGE_TAKEN', nowMs, out);
+      case 'SNAPSHOT_TAKEN':
+        return this.#parts.snapshots.completed('SNAPSHOT_TAKEN', nowMs, out);
       case 'SNAPSHOT_SAVED':
         return this.#parts.snapshots.saved(input, nowMs, out);
       case 'SNAPSHOT_FAILED':
         return this.#parts.snapshots.failed(input, nowMs, out);
       case 'SNAPSHOT_READ':
         return this.#parts.sending.read(input, nowMs, out);
-      case 'PIECE_WRITTEN':
+      case 'CHUNK_WRITTEN':
         return this.#parts.snapshots.pieceWritten(input, nowMs, out);
       case 'SNAPSHOT_CHECKED':
         return this.#parts.snapshots.checked(input, nowMs, out);

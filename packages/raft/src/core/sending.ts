@@ -13,14 +13,14 @@ import {
   Stepper,
   unreachable,
 } from '@cluster/core';
-import { sendingMachine } from './sending.machine.ts';
+import { snapshotTransferMachine } from './snapshot-transfer.machine.ts';
 import type { Shared } from './state.ts';
 import type { SnapshotAnswer } from './messages.ts';
 import type { RaftEffect, RaftInput } from './inputs-and-effects.ts';
 import type { SnapshotId, SnapshotProgress } from './types.ts';
 
 type Out = Sink<RaftEffect>;
-type Machine = MachineInstance<typeof sendingMachine, RaftEffect>;
+type Machine = MachineInstance<typeof snapshotTransferMachine, RaftEffect>;
 type Read = Extract<RaftInput, { type: 'SNAPSHOT_READ' }>;
 
 interface TransferState {
@@ -66,7 +66,7 @@ export type SendingCheckpoint = readonly (TransferState & {
   readonly machine: InstanceCheckpoint;
 })[];
 
-const stepper = new Stepper(sendingMachine);
+const stepper = new Stepper(snapshotTransferMachine);
 const noBytes = new Uint8Array(0);
 // After this many consecutive chunks without a response, the follower counts as silent, and nothing is retained for it.
 const unansweredMax = 2;
@@ -158,8 +158,8 @@ export class Sending {
       machine,
     });
     const paceMs = Math.ceil((snapshotPieceBytes * 1000) / snapshotBytesPerSecondMax);
-    const answerMs = Math.round(electionTimeoutMaxMs * this.#shared.links.scale(peer));
-    machine.start({ answerMs, paceMs }, nowMs, out);
+    const ackTimeoutMs = Math.round(electionTimeoutMaxMs * this.#shared.links.scale(peer));
+    machine.start({ ackTimeoutMs, paceMs }, nowMs, out);
     this.snapshotAvailable(nowMs, out);
   }
 
@@ -178,11 +178,11 @@ export class Sending {
     for (const transfer of this.#transfers.values()) {
       // A silent follower gets the latest snapshot once it responds again.
       if (isSilent(transfer) && transfer.id !== usable)
-        transfer.machine.send({ type: 'OUTGROWN' }, nowMs, out);
+        transfer.machine.send({ type: 'SNAPSHOT_OBSOLETE' }, nowMs, out);
       if (!this.#isWaiting(transfer) || usable.index < (transfer.repair?.index ?? 0)) continue;
       transfer.id = usable;
       transfer.offset = 0;
-      transfer.machine.send({ type: 'SNAPSHOT_THERE' }, nowMs, out);
+      transfer.machine.send({ type: 'SNAPSHOT_AVAILABLE' }, nowMs, out);
     }
   }
 
@@ -203,15 +203,15 @@ export class Sending {
     const { config, flushes, log } = this.#shared;
     for (const [peer, transfer] of this.#transfers) {
       const { machine, repair, heardMs, id } = transfer;
-      if (machine.in('lacking')) {
+      if (machine.in('awaitingSnapshot')) {
         if (repair !== null && nowMs - repair.requestedMs > requestTimeouts * config.electionTimeoutMaxMs)
           this.#repaired(peer, transfer, out);
       } else if (flushes && nowMs - (heardMs ?? nowMs) > resumeTimeouts * config.electionTimeoutMaxMs)
-        machine.send({ type: 'OUTGROWN' }, nowMs, out);
+        machine.send({ type: 'SNAPSHOT_OBSOLETE' }, nowMs, out);
       else if (flushes && repair === null && id !== null && id.index < log.base.index) {
-        machine.send({ type: 'OUTGROWN' }, nowMs, out);
+        machine.send({ type: 'SNAPSHOT_OBSOLETE' }, nowMs, out);
         const reason = `the Raft log exceeded logBytesMax before ${peer} had installed its snapshot, so the transfer restarts: raise logBytesMax or ${this.#hasTotalLimit ? 'snapshotBytesPerSecondTotalMax' : 'snapshotBytesPerSecondMax'}`;
-        if (machine.in('lacking')) out.emit({ type: 'snapshotFailed', reason });
+        if (machine.in('awaitingSnapshot')) out.emit({ type: 'snapshotFailed', reason });
       }
     }
     const waiting = [...this.#transfers.values()].filter((transfer) => this.#isWaiting(transfer));
@@ -220,7 +220,7 @@ export class Sending {
   }
 
   #isWaiting({ machine, heardMs }: SnapshotTransfer): boolean {
-    return machine.in('lacking') && (heardMs !== null || !this.#shared.flushes);
+    return machine.in('awaitingSnapshot') && (heardMs !== null || !this.#shared.flushes);
   }
 
   #want({ repair }: SnapshotTransfer): void {
@@ -246,7 +246,7 @@ export class Sending {
   outgrown(peer: string, index: number, nowMs: number, out: Out): void {
     const transfer = this.#transfers.get(peer);
     if (transfer?.id?.index !== index) return;
-    transfer.machine.send({ type: 'OUTGROWN' }, nowMs, out);
+    transfer.machine.send({ type: 'SNAPSHOT_OBSOLETE' }, nowMs, out);
     this.snapshotAvailable(nowMs, out);
   }
 
@@ -264,10 +264,11 @@ export class Sending {
     if (status === 'refused') return transfer.machine.send({ type: 'REFUSED' }, nowMs, out);
     const moved = offset !== transfer.offset;
     transfer.offset = Math.min(offset, transfer.id.bytes);
-    if (transfer.offset === transfer.id.bytes) transfer.machine.send({ type: 'ALL_THERE' }, nowMs, out);
+    if (transfer.offset === transfer.id.bytes)
+      transfer.machine.send({ type: 'ALL_CHUNKS_ACKED' }, nowMs, out);
     else if (moved) this.#moved(peer, transfer, nowMs, out);
     else if (!this.#mayBeInFlight(peer, transfer, nowMs) && ++transfer.unmoved === unmovedMax)
-      transfer.machine.send({ type: 'MISSED' }, nowMs, out);
+      transfer.machine.send({ type: 'CHUNK_LOST' }, nowMs, out);
   }
 
   /**
@@ -285,7 +286,7 @@ export class Sending {
     if (busyMs > 4 * heartbeatMs) transfer.scale = Math.ceil(scale / 2);
     else if (busyMs < 2 * heartbeatMs && 2 * scale * snapshotPieceBytes <= snapshotPieceBytesMax)
       transfer.scale *= 2;
-    transfer.machine.send({ type: 'MOVED', tookMs, scale }, nowMs, out);
+    transfer.machine.send({ type: 'CHUNK_ACKED', tookMs, scale }, nowMs, out);
   }
 
   fire(timer: string, nowMs: number, out: Out): boolean {
@@ -294,9 +295,9 @@ export class Sending {
       if (!machine.pendingTimers().some((pending) => pending.timer === timer)) continue;
       // Chunks for a follower that is down would use up the total rate limit. Heartbeats detect its return.
       const isSuspended = this.#hasTotalLimit && isSilent(transfer);
-      if (!machine.in('awaitingAnswer') || !(isSuspended || this.#mayBeInFlight(peer, transfer, nowMs)))
+      if (!machine.in('awaitingAck') || !(isSuspended || this.#mayBeInFlight(peer, transfer, nowMs)))
         return machine.fire(timer, nowMs, out);
-      out.emit({ type: 'setTimer', timer, delayMs: machine.context.answerMs });
+      out.emit({ type: 'setTimer', timer, delayMs: machine.context.ackTimeoutMs });
       return true;
     }
     return false;
@@ -316,25 +317,30 @@ export class Sending {
   }
 
   #machineOf(peer: string): Machine {
-    return new MachineInstance(`sending:${peer}`, stepper, (action, nowMs, out) =>
+    return new MachineInstance(`snapshotTransfer:${peer}`, stepper, (action, nowMs, out) =>
       this.#perform(peer, action.type, nowMs, out),
     );
   }
 
-  #perform(peer: string, action: ActionOf<typeof sendingMachine>['type'], nowMs: number, out: Out): void {
+  #perform(
+    peer: string,
+    action: ActionOf<typeof snapshotTransferMachine>['type'],
+    nowMs: number,
+    out: Out,
+  ): void {
     const transfer = this.#transfers.get(peer);
     if (transfer === undefined) return;
     const { id, offset } = transfer;
     switch (action) {
-      case 'wantSnapshot':
+      case 'requestSnapshot':
         transfer.id = null;
         transfer.heardMs = null;
         if (!this.#shared.flushes) this.#want(transfer);
         return;
-      case 'giveUpSnapshot':
+      case 'discardSnapshot':
         if (id !== null) this.#source().distrust(id);
         return;
-      case 'readPiece': {
+      case 'readChunk': {
         if (id === null) return;
         transfer.unanswered++;
         if (++transfer.sends > 1) transfer.scale = 1;
@@ -343,7 +349,7 @@ export class Sending {
         const length = Math.min(transfer.scale * this.#shared.config.snapshotPieceBytes, id.bytes - offset);
         return out.emit({ type: 'readSnapshot', to: peer, id, offset, length });
       }
-      case 'noteHowLongItTook':
+      case 'recordRoundTrip':
         // The machine performs its own assignments.
         return;
       default:

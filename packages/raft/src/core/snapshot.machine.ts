@@ -8,7 +8,7 @@ import { setup } from 'xstate';
 
 export interface SnapshotInput {
   /** Receiving ends if nothing has arrived for this time. */
-  readonly silenceMs: number;
+  readonly chunkTimeoutMs: number;
 }
 
 export type SnapshotEvent =
@@ -27,7 +27,7 @@ export type SnapshotEvent =
   | { readonly type: 'UNNEEDED' }
   | { readonly type: 'REMOVED' }
   /** The state machine has made an image, which further entries do not change. */
-  | { readonly type: 'IMAGE_TAKEN' }
+  | { readonly type: 'SNAPSHOT_TAKEN' }
   /** The snapshot is on the disk. */
   | { readonly type: 'SAVED' }
   /** The state machine or the disk failed. Nothing is left of the snapshot. */
@@ -35,7 +35,7 @@ export type SnapshotEvent =
   /** The leader sends a snapshot that this node needs. */
   | { readonly type: 'OFFERED' }
   /** Another snapshot chunk is on the disk. */
-  | { readonly type: 'PIECE_WRITTEN' }
+  | { readonly type: 'CHUNK_WRITTEN' }
   /** All chunks are on the disk. */
   | { readonly type: 'COMPLETE' }
   /** The snapshot's checksum is right, and its file has its final name. */
@@ -45,9 +45,9 @@ export type SnapshotEvent =
   /** The state machine is not applying a batch, and lacks some of what the snapshot covers. */
   | { readonly type: 'READY' }
   /** The state machine already holds everything that the snapshot covers. */
-  | { readonly type: 'OVERTAKEN' }
+  | { readonly type: 'ALREADY_APPLIED' }
   /** The log on the disk begins after the snapshot. */
-  | { readonly type: 'LOG_BEGUN' }
+  | { readonly type: 'LOG_RESET' }
   /** The state machine has installed the snapshot. */
   | { readonly type: 'INSTALLED' };
 
@@ -55,7 +55,7 @@ export type SnapshotEvent =
 export const snapshotMachine = setup({
   types: { context: {} as SnapshotInput, events: {} as SnapshotEvent, input: {} as SnapshotInput },
   actions: {
-    takeImage: effect(),
+    takeSnapshot: effect(),
     /** Entries may be applied again. */
     resumeApplying: effect(),
     keep: effect(),
@@ -72,13 +72,13 @@ export const snapshotMachine = setup({
     check: effect(),
     refuse: effect(),
     adopt: effect(),
-    /** Answered by READY or OVERTAKEN, once no batch is being applied. */
+    /** Answered by READY or ALREADY_APPLIED, once no batch is being applied. */
     holdApplying: effect(),
-    beginLog: effect(),
+    resetLog: effect(),
     install: effect(),
     finish: effect(),
   },
-  delays: { silence: ({ context }) => context.silenceMs },
+  delays: { chunkTimeout: ({ context }) => context.chunkTimeoutMs },
 }).createMachine({
   id: 'raft.snapshot',
   context: ({ input }) => input,
@@ -128,9 +128,9 @@ export const snapshotMachine = setup({
     taking: {
       description:
         'The state machine captures its state, and no entry is applied meanwhile (thesis 5.1.2). A snapshot from the leader must wait, so OFFERED is ignored.',
-      entry: 'takeImage',
+      entry: 'takeSnapshot',
       exit: 'resumeApplying',
-      on: { IMAGE_TAKEN: 'saving', FAILED: { target: 'idle', actions: 'reportFailure' } },
+      on: { SNAPSHOT_TAKEN: 'saving', FAILED: { target: 'idle', actions: 'reportFailure' } },
     },
     saving: {
       description:
@@ -142,9 +142,9 @@ export const snapshotMachine = setup({
     },
     receiving: {
       description: 'The leader sends a snapshot in consecutive chunks (thesis 5.1, figure 5.3).',
-      after: { silence: 'idle' },
+      after: { chunkTimeout: 'idle' },
       on: {
-        PIECE_WRITTEN: { target: 'receiving', reenter: true },
+        CHUNK_WRITTEN: { target: 'receiving', reenter: true },
         OFFERED: { target: 'receiving', reenter: true, actions: 'begin' },
         COMPLETE: 'checking',
         FAILED: { target: 'idle', actions: 'reportFailure' },
@@ -165,15 +165,15 @@ export const snapshotMachine = setup({
         'The snapshot is durable. A batch that is being applied may finish, and no other begins (thesis 5.1).',
       entry: 'holdApplying',
       on: {
-        READY: 'beginningLog',
-        OVERTAKEN: { target: 'idle', actions: ['adopt', 'resumeApplying'] },
+        READY: 'resettingLog',
+        ALREADY_APPLIED: { target: 'idle', actions: ['adopt', 'resumeApplying'] },
       },
     },
-    beginningLog: {
+    resettingLog: {
       description:
         'The log is durably compacted up to the snapshot. Later entries are kept if they match (thesis 5.1, figure 5.3).',
-      entry: 'beginLog',
-      on: { LOG_BEGUN: 'installing' },
+      entry: 'resetLog',
+      on: { LOG_RESET: 'installing' },
     },
     installing: {
       description:

@@ -167,7 +167,7 @@ export class Snapshots implements SnapshotSource {
       this.#shared.rebase({ index: covered.index, term: covered.term }, null, out);
     }
     if (latest !== null) out.emit({ type: 'keepSnapshots', ids: [latest] });
-    this.#machine.start({ silenceMs: 4 * config.electionTimeoutMaxMs }, nowMs, out);
+    this.#machine.start({ chunkTimeoutMs: 4 * config.electionTimeoutMaxMs }, nowMs, out);
   }
 
   /** Called after every input and before entries are applied. Sends the machine the events that it waits for. */
@@ -182,9 +182,9 @@ export class Snapshots implements SnapshotSource {
     } else if (machine.in('waiting')) {
       const index = this.#incoming?.id.index ?? 0;
       const isOvertaken = this.#shared.corruption === null ? appliedIndex >= index : appliedIndex > index;
-      if (!isBusy) machine.send({ type: isOvertaken ? 'OVERTAKEN' : 'READY' }, nowMs, out);
-    } else if (machine.in('beginningLog') && this.#shared.durability.completed >= this.#beginSequence) {
-      machine.send({ type: 'LOG_BEGUN' }, nowMs, out);
+      if (!isBusy) machine.send({ type: isOvertaken ? 'ALREADY_APPLIED' : 'READY' }, nowMs, out);
+    } else if (machine.in('resettingLog') && this.#shared.durability.completed >= this.#beginSequence) {
+      machine.send({ type: 'LOG_RESET' }, nowMs, out);
     }
   }
 
@@ -268,7 +268,7 @@ export class Snapshots implements SnapshotSource {
 
   /** A step that reports no result has completed. */
   completed(
-    type: 'IMAGE_TAKEN' | 'FLUSHED' | 'RECORDED' | 'REMOVED' | 'INSTALLED' | 'DRY_RUN_PASSED',
+    type: 'SNAPSHOT_TAKEN' | 'FLUSHED' | 'RECORDED' | 'REMOVED' | 'INSTALLED' | 'DRY_RUN_PASSED',
     nowMs: number,
     out: Out,
   ): void {
@@ -324,12 +324,12 @@ export class Snapshots implements SnapshotSource {
     out.emit({ type: 'writePiece', id, offset, bytes });
   }
 
-  pieceWritten({ id, end }: Input<'PIECE_WRITTEN'>, nowMs: number, out: Out): void {
+  pieceWritten({ id, end }: Input<'CHUNK_WRITTEN'>, nowMs: number, out: Out): void {
     const incoming = this.#incoming;
     if (incoming === null || !isSame(id, incoming.id)) return;
     incoming.writing = false;
     incoming.end = end;
-    this.#machine.send({ type: end === id.bytes ? 'COMPLETE' : 'PIECE_WRITTEN' }, nowMs, out);
+    this.#machine.send({ type: end === id.bytes ? 'COMPLETE' : 'CHUNK_WRITTEN' }, nowMs, out);
     this.#answer(incoming.from, id, end, 'more', out);
   }
 
@@ -348,7 +348,7 @@ export class Snapshots implements SnapshotSource {
     const shared = this.#shared;
     const incoming = this.#incoming;
     switch (action) {
-      case 'takeImage':
+      case 'takeSnapshot':
         shared.holdsApplying = true;
         this.#isWanted = false;
         return out.emit({ type: 'takeSnapshot', meta: this.#meta() });
@@ -412,8 +412,8 @@ export class Snapshots implements SnapshotSource {
         this.#incoming = null;
         if (incoming !== null) this.#adopt(incoming.id, nowMs, out);
         return;
-      case 'beginLog':
-        return this.#beginLog(out);
+      case 'resetLog':
+        return this.#resetLog(out);
       case 'install':
         if (incoming === null || incoming.meta === null) return;
         return out.emit({ type: 'installSnapshot', id: incoming.id, meta: incoming.meta });
@@ -440,7 +440,7 @@ export class Snapshots implements SnapshotSource {
    * Makes the log begin after the received snapshot. What the snapshot covers was committed, whether or not this node
    * had heard of it.
    */
-  #beginLog(out: Out): void {
+  #resetLog(out: Out): void {
     const shared = this.#shared;
     const meta = this.#incoming?.meta;
     if (meta === undefined || meta === null) return;

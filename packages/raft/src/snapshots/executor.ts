@@ -142,7 +142,7 @@ export class SnapshotExecutor {
         return storage.receive(groupId, id, offset, bytes, (outcome) =>
           dispatch(
             outcome.ok
-              ? { type: 'PIECE_WRITTEN', id, end: offset + bytes.length }
+              ? { type: 'CHUNK_WRITTEN', id, end: offset + bytes.length }
               : snapshotFailed(outcome.error),
           ),
         );
@@ -245,7 +245,7 @@ export class SnapshotExecutor {
     const { groupId, images, storage, dispatch } = this.#options;
     this.#options.onTaking();
     const image = yield* wait<ByteSource>((done) => images.take(done));
-    dispatch({ type: 'IMAGE_TAKEN' });
+    dispatch({ type: 'SNAPSHOT_TAKEN' });
     return yield* wait<StoredSnapshot>((done) => storage.save(groupId, meta, image, done));
   }
 

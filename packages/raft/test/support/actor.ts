@@ -75,7 +75,7 @@ export class Actor {
         const id = { index, term, bytes: 2500, crc: snapshots.size + 1 };
         this.snapshot = { id, meta: effect.meta };
         snapshots.set(id.crc, this.snapshot);
-        return [{ type: 'IMAGE_TAKEN' }, { type: 'SNAPSHOT_SAVED', id }];
+        return [{ type: 'SNAPSHOT_TAKEN' }, { type: 'SNAPSHOT_SAVED', id }];
       }
       case 'readSnapshot': {
         const { to, id, offset, length } = effect;
@@ -83,7 +83,7 @@ export class Actor {
         return [{ type: 'SNAPSHOT_READ', to, id, offset, bytes }];
       }
       case 'writePiece':
-        return [{ type: 'PIECE_WRITTEN', id: effect.id, end: effect.offset + effect.bytes.length }];
+        return [{ type: 'CHUNK_WRITTEN', id: effect.id, end: effect.offset + effect.bytes.length }];
       case 'checkSnapshot': {
         const received = snapshots.get(effect.id.crc) ?? null;
         if (received !== null) this.snapshot = received;

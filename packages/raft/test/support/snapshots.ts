@@ -38,6 +38,6 @@ export function follower(past: Past = {}, config: ConstructorParameters<typeof B
 export function receiveAll(node: Bench, id: SnapshotId): void {
   for (let offset = 0; offset < id.bytes; offset += 100) {
     node.receive('b', piece(id, offset));
-    node.input({ type: 'PIECE_WRITTEN', id, end: offset + 100 });
+    node.input({ type: 'CHUNK_WRITTEN', id, end: offset + 100 });
   }
 }

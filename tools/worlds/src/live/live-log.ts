@@ -123,7 +123,7 @@ export class LiveLog {
     if (effect.type === 'apply') return [{ type: 'APPLIED', results: [] }];
     if (effect.type === 'takeSnapshot') {
       const { index, term } = effect.meta;
-      return [{ type: 'IMAGE_TAKEN' }, { type: 'SNAPSHOT_SAVED', id: { index, term, bytes: 1, crc: 0 } }];
+      return [{ type: 'SNAPSHOT_TAKEN' }, { type: 'SNAPSHOT_SAVED', id: { index, term, bytes: 1, crc: 0 } }];
     }
     if (effect.type === 'readSnapshot') {
       const { to, id, offset, length } = effect;
@@ -131,7 +131,7 @@ export class LiveLog {
       return [{ type: 'SNAPSHOT_READ', to, id, offset, bytes: new Uint8Array(length) }];
     }
     if (effect.type === 'writePiece')
-      return [{ type: 'PIECE_WRITTEN', id: effect.id, end: effect.offset + effect.bytes.length }];
+      return [{ type: 'CHUNK_WRITTEN', id: effect.id, end: effect.offset + effect.bytes.length }];
     if (effect.type === 'checkSnapshot')
       return [
         { type: 'SNAPSHOT_CHECKED', id: effect.id, meta: this.#snapshots.get(effect.id.index) ?? null },

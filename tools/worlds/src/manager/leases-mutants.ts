@@ -44,7 +44,7 @@ class ImpatientController extends LeaseControllerCore {
 
   override handle(...[input, nowMs, out]: Parameters<LeaseControllerCore['handle']>): void {
     const { outlastMs } = leaseTimings(worldTtlMs);
-    if (input.type === 'LEARNED') [this.#timings.outlastMs, this.#searches] = [0, 0];
+    if (input.type === 'LOADED') [this.#timings.outlastMs, this.#searches] = [0, 0];
     super.handle(input, nowMs, out);
     // Only the second search in a row ends a lease.
     if (input.type === 'TIMER' && ++this.#searches === 2) this.#timings.outlastMs = outlastMs;
@@ -59,7 +59,7 @@ export const newControllerEndsAtOnce: ManagerMutant = {
 
 class TalkativeController extends LeaseControllerCore {
   override stands(lease: string): boolean {
-    return super.stands(lease) || this.opinionOf(lease) === 'ending';
+    return super.stands(lease) || this.stateOf(lease) === 'expiring';
   }
 }
 
@@ -70,17 +70,17 @@ export const endingLeaseIsConfirmed: ManagerMutant = {
 };
 
 class HastyController extends LeaseControllerCore {
-  override get answersHeartbeats(): boolean {
-    return super.answersHeartbeats || this.election === 'learning';
+  override get acknowledgesHeartbeats(): boolean {
+    return super.acknowledgesHeartbeats || this.election === 'loading';
   }
 
   override handle(...[input, nowMs, out]: Parameters<LeaseControllerCore['handle']>): void {
-    if (input.type !== 'BEAT' || super.stands(input.life)) super.handle(input, nowMs, out);
+    if (input.type !== 'HEARTBEAT' || super.stands(input.lease)) super.handle(input, nowMs, out);
   }
 
   override stands(lease: string): boolean {
     // Records that it has not read count as current.
-    return this.opinionOf(lease) === undefined || super.stands(lease);
+    return this.stateOf(lease) === undefined || super.stands(lease);
   }
 }
 

@@ -9,9 +9,9 @@ import * as manager from '../../../src/machines.ts';
 
 /** The transitions that are not failures, as `EVENT` or `state:EVENT`. Any other one needs a rule in the `failures()` of its machine. */
 const routine: Readonly<Record<string, string>> = {
-  failover: 'NONE_ORPHANED, after headStart, ALL_ACKNOWLEDGED, EVEN',
+  'leases.failover': 'NONE_ORPHANED, after exclusivePeriod, ALL_ACKNOWLEDGED, BALANCED',
   // LOST: another node took over, as after every leader election.
-  office: 'WANTED, CLAIMED, UNWANTED, LEARNED, LOST',
+  'leases.election': 'WANTED, CLAIMED, UNWANTED, LOADED, LOST',
   'leases.lock':
     'WRITTEN, RELEASED, writing:LEASE_ENDED, cancelling:FAILED, cancelling:LEASE_ENDED, FIRST_IN_QUEUE, ERA_RAISED, waiting:LEASE_ENDED, waiting:REMOVED, requeuing:REMOVED, requeuing:LEASE_ENDED, releasing:REMOVED, releasing:LEASE_ENDED',
   // CANCELLED: the call is rejected.
@@ -19,7 +19,7 @@ const routine: Readonly<Record<string, string>> = {
   // CLAIM_FAILED, LOST: its claim records them.
   'leases.singleton':
     'ACQUIRED, CLAIM_FAILED, STOP, RETURNED, LOST, aborting:THREW, after backoff, stopping:THREW, RELEASED',
-  suspicion: 'COMMITTED, REFUSED',
+  'leases.suspicion': 'COMMITTED, REFUSED',
   'leases.nodeLease': 'NEEDED, ACQUIRED, RELEASED, HEARTBEAT_ACKED, releasing:ENDED',
   'leases.fencingFloor': 'FLOOR_SET, ERA_READ, PEERS_RESPONDED, WRITTEN, after retryPause, after upgradePoll',
   'transactions.coordinator':

@@ -68,7 +68,7 @@ export function subtitleOf(node: NodeNow | undefined): string {
 
 /** The variable of the style sheet with the colour of a status. Orange is reserved for what is slow. */
 export function colourOf(status: string): string {
-  if (/^(leader|steward)/.test(status)) return '--good';
+  if (/^(leader|leaseController)/.test(status)) return '--good';
   if (/candidate|^(taking|joining)/i.test(status)) return '--violet';
   if (status.startsWith('frozen')) return '--frozen';
   if (status.startsWith('lapsed')) return '--bad';

@@ -77,8 +77,8 @@ function roleAfter({ view, machines }: TraceStep): string | undefined {
   // The view of a failed replica keeps its last role.
   if (machines.some(({ machine, to }) => machine === 'raft.role' && to === 'failed')) return 'failed';
   if (typeof view?.['role'] === 'string') return view['role'];
-  const election = machines.findLast(({ machine }) => machine === 'office');
+  const election = machines.findLast(({ machine }) => machine === 'leases.election');
   // The lease controller confirms the other nodes' leases, and cleans up after them.
-  if (election !== undefined) return election.to === 'serving' ? 'steward' : 'up';
+  if (election !== undefined) return election.to === 'serving' ? 'leaseController' : 'up';
   return machines.findLast(({ machine }) => machine === 'raft.role')?.to.split('.')[0];
 }

@@ -34,7 +34,8 @@ function draw(surface: Surface): void {
         next === undefined ? width : log.timeAt(next.index) / scale,
       ];
       pen.fillStyle = colour(colourOf(status));
-      pen.globalAlpha = stallMs !== undefined || status === 'leader' || status === 'steward' ? 0.7 : 0.2;
+      pen.globalAlpha =
+        stallMs !== undefined || status === 'leader' || status === 'leaseController' ? 0.7 : 0.2;
       if (status !== 'down' && status !== 'silent')
         pen.fillRect(
           left,

@@ -202,7 +202,7 @@ function drawNode(surface: Surface, ring: Ring, name: string, log: RunLog, now: 
     circle(pen, x, y, nodeRadius + Math.min(6, nodeRadius / 3));
     pen.stroke();
   }
-  const isFirst = status === 'leader' || status === 'steward';
+  const isFirst = status === 'leader' || status === 'leaseController';
   pen.fillStyle = isFirst ? paint : colour('--panel');
   pen.strokeStyle = paint;
   pen.lineWidth = nodeRadius > 12 ? 2.5 : 1.5;
@@ -273,7 +273,7 @@ const wordGap = 6;
 
 function wordFor(status: string): string {
   if (status.startsWith('frozen')) return 'frozen';
-  return status === 'steward' ? 'lease controller' : spaced(status);
+  return spaced(status);
 }
 
 /** Draws an arc around a node, for the time until the next timer of its role. */

@@ -123,7 +123,7 @@ function drawStatuses(pen: CanvasRenderingContext2D, view: View): void {
       const isGap = status === 'down' || status === 'silent';
       pen.fillStyle = colour(colourOf(status));
       pen.globalAlpha =
-        stallMs !== undefined ? 0.5 : status === 'leader' || status === 'steward' ? 0.28 : 0.12;
+        stallMs !== undefined ? 0.5 : status === 'leader' || status === 'leaseController' ? 0.28 : 0.12;
       if (!isGap) pen.fillRect(left, y - band / 2, right - left, band);
       pen.globalAlpha = isGap ? 0.5 : 0.8;
       if (isGap) {

@@ -6,99 +6,103 @@
 import { effect } from '@cluster/core';
 import { assign, setup } from 'xstate';
 
-export interface SendingInput {
+export interface SnapshotTransferInput {
   /** An unacknowledged chunk is resent after this time. */
-  readonly answerMs: number;
+  readonly ackTimeoutMs: number;
   /** Minimum time between a response and the next chunk. It enforces the rate limit. */
   readonly paceMs: number;
 }
 
-export interface SendingContext extends SendingInput {
+export interface SnapshotTransferContext extends SnapshotTransferInput {
   readonly pauseMs: number;
 }
 
-export type SendingEvent =
+export type SnapshotTransferEvent =
   /** A snapshot is available that the leader's log continues. */
-  | { readonly type: 'SNAPSHOT_THERE' }
+  | { readonly type: 'SNAPSHOT_AVAILABLE' }
   /** The chunk has been read from the disk and sent. */
   | { readonly type: 'SENT' }
   /** The chunk cannot be read from the disk. */
   | { readonly type: 'UNREADABLE' }
   /** The follower has responded since, and has not received the chunk. */
-  | { readonly type: 'MISSED' }
+  | { readonly type: 'CHUNK_LOST' }
   /**
    * The length of the follower's file has changed. `tookMs` is the time since the chunk was requested from the disk, and `scale` the
    * size of that chunk in multiples of the smallest one.
    */
-  | { readonly type: 'MOVED'; readonly tookMs: number; readonly scale: number }
+  | { readonly type: 'CHUNK_ACKED'; readonly tookMs: number; readonly scale: number }
   /** The follower has received the whole snapshot. */
-  | { readonly type: 'ALL_THERE' }
+  | { readonly type: 'ALL_CHUNKS_ACKED' }
   /** The snapshot is too old for the follower, or the follower has been silent for too long. */
-  | { readonly type: 'OUTGROWN' }
+  | { readonly type: 'SNAPSHOT_OBSOLETE' }
   /** The follower found that the checksum is wrong. */
   | { readonly type: 'REFUSED' };
 
 /** The transfer of one snapshot to a follower. */
-export const sendingMachine = setup({
-  types: { context: {} as SendingContext, events: {} as SendingEvent, input: {} as SendingInput },
+export const snapshotTransferMachine = setup({
+  types: {
+    context: {} as SnapshotTransferContext,
+    events: {} as SnapshotTransferEvent,
+    input: {} as SnapshotTransferInput,
+  },
   actions: {
-    wantSnapshot: effect(),
-    readPiece: effect(),
+    requestSnapshot: effect(),
+    readChunk: effect(),
     /** The leader must not use this snapshot any more. */
-    giveUpSnapshot: effect(),
+    discardSnapshot: effect(),
     /**
      * The next pause is as long as the last chunk took. This is short on idle machines. On busy machines it leaves time for other
      * work.
      */
-    noteHowLongItTook: assign(({ context: { paceMs, answerMs }, event }) => {
-      if (event.type !== 'MOVED') return {};
+    recordRoundTrip: assign(({ context: { paceMs, ackTimeoutMs }, event }) => {
+      if (event.type !== 'CHUNK_ACKED') return {};
       const tookMs = Math.ceil(event.tookMs);
-      return { pauseMs: Math.max(paceMs, paceMs * event.scale - tookMs, Math.min(answerMs, tookMs)) };
+      return { pauseMs: Math.max(paceMs, paceMs * event.scale - tookMs, Math.min(ackTimeoutMs, tookMs)) };
     }),
   },
-  delays: { answer: ({ context }) => context.answerMs, pause: ({ context }) => context.pauseMs },
+  delays: { ackTimeout: ({ context }) => context.ackTimeoutMs, pause: ({ context }) => context.pauseMs },
 }).createMachine({
-  id: 'raft.sending',
+  id: 'raft.snapshotTransfer',
   context: ({ input }) => ({ ...input, pauseMs: input.paceMs }),
-  initial: 'lacking',
+  initial: 'awaitingSnapshot',
   states: {
-    lacking: {
+    awaitingSnapshot: {
       description: 'No usable snapshot exists, so one must be taken first (thesis 5.1).',
-      entry: 'wantSnapshot',
-      on: { SNAPSHOT_THERE: 'reading' },
+      entry: 'requestSnapshot',
+      on: { SNAPSHOT_AVAILABLE: 'reading' },
     },
     reading: {
       description: 'The next chunk is read from disk and sent (thesis 5.1, figure 5.3).',
-      entry: 'readPiece',
+      entry: 'readChunk',
       on: {
-        SENT: 'awaitingAnswer',
-        UNREADABLE: { target: 'lacking', actions: 'giveUpSnapshot' },
+        SENT: 'awaitingAck',
+        UNREADABLE: { target: 'awaitingSnapshot', actions: 'discardSnapshot' },
       },
     },
-    awaitingAnswer: {
+    awaitingAck: {
       description:
         'The follower writes the chunk. The chunk is resent after a timeout, or if the responses show that it was lost (thesis 5.1).',
-      after: { answer: 'reading' },
+      after: { ackTimeout: 'reading' },
       on: {
-        MISSED: 'reading',
-        MOVED: { target: 'pausing', actions: 'noteHowLongItTook' },
-        ALL_THERE: 'awaitingInstall',
-        OUTGROWN: 'lacking',
-        REFUSED: { target: 'lacking', actions: 'giveUpSnapshot' },
+        CHUNK_LOST: 'reading',
+        CHUNK_ACKED: { target: 'throttled', actions: 'recordRoundTrip' },
+        ALL_CHUNKS_ACKED: 'awaitingInstall',
+        SNAPSHOT_OBSOLETE: 'awaitingSnapshot',
+        REFUSED: { target: 'awaitingSnapshot', actions: 'discardSnapshot' },
       },
     },
-    pausing: {
+    throttled: {
       description: 'The next chunk is delayed by the rate limit (thesis 5.1.2).',
       after: { pause: 'reading' },
-      on: { OUTGROWN: 'lacking' },
+      on: { SNAPSHOT_OBSOLETE: 'awaitingSnapshot' },
     },
     awaitingInstall: {
       description:
         'The follower has all chunks, and verifies and installs the snapshot. Heartbeats poll for the result (thesis 5.1).',
       on: {
-        MOVED: { target: 'pausing', actions: 'noteHowLongItTook' },
-        OUTGROWN: 'lacking',
-        REFUSED: { target: 'lacking', actions: 'giveUpSnapshot' },
+        CHUNK_ACKED: { target: 'throttled', actions: 'recordRoundTrip' },
+        SNAPSHOT_OBSOLETE: 'awaitingSnapshot',
+        REFUSED: { target: 'awaitingSnapshot', actions: 'discardSnapshot' },
       },
     },
   },

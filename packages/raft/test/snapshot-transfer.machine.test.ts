@@ -1,4 +1,4 @@
-/** Every transition of `raft.sending`, seen from what a leader reads and sends. */
+/** Every transition of `raft.snapshotTransfer`, seen from what a leader reads and sends. */
 import { describe, expect, it } from 'vitest';
 import type { SnapshotId } from '../src/index.ts';
 import type { RaftMessage } from '../src/internal.ts';
@@ -170,7 +170,7 @@ describe('a leader that sends a snapshot', () => {
       if (when === 'at the end') answer(node, { offset: 300 });
       answer(node, { status: 'refused' });
       expect(node.of('takeSnapshot')).toHaveLength(1);
-      node.input({ type: 'IMAGE_TAKEN' });
+      node.input({ type: 'SNAPSHOT_TAKEN' });
       node.input({ type: 'SNAPSHOT_SAVED', id: snapshotOf(6, 2) });
       expect(node.of('readSnapshot').at(-1)).toMatchObject({ id: snapshotOf(6, 2), offset: 0 });
     },
@@ -187,7 +187,7 @@ describe('a leader that sends a snapshot', () => {
     const node = leader(null);
     expect(reads(node)).toEqual([]);
     expect(node.of('takeSnapshot')).toMatchObject([{ meta: { index: 6 } }]);
-    node.input({ type: 'IMAGE_TAKEN' });
+    node.input({ type: 'SNAPSHOT_TAKEN' });
     node.input({ type: 'SNAPSHOT_SAVED', id: snapshotOf(6, 2) });
     expect(reads(node)).toEqual([[0, 100]]);
   });
@@ -198,7 +198,7 @@ describe('a leader that sends a snapshot', () => {
     for (const command of ['x', 'y', 'z']) node.propose(command);
     node.accept('c');
     node.input({ type: 'SNAPSHOT', ref: 900 });
-    node.input({ type: 'IMAGE_TAKEN' });
+    node.input({ type: 'SNAPSHOT_TAKEN' });
     node.input({ type: 'SNAPSHOT_SAVED', id: snapshotOf(9, 2) });
     expect(node.core.log.firstIndex).toBe(4);
     expect(node.of('keepSnapshots').at(-1)).toMatchObject({ ids: [{ index: 9 }, { index: 3 }] });
@@ -213,7 +213,7 @@ describe('a leader that sends a snapshot', () => {
     node.accept('b');
     node.accept('c');
     node.input({ type: 'SNAPSHOT', ref: 901 });
-    node.input({ type: 'IMAGE_TAKEN' });
+    node.input({ type: 'SNAPSHOT_TAKEN' });
     node.input({ type: 'SNAPSHOT_SAVED', id: snapshotOf(10, 2) });
     expect(node.core.log.firstIndex).toBe(11);
   });
@@ -226,7 +226,7 @@ describe('a leader that sends a snapshot', () => {
     node.pass(600);
     node.accept('c');
     node.input({ type: 'SNAPSHOT', ref: 900 });
-    node.input({ type: 'IMAGE_TAKEN' });
+    node.input({ type: 'SNAPSHOT_TAKEN' });
     node.input({ type: 'SNAPSHOT_SAVED', id: snapshotOf(9, 2) });
     expect(node.core.log.firstIndex).toBe(10);
   });
@@ -241,7 +241,7 @@ describe('a leader that sends a snapshot', () => {
     for (const command of ['x', 'y', 'z']) node.propose(command);
     node.accept('c');
     node.input({ type: 'SNAPSHOT', ref: 900 });
-    node.input({ type: 'IMAGE_TAKEN' });
+    node.input({ type: 'SNAPSHOT_TAKEN' });
     node.input({ type: 'SNAPSHOT_SAVED', id: snapshotOf(9, 2) });
     expect(node.core.log.firstIndex).toBe(10);
     answer(node, { status: 'done' });
@@ -259,7 +259,7 @@ describe('a leader that sends a snapshot', () => {
     for (const command of ['x', 'y', 'z']) node.propose(command);
     node.accept('c');
     node.input({ type: 'SNAPSHOT', ref: 900 });
-    node.input({ type: 'IMAGE_TAKEN' });
+    node.input({ type: 'SNAPSHOT_TAKEN' });
     node.input({ type: 'SNAPSHOT_SAVED', id: snapshotOf(9, 2) });
     expect(node.core.log.firstIndex).toBe(10);
     expect(node.of('keepSnapshots').at(-1)).toMatchObject({ ids: [{ index: 9 }, { index: 9 }] });
