@@ -77,6 +77,8 @@ it.each([
   [/^Line 2 .*joins 2 lines/, 'id\tname\n1\t"Open\n2\t12"\n'],
   [/^Line 2 .*joins 2 lines/, 'id\tname\n1\t"a\tb\nc"\n'],
   [/^Line 2 .*may have escapes/, 'id\tname\n1\ta\\nb\n'],
+  [/^Line 4 .*looks like totals/, `${plain},Total,1234.5,,\n`],
+  [/^Line 2 .*looks like units/, `${header}\n,EUR,,,\n`],
   [/is empty/, '\n'],
 ])('rejects a file with %s', async (message, csv) => {
   await expect(importCsv(manager, 't', csv)).rejects.toThrow(message);

@@ -42,10 +42,7 @@ const blocks: readonly string[] = [
         'tests of `libsql-client-py` 0.3.1, over HTTP and WebSocket',
         'tests that need its own server, or expect `execute()` to reject several statements',
       ],
-      [
-        "its copy of CPython's `sqlite3` tests",
-        'NUL in strings, the error code for parameters, and one test of `lastrowid`',
-      ],
+      ["its copy of CPython's `sqlite3` tests", 'the error code for parameters, and one test of `lastrowid`'],
       [
         'the Rust client, through the npm package `libsql` 0.5.29',
         'named parameters, which that package does not send',

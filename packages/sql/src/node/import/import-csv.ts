@@ -65,6 +65,7 @@ export async function importCsv(
     const validate = async ({ release }: CsvParts): Promise<void> => {
       const unused = new CsvParts(target, options, release);
       for await (const batch of csvBatches(open(), options, hints)) unused.statementsOf(batch);
+      unused.end();
     };
     const { statements, warnings } = await loader.load(
       csvBatches(loader.counted(open()), options, hints),
@@ -78,6 +79,8 @@ export async function importCsv(
 /** Whose rules an import follows: an unfinished one keeps those of the release that began it. */
 const releases = ['current', '0.5 to 0.10', '0.4'] as const;
 type Release = (typeof releases)[number];
+
+const notData = 'Remove it, unless it is data.';
 
 /** Divides the rows of a file. */
 class CsvParts {
@@ -108,7 +111,7 @@ class CsvParts {
   end(): ImportPart[] {
     const [last, { warnings }] = [this.#last, this];
     if (last !== null && /^(?:grand )?totals?:?$/i.test(last.fields.find(isFilled) ?? ''))
-      warnings.push(`Line ${last.line} looks like a row of totals, and was imported as data.`);
+      this.#doubt({ line: last.line, problem: 'the row looks like totals', advice: notData });
     if (this.#nullRows > 0) warnings.push(`${this.#nullRows} blank rows were imported as rows of NULLs.`);
     if (this.release !== 'current')
       warnings.push(
@@ -133,7 +136,7 @@ class CsvParts {
         continue;
       this.#nullRows += Number(isBlank);
       if (this.#last === null && looksLikeUnits(row))
-        this.warnings.push(`Line ${row.line} looks like a row of units, and was imported as data.`);
+        this.#doubt({ line: row.line, problem: 'the row looks like units', advice: notData });
       statements.push({ sql: this.#inserts.of(row), line: row.line });
       this.#last = row;
     }

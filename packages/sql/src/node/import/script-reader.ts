@@ -27,11 +27,9 @@ export class ScriptReader {
 
   /**
    * Yields the statements of a file or stream, as many as have arrived. It reads UTF-8, UTF-16 with a byte order mark, and gzip.
+   * @param cluster with it, reading stops within a statement that is too large for a write.
    * @throws ClusterError `SQL_ARGUMENT_INVALID` for any other encoding outside comments.
    */
-  static read(input: TextInput): AsyncGenerator<readonly ScriptStatement[]>;
-  /** The same, but it stops within a statement that is too large for a write to `cluster`. */
-  static read(input: TextInput, cluster?: WriteTarget): AsyncGenerator<readonly ScriptStatement[]>;
   static async *read(input: TextInput, cluster?: WriteTarget): AsyncGenerator<readonly ScriptStatement[]> {
     const reader = new ScriptReader();
     const limit = cluster === undefined ? null : new StatementLimit(cluster);

@@ -6,8 +6,8 @@
  * its node, which the baton names beside a secret, and other nodes forward its requests. That baton ends with the settings too, so they
  * survive the loss of the stream.
  *
- * A stateless stream with foreign keys off also carries its ID for `ForeignKeyPolicy`. Nodes of 0.6 would reject a longer stateless baton,
- * so this one has the form that they forward to the node that issued it. With shared flags, the ID also tells which ones the stream has set.
+ * A stateless stream with foreign keys off also carries its ID for `ForeignKeyPolicy`. That baton has the form of a stateful one.
+ * With shared flags, the ID also tells which ones the stream has set.
  *
  * The baton of a shard's stream ends with `@` and the name of the shard, and is valid only there.
  */
@@ -59,7 +59,7 @@ function setterIn(baton: string): ConnectionState['setter'] {
   return id === undefined ? undefined : { id, names: sharedOrder.filter((_, at) => bits[at] === '1') };
 }
 
-/** It ends as if the stream had written, so that a node of 0.8 only passes it on. */
+/** It ends as if the stream had written, which is the form that 0.10 reads. */
 const suffixOf = (setter: ConnectionState['setter']): string =>
   setter === undefined
     ? ''
