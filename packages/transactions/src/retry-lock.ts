@@ -1,48 +1,32 @@
 /**
  * Decides whether the retry of a transaction first takes the write lock of its database. Without it, steady writes starve the transaction.
  * With it, a callback that also writes to that database outside the transaction waits for its own lock.
- *
- * Before 0.8, the shards of an array were never locked, and programs rely on that. So they are locked only once the transaction is
- * starving, and never in two attempts in a row.
  */
 import { ClusterError } from '@cluster/core';
 import { mainParticipant } from './ports/participant.ts';
-
-/** A transaction is starving after so many refusals, or once it has used this share of its timeout. */
-const starving = { refusals: 5, timeoutShare: 1 / 3 };
 
 const waitCodes = /^(?:RAFT_TIMEOUT|MANAGER_(?:QUERY_TIMEOUT|DATA_HELD|TRANSACTION_REFUSED))$/;
 
 interface Databases {
   readonly isShard?: (participant: string) => boolean;
-  readonly isListed?: (participant: string) => boolean;
 }
 
 export class RetryLock {
   /** What the current attempt locks. */
   database: string | null = null;
   readonly #databases: Databases;
-  readonly #deadline: { readonly leftMs: number };
-  readonly #timeoutMs: number;
-  #refusals = 0;
 
-  constructor(databases: Databases, deadline: { readonly leftMs: number }) {
+  constructor(databases: Databases) {
     this.#databases = databases;
-    this.#deadline = deadline;
-    this.#timeoutMs = deadline.leftMs;
   }
 
   /** @param used the databases of the refused attempt. */
   refused(used: ReadonlySet<string>): void {
-    const { isListed, isShard } = this.#databases;
+    const { isShard } = this.#databases;
     const [only = '', another] = used;
     // With locks in several databases, two transactions could deadlock.
     const mayLock = another === undefined && (only === mainParticipant || isShard?.(only) === true);
-    const isStarving =
-      ++this.#refusals >= starving.refusals ||
-      this.#deadline.leftMs < (1 - starving.timeoutShare) * this.#timeoutMs;
-    const isDue = isListed?.(only) !== true || (isStarving && this.database === null);
-    this.database = mayLock && isDue ? only : null;
+    this.database = mayLock ? only : null;
   }
 
   /** Names the lock of a shard in an error of the current attempt that waiting for it can cause. */

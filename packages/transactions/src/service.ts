@@ -100,8 +100,6 @@ export interface TransactionParts {
   readonly mayAppear: (participant: string) => boolean;
   /** Whether this database is a shard. Unlike an application's participant, it has a write lock. */
   readonly isShard?: (participant: string) => boolean;
-  /** Whether this shard is from an array. Its lock is taken later: see `RetryLock`. */
-  readonly isListed?: (participant: string) => boolean;
   /** Resolves a shard key. Without it, keys are rejected. */
   readonly shardOf?: (selector: ShardSelector, options: CallOptions) => Promise<{ readonly name: string }>;
   /** Names the cause in an error if one of these databases is unavailable. It returns an error of its own unchanged. */
@@ -175,7 +173,7 @@ export class Transactions implements TransactionManager {
     const deadline = deadlineOf(parts, options);
     const target = defaultTargetOf('transactions.run', options);
     let place: ReturnType<RetryQueues['enter']> | null = null;
-    const lock = new RetryLock(parts, deadline);
+    const lock = new RetryLock(parts);
     try {
       for (let limitMs = pauseMs.first; ; limitMs = backoffMs(limitMs, 1, pauseMs.longest)) {
         const transaction = await this.#begin(parts, deadline, target);

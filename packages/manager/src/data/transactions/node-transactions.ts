@@ -220,8 +220,6 @@ export class NodeTransactions {
         !this.#isHere(name) &&
         this.#hosts(name).length === 0,
       isShard: (name) => shards.some((shard) => shard.name === name),
-      isListed: (name) =>
-        name !== mainParticipant && shards.some((shard) => shard.name === name && !shard.isCounted),
     };
     this.forBackups = backupTransactions(nodeId, options.wallClock, records);
     coordination.addReconciler(new TransactionReconciler({ clock: this.#timers, records, calls: router }));
