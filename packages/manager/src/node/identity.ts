@@ -78,33 +78,14 @@ export async function developmentIdentityOf(config: ManagerConfig): Promise<Iden
   return { nodeId, tls, gossipKeys: config.gossipKeys ?? [gossipKey], load };
 }
 
-/**
- * Finds the problems at which the transport and gossip would fail to start. Released programs expect these from `start()`, so a single
- * one is left to it, unless the node has `secrets`.
- */
+/** Finds the problems at which the transport and gossip would fail to start. */
 function checkAhead(config: ManagerConfig, identity: Identity | undefined, problems: ConfigProblems): void {
-  const { clusterName, gossipKeys = [], secrets } = config;
-  const checks = [
-    () =>
-      identity &&
-      checkCredentials(
-        identity.tls,
-        { nodeId: identity.nodeId, clusterName, listens: true },
-        systemWallClock,
-      ),
-    () => gossipKeys.length > 0 && keyring(gossipKeys),
-  ];
-  const isDue = secrets !== undefined || problems.count > 0 || checks.toReversed().every(throws);
-  if (isDue) for (const check of checks) problems.check<unknown>(check);
-}
-
-function throws(check: () => unknown): boolean {
-  try {
-    check();
-    return false;
-  } catch {
-    return true;
+  const { clusterName, gossipKeys = [] } = config;
+  if (identity !== undefined) {
+    const { nodeId, tls } = identity;
+    problems.check(() => checkCredentials(tls, { nodeId, clusterName, listens: true }, systemWallClock));
   }
+  if (gossipKeys.length > 0) problems.check(() => keyring(gossipKeys));
 }
 
 /** The id of a node without a configured one: that of its last start in this data directory, or else a new one. */

@@ -142,11 +142,10 @@ describe('create()', () => {
     );
   });
 
-  it('leaves a single problem of the certificate to start(), and reports two together', async () => {
+  it('reports one problem of the certificate or the gossip key, and two together', async () => {
     const tls = await issueNodeCertificate(authority, { clusterName, nodeId: 'n1' });
-    expect(await rejection((await create({ tls, gossipPlaintext: 'send' })).start())).toMatchObject({
-      code: 'TRANSPORT_CLUSTER_MISMATCH',
-    });
+    expect(await refusal({ tls, gossipPlaintext: 'send' })).toMatch(/^TRANSPORT_CLUSTER_MISMATCH /);
+    expect(await refusal({ tls, clusterName, gossipKeys: ['c2hvcnQ='] })).toMatch(/^SWIM_KEY_INVALID /);
     expect(await refusal({ tls, gossipKeys: ['c2hvcnQ='] })).toMatch(/^TRANSPORT_CLUSTER_MISMATCH .*\(2\)/);
   });
 });
