@@ -2,6 +2,7 @@
 export type { AnyLogger } from './any-logger.ts';
 export type { CallOptions } from './arguments.ts';
 export type { Clients } from './client-rights.ts';
+export { complete } from './complete.ts';
 export { type ConfigEntry, type ConfigMeta, describeConfig, parseConfig } from './config.ts';
 export { type DerivedDefaults, refuseSetting } from './derived-defaults.ts';
 export type { ProtocolCore, Sink, TimerEffect, TimerInput, Typed } from './core.ts';
@@ -136,4 +137,3 @@ export {
 } from './tracing/recording.ts';
 export { Workers, type WorkersOptions } from './workers.ts';
 /** @internal */
-export * from './package-support.ts';

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { onAbort, withFirstAbort } from '@cluster/core';
+import { onAbort, withFirstAbort } from '@cluster/core/support';
 
 const listeners = (signal: AbortSignal): number => getEventListeners(signal, 'abort').length;
 

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
+import { parseConfig } from '@cluster/core';
 import {
   argumentCheck,
   argumentError,
+  CallChecks,
   callOptions,
   callOptionSchemas,
-  CallChecks,
-  parseConfig,
   rules,
   waitRules,
-} from '@cluster/core';
+} from '@cluster/core/support';
 
 const messageOf = (work: () => unknown): string => {
   try {

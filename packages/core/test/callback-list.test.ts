@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { CallbackList } from '../src/index.ts';
+import { CallbackList } from '../src/support.ts';
 
 it('holds what a Set holds, in the same order', async () => {
   await fc.assert(

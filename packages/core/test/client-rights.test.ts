@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { clientsSchema, type ClientWish, missingRight } from '../src/index.ts';
+import { clientsSchema, type ClientWish, missingRight } from '../src/support.ts';
 
 const clients = clientsSchema.parse({
   report: { may: 'read', metadata: true },

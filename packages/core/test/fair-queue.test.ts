@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { FairQueue, Shares } from '../src/index.ts';
+import { FairQueue, Shares } from '../src/support.ts';
 
 it('a fair queue serves callers round-robin, regardless of their backlog', () => {
   const queue = new FairQueue<string>();

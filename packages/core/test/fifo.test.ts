@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { Fifo, Prng } from '../src/index.ts';
+import { Prng } from '../src/index.ts';
+import { Fifo } from '../src/support.ts';
 
 test('a fifo returns items in insertion order, over many cycles', () => {
   const fifo = new Fifo<number>();

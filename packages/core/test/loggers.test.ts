@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { Logger as NestLogger } from '@nestjs/common';
 import { createConsola, type LogObject } from 'consola';
 import { expect, it } from 'vitest';
-import { guardedLogger, rateLimitedLogger } from '../src/index.ts';
+import { guardedLogger, rateLimitedLogger } from '../src/support.ts';
 
 it('a rate-limited logger writes each message once a minute, and counts the rest', () => {
   const lines: unknown[][] = [];

@@ -13,7 +13,6 @@ import {
 } from 'xstate';
 import {
   decodeTrace,
-  definitionOf,
   Driver,
   encodeTrace,
   ListRecorder,
@@ -24,6 +23,7 @@ import {
   Tracer,
   type Typed,
 } from '../src/index.ts';
+import { definitionOf } from '../src/support.ts';
 import { nameHash } from '../src/node/name-hash.ts';
 import { LiveReader } from '../src/tracing/live-reader.ts';
 import { VirtualClock } from './virtual-clock.ts';

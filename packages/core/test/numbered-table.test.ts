@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, expect, it } from 'vitest';
-import { NumberedTable, Prng } from '../src/index.ts';
+import { Prng } from '../src/index.ts';
+import { NumberedTable } from '../src/support.ts';
 
 describe('a numbered table', () => {
   it.each([1, 64, 0x10_0000, 2 ** 32, 2 ** 40 + 1])('behaves like a Map with keys %i apart', (stride) => {

@@ -2,15 +2,14 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   ClusterError,
-  fromBase64,
   packPlain,
   parsePlain,
   plainDifference,
   plainEqual,
   stringifyPlain,
-  toBase64,
   unpackPlain,
 } from '@cluster/core';
+import { fromBase64, toBase64 } from '@cluster/core/support';
 
 const tagLike = fc.constantFrom(
   '$bytes',

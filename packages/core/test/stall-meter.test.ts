@@ -1,4 +1,4 @@
-import { StallMeter } from '@cluster/core';
+import { StallMeter } from '@cluster/core/support';
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from './virtual-clock.ts';
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { callUser, EventHub, type Logger, startWithSignal } from '@cluster/core';
+import { EventHub, type Logger } from '@cluster/core';
+import { callUser, startWithSignal } from '@cluster/core/support';
 
 function recordingLogger(): Logger & { readonly lines: string[] } {
   const lines: string[] = [];

@@ -1,5 +1,5 @@
 /** What a trace shows of a core: the values that a step has changed, and nothing else. */
-import { emptyView, OwnValues } from '@cluster/core';
+import { emptyView, OwnValues } from '@cluster/core/support';
 import { expect, it } from 'vitest';
 import { ViewDifference } from '../src/view-difference.ts';
 

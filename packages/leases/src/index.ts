@@ -23,7 +23,6 @@ export {
   type LeaseControllerInput,
 } from './controller/lease-controller-core.ts';
 export { type LeasesErrorCode, leasesErrors } from './errors.ts';
-export type { EtcdConfigInput } from './generated/options.ts';
 export { localCoordination } from './local-coordination.ts';
 export { type Claim, type ClaimListener, Claims, type ClaimsOptions } from './locks/claims.ts';
 export { ClaimsCore, type ClaimsEffect, type ClaimsInput } from './locks/claims-core.ts';

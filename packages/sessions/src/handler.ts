@@ -2,9 +2,9 @@
 export interface SessionCall {
   /**
    * Identifies the call. If the node dies before the response is replicated, the handler runs again on another node with the same ID.
-   * Use it as the `idempotencyKey` of a side effect. It is always set; it is optional only so that test doubles written for 0.3 compile.
+   * Use it as the `idempotencyKey` of a side effect.
    */
-  readonly id?: string;
+  readonly id: string;
   /** The epoch of the session's slot, which increases with each change of owner. Use it as a fencing token for external storage. */
   readonly epoch: number;
   /** The caller's certificate identity: `node/<id>` or `client/<id>`. */

@@ -23,7 +23,6 @@ export {
   type SlotMove,
 } from './engine.ts';
 export { sessionsError, type SessionsErrorCode, sessionsErrors } from './errors.ts';
-export type { SessionsConfigInput } from './generated/options.ts';
 export type { OpenSession, SessionCall, SessionHandler } from './handler.ts';
 export { eventsCaller, type SessionLimits } from './limits.ts';
 export { localSessions } from './local-sessions.ts';

@@ -465,10 +465,10 @@ export class World {
     return true;
   }
 
-  /** The header and records of a traced world; empty when it was not traced. @param about a text is the `note` of the header. */
-  trace(about: TraceAbout | string = {}): readonly TraceRecord[] {
+  /** The header and records of a traced world; empty when it was not traced. */
+  trace(about: TraceAbout = {}): readonly TraceRecord[] {
     if (this.#recorder === undefined) return [];
-    return [this.traceHeader(typeof about === 'string' ? { note: about } : about), ...this.#recorder.records];
+    return [this.traceHeader(about), ...this.#recorder.records];
   }
 
   /** The records of a traced world. Every call returns the same list, which grows. */

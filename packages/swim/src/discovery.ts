@@ -59,23 +59,10 @@ export function syncEndpoints(
   swim: Pick<Swim, 'members' | 'onEvent' | 'self'>,
   tag: string,
   target: EndpointList,
-  options: SyncEndpointsOptions | undefined,
-): () => void;
-// The released signature comes last, because `Parameters<typeof syncEndpoints>` resolves to the last overload.
-/** Without options, the endpoints are the tag's values, including that of this member. */
-export function syncEndpoints(
-  swim: Pick<Swim, 'members' | 'onEvent'>,
-  tag: string,
-  target: EndpointList,
-): () => void;
-export function syncEndpoints(
-  swim: Pick<Swim, 'members' | 'onEvent'> & Partial<Pick<Swim, 'self'>>,
-  tag: string,
-  target: EndpointList,
   options: SyncEndpointsOptions = {},
 ): () => void {
   calls.check('syncEndpoints', { swim, tag, target }, options);
-  const excluded = options.excludeSelf === true ? swim.self?.name : undefined;
+  const excluded = options.excludeSelf === true ? swim.self.name : undefined;
   const listed = (member: Member): string | readonly [] => {
     const endpoint = endpointOf(member, tag);
     if (endpoint === undefined || member.name === excluded) return [];

@@ -30,10 +30,8 @@ import { type Cancellable, joinInBackground, parseSeeds, type Seeds, Swim } from
 export { keyring } from './node/keyring.ts';
 
 /** The settings of a member, and how to start it. `signal` aborts the start, or stops the member, without leaving, if it fires later. */
-export type StartSwimOptions = SwimConfigInput & TraceOptions & Cancellable;
-
-/** {@link StartSwimOptions}, with the names and forms that the other packages use. */
-export interface SwimOptions extends Omit<StartSwimOptions, 'name' | 'bind' | 'advertise'>, TelemetryOptions {
+export interface SwimOptions
+  extends Omit<SwimConfigInput, 'name' | 'bind' | 'advertise'>, TraceOptions, Cancellable, TelemetryOptions {
   /** The member's name, unique in the pool. Either it or `name` is required. */
   readonly nodeId?: string | undefined;
   readonly name?: string | undefined;
@@ -114,9 +112,6 @@ export async function startDatacenter(
  * Starts a member. It resolves before the member has joined its seeds, or rejoined the members stored in `dataDir`.
  * @throws ClusterError `SWIM_CONFIG_INVALID`, `SWIM_KEY_INVALID`, `SWIM_PORT_IN_USE`, `SWIM_ABORTED`, or a disk or network error.
  */
-export function startSwim(options: SwimOptions, ports?: SwimExtras): Promise<Swim>;
-// The released signature comes last, because `Parameters<typeof startSwim>` resolves to the last overload.
-export function startSwim(options: StartSwimOptions, ports?: SwimExtras): Promise<Swim>;
 export async function startSwim(options: SwimOptions, ports: SwimExtras = {}): Promise<Swim> {
   calls.check('startSwim', { options, ports });
   const [{ signal, trace, inspect, join = [], ...settings }, extras] = splitTelemetry(options, ports);

@@ -5,13 +5,7 @@ import { join } from 'node:path';
 import { decodeTrace, formatAddress } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
 import { fixedRoster, parseQuorumConfig, QuorumEngine, Swim } from '@cluster/swim';
-import {
-  startDatacenter,
-  startSwim,
-  type StartSwimOptions,
-  type SwimExtras,
-  swimPorts,
-} from '@cluster/swim/node';
+import { startDatacenter, startSwim, type SwimOptions, type SwimExtras, swimPorts } from '@cluster/swim/node';
 import { rejection, until } from '@cluster/sim/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
@@ -20,7 +14,7 @@ const at = (swim: Swim): string => formatAddress(swim.self.address);
 const rejects = (): never => Promise.reject(new Error('store is down')) as never;
 
 async function start(
-  options: StartSwimOptions,
+  options: SwimOptions,
   extras: SwimExtras = {},
 ): Promise<Swim & { readonly logged: string[] }> {
   const logged: string[] = [];

@@ -31,7 +31,7 @@ export {
   recordsNameOf,
   type TransactionId,
 } from './outcome/transaction-id.ts';
-export { type TransactionRecord, transactionRecord } from './outcome/transaction-record.ts';
+export { transactionRecord } from './outcome/transaction-record.ts';
 export type { Participant, Statement, TransactionOutcome, Vote } from './ports/participant.ts';
 export { type AsyncParticipant, participant, transactionRefused } from './participant/async-participant.ts';
 export { CheckedParticipant, type CheckedParticipantOptions } from './participant/checked-participant.ts';

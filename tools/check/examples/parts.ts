@@ -1,7 +1,8 @@
 /** The examples of the guides that are only parts of a program, each as it stands there, with what it needs around it. A test runs this. */
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { failureOf, formatAddress, Workers } from '@cluster/core';
+import { formatAddress, Workers } from '@cluster/core';
+import { failureOf } from '@cluster/core/support';
 import { systemClock } from '@cluster/core/node';
 import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
 import { ClusterClient, ClusterError, ClusterNetworkManager } from '@cluster/manager/node';

@@ -25,9 +25,12 @@ interface Setting {
 
 const file = 'options.ts';
 const configFiles = ['src/config.ts', 'src/base/config.ts'];
+/** Their settings are in the manager's type. */
+const partsOfManagerSchema = ['leases', 'sessions'];
 
 export function optionTypes(root: string): readonly GeneratedFolder[] {
   return workspacePackages(root)
+    .filter(({ name }) => !partsOfManagerSchema.includes(name))
     .filter(
       ({ kind, folder }) => kind === 'packages' && configFiles.some((path) => existsSync(join(folder, path))),
     )

@@ -153,17 +153,17 @@ function importPackagesOf({ root, importer }: OtherCheckout): Plugin {
   return {
     name: 'packages-of-another-checkout',
     setup: (bundling) => {
-      bundling.onResolve({ filter: /^@cluster\// }, ({ path, kind, importer: from, pluginData }) =>
+      bundling.onResolve({ filter: /^@cluster\// }, async ({ path, kind, importer: from, pluginData }) => {
         // What those packages import themselves is found from where they are. The harness is always the current one.
-        pluginData === isRedirected || from.startsWith(inside) || path.startsWith('@cluster/programs')
-          ? null
-          : // Releases up to 0.6 have the helpers in the main entry only, and later ones keep them there.
-            bundling.resolve(path.replace('/core/support', '/core'), {
-              kind,
-              resolveDir: importer,
-              pluginData: isRedirected,
-            }),
-      );
+        if (pluginData === isRedirected || from.startsWith(inside) || path.startsWith('@cluster/programs'))
+          return null;
+        const there = { kind, resolveDir: importer, pluginData: isRedirected };
+        const found = await bundling.resolve(path, there);
+        // Releases up to 0.6 have the helpers in the main entry.
+        return found.errors.length === 0
+          ? found
+          : bundling.resolve(path.replace('/core/support', '/core'), there);
+      });
     },
   };
 }

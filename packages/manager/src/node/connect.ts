@@ -68,9 +68,6 @@ export class ClusterClient extends PortableClient {
    * @throws ClusterError `MANAGER_CONNECT_FAILED`, `MANAGER_CERTIFICATE_UNREADABLE`, `MANAGER_CERTIFICATE_MISMATCH`, or
    * the error with which all nodes rejected the client.
    */
-  static connect(options: ConnectOptions): Promise<ClusterClient>;
-  /** The same, with a logger as the second argument. It is a separate form, so that `list.map(ClusterClient.connect)` compiles. */
-  static connect(options: ConnectOptions, ports?: Pick<ConnectOptions, 'logger'>): Promise<ClusterClient>;
   static async connect(
     options: ConnectOptions,
     ports?: Pick<ConnectOptions, 'logger'>,

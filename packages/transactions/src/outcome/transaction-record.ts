@@ -1,4 +1,4 @@
-import { RecordKind, type RecordOf } from '@cluster/leases';
+import { RecordKind } from '@cluster/leases';
 import * as z from 'zod';
 
 /**
@@ -14,6 +14,3 @@ export const transactionRecord = new RecordKind(
     reason: z.string().max(1024).optional(),
   }),
 );
-
-/** How a transaction was decided. */
-export type TransactionRecord = RecordOf<typeof transactionRecord>;

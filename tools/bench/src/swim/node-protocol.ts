@@ -1,9 +1,9 @@
 /** The IPC requests to a process of our members. */
 import type { MemberState } from '@cluster/swim';
-import type { startSwim } from '@cluster/swim/node';
+import type { SwimConfigInput } from '@cluster/swim';
 
 export interface MemberOrder {
-  readonly config: Parameters<typeof startSwim>[0];
+  readonly config: SwimConfigInput;
   readonly seeds: readonly string[];
 }
 

@@ -38,7 +38,8 @@ export const bundledKind = <Plan>(
       const path = join(failures, `${name}-${seed}.log`);
       steps += world.steps;
       addCounts(coverage, world.counters.snapshot());
-      if (traces !== undefined) writeTrace(traces, name, seed, world.trace(`${name}, seed ${seed}`));
+      if (traces !== undefined)
+        writeTrace(traces, name, seed, world.trace({ note: `${name}, seed ${seed}` }));
       if (broke !== null || traces !== undefined) {
         mkdirSync(failures, { recursive: true });
         writeFileSync(path, `${timeline.join('\n')}\n`);

@@ -113,11 +113,6 @@ export class MessageCodec {
     }
   }
 
-  /** Encodes a message that has passed its schema already. */
-  encodeChecked(message: ClusterMessage): Uint8Array {
-    return this.encode(message);
-  }
-
   /** @throws ClusterError `MANAGER_MESSAGE_REFUSED` for anything but a well-formed message of that kind. */
   decode<K extends MessageKind>(kind: K, whole: Uint8Array, from = 0): MessageOf<K> {
     let value: unknown;

@@ -62,7 +62,7 @@ export interface LifecycleOptions {
   readonly onState: (state: LifecycleState) => void;
 }
 
-/** The released states have no `draining`. */
+/** Long handlers watch for `stopping`, so it is reported as soon as the node waits for them. */
 const publicState = (state: string): LifecycleState =>
   state === 'draining' ? 'stopping' : (state as LifecycleState);
 
