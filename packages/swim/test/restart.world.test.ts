@@ -3,6 +3,9 @@ import { type Disk, type Outcome, toPromise } from '@cluster/core';
 import { diskPeers, type KeyStore, type SavedPeer } from '@cluster/swim';
 import { keyring } from '@cluster/swim/node';
 import { describe, expect, it } from 'vitest';
+import { SwimEngine } from '../src/engine.ts';
+import { fileDamaged } from '../src/errors.ts';
+import { parseSwimConfig } from '../src/config.ts';
 import { GossipKeys } from '../src/engine/gossip-keys.ts';
 import { Pool } from './pool.ts';
 
@@ -206,6 +209,29 @@ describe('a member that restarts', () => {
     alone.spawn('alone');
     alone.world.runFor(100);
     expect(alone.engine('alone').agentState).toBe('running.settled');
+  });
+
+  it('does not start with its configured keys if the rotated ones cannot be read', () => {
+    const gossipKeys = [Buffer.alloc(32, 1).toString('base64')];
+    const outcomes: Outcome<unknown>[] = [];
+    const { world } = new Pool(0, 5);
+    world.spawn('m1', (ports) => {
+      const engine = new SwimEngine(
+        parseSwimConfig({ name: 'm1', bind: { host: ports.host, port: 7946 }, gossipKeys }),
+        {
+          ...ports,
+          cipher: keyring(gossipKeys),
+          keys: {
+            load: (done) => done({ ok: false, error: fileDamaged('swim/keys') }),
+            store: () => undefined,
+          },
+        },
+      );
+      engine.start((outcome) => outcomes.push(outcome));
+      return { stop: () => engine.stop() };
+    });
+    world.runFor(100);
+    expect(outcomes).toMatchObject([{ ok: false, error: { code: 'SWIM_FILE_DAMAGED' } }]);
   });
 
   it('at another address is readmitted once the old one has been dead for a while', () => {

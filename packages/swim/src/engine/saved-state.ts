@@ -2,6 +2,7 @@
 import { describeError, type Done, type Task, wait } from '@cluster/core';
 import { blockEnd, incarnationMax } from '../core/incarnation.ts';
 import type { MemberHappening, SavedPeer } from '../member.ts';
+import type { SavedKeys } from '../ports.ts';
 import type { EngineContext } from './engine-context.ts';
 import { LatestWriter } from './latest-writer.ts';
 import { PeerSaver } from './peer-saver.ts';
@@ -36,9 +37,10 @@ export class SavedState {
   /** Restores the gossip keys, and returns the other state. */
   *load(): Task<RestoredState> {
     const { ports, keys } = this.#context;
-    const { incarnations } = ports;
-    keys.restore(yield* this.#read('gossip keys', ports.keys, null));
-    const peers = yield* this.#read<readonly SavedPeer[] | null>('member list', ports.peers, null);
+    const { incarnations, keys: keyStore } = ports;
+    // A failure ends the start: the configured keys may be the ones that a rotation has retired.
+    if (keyStore && keys.list()) keys.restore(yield* wait<SavedKeys | null>((done) => keyStore.load(done)));
+    const peers = yield* this.#readPeers();
     const former = incarnations ? yield* wait<number>((done) => incarnations.load(done)) : 0;
     const incarnation = Math.min(former + 1, incarnationMax);
     const reserved = incarnations ? blockEnd(incarnation) : incarnationMax;
@@ -73,16 +75,17 @@ export class SavedState {
     else this.#peerSaver.close(closeIncarnations);
   }
 
-  /** A file that cannot be read is logged and ignored, so that the member can start. */
-  *#read<T>(what: string, store: { load(done: Done<T>): void } | undefined, none: T): Task<T> {
-    if (store === undefined) return none;
+  /** A list that cannot be read is logged and ignored, so that the member can start. */
+  *#readPeers(): Task<readonly SavedPeer[] | null> {
+    const { peers } = this.#context.ports;
+    if (peers === undefined) return null;
     try {
-      return yield* wait<T>((done) => store.load(done));
+      return yield* wait<readonly SavedPeer[]>((done) => peers.load(done));
     } catch (error) {
-      this.#context.logger.log('warn', `ignoring the stored ${what}: read failed`, {
+      this.#context.logger.log('warn', 'ignoring the stored member list: read failed', {
         error: describeError(error),
       });
-      return none;
+      return null;
     }
   }
 
