@@ -220,7 +220,7 @@ const shape = z.strictObject({
     'How long a member must be dead before its name can be used at another address. After a leave, it can as soon as the old address stops responding.',
   ),
   leaveTimeoutMs: ms(10, 60_000, 5000).describe(
-    'Maximum time that leave() waits for its announcement to spread.',
+    'Maximum time that leave() waits for queued user events to be sent, and then for its announcement to spread.',
   ),
   streamTimeoutMs: ms(100, 120_000, 10_000).describe('Timeout of a TCP exchange, including the connection.'),
 

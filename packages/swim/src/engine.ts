@@ -39,7 +39,6 @@ import { UserMessages } from './engine/user-messages.ts';
 import { memberOf } from './engine/views.ts';
 import {
   bugFound,
-  hasLeft,
   joinAborted,
   nameLost,
   leaveAborted,
@@ -170,6 +169,8 @@ export class SwimEngine {
           onUserEvent: (event) => this.#userListeners.notify(event),
           onEventsMissed: (count) => this.#missedListeners.notify(count),
           gossipingEvents: () => this.#core.queues.event,
+          eventTransmits: (name) => this.#core.eventTransmits(name),
+          isAlone: () => this.#core.counts.alive + this.#core.counts.suspect === 0,
           isJoining: () => this.#core.isJoining,
           onNameLost: () => this.#loseName(),
         })
@@ -239,8 +240,8 @@ export class SwimEngine {
   }
 
   /**
-   * Leaves the pool. `done` is called when the leave has been gossiped often enough, or after `leaveTimeoutMs`. @returns a function
-   * that stops waiting.
+   * Sends the queued user events, and then leaves the pool. `done` is called when the leave has been gossiped often enough, or after
+   * `leaveTimeoutMs`. It gets `SWIM_EVENTS_UNSENT` if the events take longer than that. @returns a function that stops waiting.
    */
   leave(done: Done<void>): () => void {
     if (this.#phase !== 'running') {
@@ -254,7 +255,7 @@ export class SwimEngine {
     this.#calls.openLeave(done);
     // Serf treats an unannounced leave as a failure, so the announcement goes first.
     if (this.#serf === null) this.#dispatch({ type: 'LEAVE' });
-    else this.#serf.leave();
+    else this.#serf.leave((error) => this.#calls.settleLeaves({ ok: false, error }));
     return () => {
       if (this.#calls.forgetLeave(done)) done({ ok: false, error: leaveAborted() });
     };
@@ -379,9 +380,7 @@ export class SwimEngine {
    * @throws ClusterError `SWIM_EVENT_TOO_LARGE`, `SWIM_EVENTS_BUSY`, `SWIM_LEFT`, `SWIM_NOT_RUNNING` or `SWIM_SERF_OFF`.
    */
   sendEvent(name: string, payload: Uint8Array, { coalesce = false }: { coalesce?: boolean } = {}): void {
-    const serf = this.#running();
-    if (this.#core.agentState === 'left') throw hasLeft();
-    serf.sendEvent(name, payload, coalesce);
+    this.#running().sendEvent(name, payload, coalesce);
   }
 
   /**

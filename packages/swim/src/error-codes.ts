@@ -11,6 +11,7 @@ export const swimErrors = {
   SWIM_DATACENTER_CONFIG_INVALID: 'A datacenter setting is invalid.',
   SWIM_DELEGATE_MISSING: '`broadcast` and `sendTo` need a delegate.',
   SWIM_EVENTS_BUSY: 'The queue of outgoing user events is full.',
+  SWIM_EVENTS_UNSENT: '`leave()` could not send the queued user events in time, so the member has not left.',
   SWIM_EVENT_TOO_LARGE: 'The event exceeds `serf.eventBytesMax`.',
   SWIM_FILE_DAMAGED: 'A file in the data directory is corrupt.',
   SWIM_INCARNATION_DAMAGED: 'The incarnation file is corrupt.',

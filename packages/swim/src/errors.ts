@@ -92,6 +92,16 @@ export const portFailed = (port: string, cause: unknown): ClusterError =>
     cause,
   });
 
+export const eventsUnsent = (timeoutMs: number): ClusterError =>
+  new ClusterError({
+    code: 'SWIM_EVENTS_UNSENT',
+    fault: 'environment',
+    message: `The queued user events were not sent within leaveTimeoutMs (${timeoutMs} ms), so this member has not left.`,
+    advice:
+      'It continues to send them. Call leave() again, raise leaveTimeoutMs, or discard them with stop().',
+    retry: 'safe',
+  });
+
 export const eventsBusy = (max: number): ClusterError =>
   new ClusterError({
     code: 'SWIM_EVENTS_BUSY',
@@ -209,7 +219,7 @@ export const fileDamaged = (path: string, cause?: unknown): ClusterError =>
     code: 'SWIM_FILE_DAMAGED',
     fault: 'environment',
     message: `The file ${path} is corrupt.`,
-    advice: 'It is ignored, and rewritten at the next change.',
+    advice: 'Delete it. If it held rotated gossip keys, set gossipKeys to the current keys of the pool.',
     cause,
   });
 

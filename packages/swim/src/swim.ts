@@ -450,7 +450,10 @@ export class Swim {
     return { changed, refused, silent: silent() };
   }
 
-  /** Leaves gracefully: announces the leave, and waits until it has been gossiped. Queued user events are discarded. Then call `stop()`. */
+  /**
+   * Leaves gracefully: sends the queued user events, announces the leave, and waits until it has been gossiped. Then call `stop()`.
+   * @throws ClusterError `SWIM_EVENTS_UNSENT` if the events take longer than `leaveTimeoutMs`. The member has then not left.
+   */
   async leave(options: Cancellable = {}): Promise<void> {
     calls.check('leave', {}, options);
     const { signal } = options;

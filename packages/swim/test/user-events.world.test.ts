@@ -77,13 +77,54 @@ describe('a burst of user events', () => {
     expect(test.heard('n2')).toEqual(accepted);
   });
 
-  it('is logged as discarded by a leave, after which sending fails', () => {
+  /** Leaves, and stops immediately if that succeeds. @returns the error code, or `left`. */
+  function leave({ pool }: Listening, name: string): string | undefined {
+    let result: string | undefined;
+    pool.engine(name).leave((outcome) => {
+      result = outcome.ok ? 'left' : outcome.error.code;
+      if (outcome.ok) pool.engine(name).stop();
+    });
+    pool.world.runWhileNot(() => result !== undefined, 30_000);
+    return result;
+  }
+
+  it.each([1, 100, 300])('of %i is sent before a leave, which refuses further ones', (count) => {
     const test = new Listening(3, 4);
-    test.send('n1', 500);
+    const sent = test.send('n1', count);
     test.pool.engine('n1').leave(() => undefined);
-    expect(test.warnings.at(-1)).toBe('n1: discarding user events that were not sent yet');
-    test.pool.world.runFor(10_000);
     expect(() => test.send('n1', 1)).toThrow(expect.objectContaining({ code: 'SWIM_LEFT' }) as Error);
+    expect(leave(test, 'n1')).toBe('left');
+    test.pool.world.runFor(3000);
+    for (const name of test.pool.names) expect(test.heard(name)).toEqual(sent);
+    expect(test.pool.stateOf('n2', 'n1')).toBe('Left');
+  });
+
+  it('that outlasts leaveTimeoutMs fails the leave, and is complete after retries', () => {
+    const test = new Listening(3, 4);
+    const sent = test.send('n1', 1500);
+    expect(leave(test, 'n1')).toBe('SWIM_EVENTS_UNSENT');
+    expect(test.pool.stateOf('n2', 'n1')).toBe('Alive');
+    let retries = 0;
+    while (leave(test, 'n1') !== 'left') expect(++retries).toBeLessThan(5);
+    test.pool.world.runFor(60_000);
+    for (const name of test.pool.names) expect(test.heard(name)).toEqual(sent);
+  });
+
+  it('of the only member reaches that member, and does not delay its leave', () => {
+    const test = new Listening(1, 4);
+    const sent = test.send('n1', 1000);
+    const { nowMs } = test.pool.world;
+    expect([leave(test, 'n1'), test.pool.world.nowMs]).toEqual(['left', nowMs]);
+    expect(test.heard('n1')).toEqual(sent);
+  });
+
+  it('of another member does not delay a leave', () => {
+    const test = new Listening(3, 4);
+    test.send('n2', 3000);
+    test.pool.world.runFor(1000);
+    const { nowMs } = test.pool.world;
+    expect(leave(test, 'n1')).toBe('left');
+    expect(test.pool.world.nowMs - nowMs).toBeLessThan(3000);
   });
 
   it('is reported to a member that was cut off, with the number that it lost', () => {

@@ -37,6 +37,11 @@ export class Broadcasts<M> {
     return this.#byName.has(name);
   }
 
+  /** How often a broadcast has been sent; undefined once it has left the queue. */
+  transmitsOf(name: string): number | undefined {
+    return this.#byName.get(name)?.transmits;
+  }
+
   /** @returns whether another broadcast was dropped to make room. */
   add(name: string, message: M, bytes: number, max: number): boolean {
     this.#remove(this.#byName.get(name));

@@ -51,6 +51,10 @@ export class Gossip {
     return this.#queue.has(name);
   }
 
+  eventTransmits(name: string): number | undefined {
+    return this.#users.event.transmitsOf(name);
+  }
+
   spread(claim: Claim, out: Sink<SwimEffect>): void {
     const { config, bytesOf } = this.#context.options;
     const dropped = this.#queue.add(claim.node, claim, bytesOf(claim), config.broadcastsMax);

@@ -125,6 +125,11 @@ export class SwimCore implements ProtocolCore<SwimInput, SwimEffect> {
     return this.#gossip.depths;
   }
 
+  /** How often the broadcast of a user event has been sent; undefined once it has left the queue. */
+  eventTransmits(name: string): number | undefined {
+    return this.#gossip.eventTransmits(name);
+  }
+
   /** Other members by state. */
   get counts(): Readonly<Record<PeerState, number>> {
     return this.#members.counts;

@@ -18,6 +18,9 @@ export interface OutboxPorts {
   send(event: OutgoingEvent): void;
   /** The number of events in the gossip queue, including those relayed for other members. */
   gossiping(): number;
+  /** How often the last own event has been transmitted; undefined if it is not in the gossip queue. Earlier ones go before it. */
+  lastTransmits(): number | undefined;
+  isAlone(): boolean;
   /** Whether a join is about to supply the pool's Lamport clock. */
   awaitsClock(): boolean;
 }
@@ -35,6 +38,7 @@ export class EventOutbox {
   #allowance = 0;
   /** The pool may be unreachable, so events wait for its clock only until then. */
   #holdUntilMs: number | null = null;
+  #drainTimer: TimerHandle | null = null;
 
   constructor(context: EngineContext, ports: OutboxPorts) {
     this.#context = context;
@@ -57,8 +61,24 @@ export class EventOutbox {
     this.#flush();
   }
 
+  /** Calls back once all own events have been gossiped, or after the timeout. @param done gets whether each was transmitted at least once. */
+  drain(timeoutMs: number, done: (isSent: boolean) => void): void {
+    const { config, ports } = this.#context;
+    if (this.#ports.isAlone() && !this.#ports.awaitsClock()) {
+      // Only this member can get them.
+      this.#allowance = this.#waiting.size;
+      this.#flush();
+      return done(true);
+    }
+    const transmits = this.#waiting.size > 0 ? 0 : this.#ports.lastTransmits();
+    if (transmits === undefined || timeoutMs === 0) return done(transmits !== 0);
+    const waitMs = Math.min(timeoutMs, config.gossipPeriodMs);
+    this.#drainTimer = ports.clock.setTimer(waitMs, () => this.drain(timeoutMs - waitMs, done));
+  }
+
   /** Discards the waiting events. */
   close(): void {
+    this.#drainTimer?.cancel();
     this.#timer?.cancel();
     this.#timer = null;
     const count = this.#waiting.size;

@@ -1,8 +1,8 @@
 /** Runs the Serf core, and connects it to membership and to the API for events and queries. */
-import { type Address, Driver } from '@cluster/core';
+import { type Address, type ClusterError, Driver } from '@cluster/core';
 import { callUser } from '@cluster/core/support';
 import { bytesEqual, type RejectReason, sameAddress } from '../core/messages.ts';
-import { filterInvalid, queriesBusy, tooLargeToSpread } from '../errors.ts';
+import { eventsUnsent, filterInvalid, hasLeft, queriesBusy, tooLargeToSpread } from '../errors.ts';
 import type { MemberHappening, UserEvent } from '../member.ts';
 import type { SerfEffect, SerfInput } from '../serf/effects.ts';
 import { refusedFilter } from '../serf/filters.ts';
@@ -58,6 +58,10 @@ export interface SerfHost {
   onNameLost(): void;
   /** The number of user events in the gossip queue. */
   gossipingEvents(): number;
+  /** How often the broadcast of an event has been sent; undefined once it has left the gossip queue. */
+  eventTransmits(name: string): number | undefined;
+  /** Whether no other member is alive or suspect. */
+  isAlone(): boolean;
   isJoining(): boolean;
 }
 
@@ -73,6 +77,9 @@ export class SerfLayer {
   readonly #outbox: EventOutbox;
   /** Own events that have certainly not left this member yet, by payload, with their Lamport time once they have one. */
   readonly #untransmitted = new Map<Uint8Array, OutgoingEvent & { readonly lTime?: number }>();
+  /** The payload of the last own event, whether the core is about to broadcast it, and the name of that broadcast. */
+  readonly #last = { payload: null as Uint8Array | null, isNext: false, broadcast: '' };
+  #isLeaving = false;
   #sendsCoordinate: boolean;
   /** The Lamport time of events at the last push/pull. */
   #syncedTime = 0;
@@ -96,9 +103,12 @@ export class SerfLayer {
     this.#outbox = new EventOutbox(context, {
       send: (event) => {
         if (this.#untransmitted.size < config.serf.eventBuffer) this.#untransmitted.set(event.payload, event);
+        this.#last.payload = event.payload;
         this.#driver.dispatch({ type: 'SEND_EVENT', ...event });
       },
       gossiping: () => host.gossipingEvents(),
+      lastTransmits: () => host.eventTransmits(this.#last.broadcast),
+      isAlone: () => host.isAlone(),
       awaitsClock: () => !this.#core.knowsClocks && host.isJoining(),
     });
     this.#driver = new Driver({
@@ -135,9 +145,16 @@ export class SerfLayer {
     this.#driver.dispatch({ type: 'TAGS_SET', tags });
   }
 
-  leave(): void {
-    this.#outbox.close();
-    this.#driver.dispatch({ type: 'LEAVE' });
+  /** @param failed called instead of leaving if the queued events cannot be sent in time. */
+  leave(failed: (error: ClusterError) => void): void {
+    if (this.#isLeaving) return;
+    this.#isLeaving = true;
+    const { leaveTimeoutMs } = this.#context.config;
+    this.#outbox.drain(leaveTimeoutMs, (isSent) => {
+      if (isSent) return this.#driver.dispatch({ type: 'LEAVE' });
+      this.#isLeaving = false;
+      failed(eventsUnsent(leaveTimeoutMs));
+    });
   }
 
   /** A ping was acked. The ack's payload may be the other member's coordinate. */
@@ -200,8 +217,9 @@ export class SerfLayer {
     }
   }
 
-  /** @throws ClusterError `SWIM_EVENT_TOO_LARGE` or `SWIM_EVENTS_BUSY` */
+  /** @throws ClusterError `SWIM_EVENT_TOO_LARGE`, `SWIM_EVENTS_BUSY` or `SWIM_LEFT` */
   sendEvent(name: string, payload: Uint8Array, coalesce: boolean): void {
+    if (this.#isLeaving) throw hasLeft();
     const bytes = new TextEncoder().encode(name).length + payload.length;
     const { eventBytesMax } = this.#context.config.serf;
     if (bytes > eventBytesMax) throw tooLargeToSpread('SWIM_EVENT_TOO_LARGE', bytes, eventBytesMax);
@@ -257,6 +275,8 @@ export class SerfLayer {
     const { dispatch } = this.#context;
     switch (effect.type) {
       case 'broadcast':
+        if (this.#last.isNext) this.#last.broadcast = effect.name;
+        this.#last.isNext = false;
         return dispatch({ ...effect, type: 'USER_BROADCAST' });
       case 'sendTo':
         return dispatch({ ...effect, type: 'USER_SEND' });
@@ -272,6 +292,7 @@ export class SerfLayer {
       case 'leaveAnnounced':
         return dispatch({ type: 'LEAVE' });
       case 'deliverEvent': {
+        this.#last.isNext = effect.payload === this.#last.payload;
         this.#syncBeforeExpiry(effect.lTime);
         const own = this.#untransmitted.get(effect.payload);
         if (own !== undefined) this.#untransmitted.set(own.payload, { ...own, lTime: effect.lTime });

@@ -138,7 +138,7 @@ export type SwimConfigInput = {
   forgottenMax?: SwimConfigInputValues['forgottenMax'];
   /** How long a member must be dead before its name can be used at another address. After a leave, it can as soon as the old address stops responding. Default `30000` ms, 0 to 2592000000. */
   nameReclaimMs?: SwimConfigInputValues['nameReclaimMs'];
-  /** Maximum time that leave() waits for its announcement to spread. Default `5000` ms, 10 to 60000. */
+  /** Maximum time that leave() waits for queued user events to be sent, and then for its announcement to spread. Default `5000` ms, 10 to 60000. */
   leaveTimeoutMs?: SwimConfigInputValues['leaveTimeoutMs'];
   /** Timeout of a TCP exchange, including the connection. Default `10000` ms, 100 to 120000. */
   streamTimeoutMs?: SwimConfigInputValues['streamTimeoutMs'];
