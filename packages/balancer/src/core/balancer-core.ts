@@ -429,7 +429,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       this.#subsetSize *= 2;
       this.#refreshModes();
     }
-    const session = newSession === undefined ? undefined : (restrictions.sessionHash ?? hashText(newSession));
+    const session = newSession === undefined ? undefined : hashText(newSession);
     this.#among = this.#healthy;
     if (!isFree || this.#probing > 0 || this.#failing > 0 || this.#failover.allFail(this.#healthy)) {
       const decided = this.#narrowByHealth(restrictions, session, pinned, nowMs);

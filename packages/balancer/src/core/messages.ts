@@ -18,8 +18,6 @@ export interface Restrictions {
   readonly isStrict?: boolean | undefined;
   /** The query's session. It is hashed to an endpoint unless `pinned` can take the query. */
   readonly newSession?: string | undefined;
-  /** In a redacted trace: the hash of the session's real ID. */
-  readonly sessionHash?: number | undefined;
   /** Its SQL statement: adaptive learns what it costs at each node. */
   readonly statement?: string | undefined;
   /** Its priority is High or Critical: adaptive leaves probes to other queries. */
