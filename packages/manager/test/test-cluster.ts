@@ -14,9 +14,8 @@ import {
 } from '../src/node/authority.ts';
 import { ClusterClient, type ConnectOptions } from '../src/node/connect.ts';
 import { ClusterNetworkManager, type CreateOptions, type SimpleCreateOptions } from '../src/node/create.ts';
-import type { ShardsSetting } from '../src/replication/databases.ts';
 
-type Options = CreateOptions<ShardsSetting> | SimpleCreateOptions;
+type Options = CreateOptions | SimpleCreateOptions;
 
 /**
  * Options of `create()`. A function is called at each start of a node, so it can open databases: `(dir) => ({ database: sqlite({ dir }) })`.

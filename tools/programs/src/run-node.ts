@@ -1,5 +1,4 @@
 /** The node program: one manager in a child process, which its parent calls through a {@link Remote}. */
-import type { ShardsSetting } from '@cluster/manager';
 import { ClusterNetworkManager, type CreateOptions } from '@cluster/manager/node';
 import { failWith, type Methods, serveParent } from './child.ts';
 
@@ -8,7 +7,7 @@ import { failWith, type Methods, serveParent } from './child.ts';
  * @param methodsOf runs before the manager starts. Its methods extend or replace the default ones.
  */
 export async function runNode(
-  options: CreateOptions<ShardsSetting>,
+  options: CreateOptions,
   methodsOf: (node: ClusterNetworkManager) => Methods = () => ({}),
 ): Promise<void> {
   const node = await ClusterNetworkManager.create(options);

@@ -1,6 +1,6 @@
 /** What a node needs to be a database: a data directory with SQLite in it, and a port for its probes. */
 import { join, resolve } from 'node:path';
-import type { CountedShards, CreateOptions, ShardsSetting } from '@cluster/manager/node';
+import type { CountedShards, CreateOptions } from '@cluster/manager/node';
 import { invalidSetting } from './usage.ts';
 
 const dataDirDefault = 'cluster-data';
@@ -107,7 +107,7 @@ export function splitShards<Given extends ShardSettings & Pick<CreateOptions, 'v
 export async function withDatabase(
   settings: CreateOptions,
   shards: Shards | null = null,
-): Promise<CreateOptions<ShardsSetting>> {
+): Promise<CreateOptions> {
   const { dataDir = dataDirDefault, leaveQuorumWaitMs = leaveQuorumWaitMsDefault, admin } = settings;
   // Large sorts and VACUUM need temporary files, and /tmp may be read-only or in memory. SQLite reads this when it is loaded.
   process.env['SQLITE_TMPDIR'] ??= resolve(dataDir);

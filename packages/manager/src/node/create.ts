@@ -35,7 +35,6 @@ import {
   isCounted,
   openCountedShards,
   placementOf,
-  type ShardInput,
   type ShardsSetting,
   shardPlaces,
 } from '../replication/databases.ts';
@@ -81,9 +80,12 @@ interface SectionOptions {
   readonly quorum?: QuorumSettings;
 }
 
-/** The options of `create()`. None is required for a node on loopback. With a shard count, use `CreateOptions<CountedShards>`. */
-export interface CreateOptions<Shards extends ShardsSetting = readonly ShardInput[]>
-  extends Omit<ManagerConfigInput, keyof SectionOptions | 'trace'>, SectionOptions, DatabasesInput<Shards> {
+/** The options of `create()`. None is required for a node on loopback. */
+export interface CreateOptions
+  extends
+    Omit<ManagerConfigInput, keyof SectionOptions | 'trace'>,
+    SectionOptions,
+    DatabasesInput<ShardsSetting> {
   /** Executes queries and applies writes. */
   readonly database?: Database;
   /** Applies proposed commands if there is no database. Default: commands are committed and have an empty result. */
@@ -105,9 +107,7 @@ export interface SimpleCreateOptions extends Omit<CreateOptions, 'stateMachine'>
   readonly stateMachine: SimpleStateMachine;
 }
 
-type AnyOptions =
-  | CreateOptions<ShardsSetting>
-  | (Omit<SimpleCreateOptions, 'shards'> & DatabasesInput<ShardsSetting>);
+type AnyOptions = CreateOptions | SimpleCreateOptions;
 
 /** The second argument of `create(options)`, as in the start functions of the other packages. */
 export type CreatePorts = Pick<CreateOptions, 'logger' | 'metrics'>;
@@ -118,37 +118,21 @@ export type CreatePorts = Pick<CreateOptions, 'logger' | 'metrics'>;
  */
 export class ClusterNetworkManager extends PortableManager {
   /** A node at `address` whose state machine is `{ apply, snapshot, restore }`. */
-  static create(
-    address: string,
-    options: Omit<SimpleCreateOptions, 'bind' | 'shards'> & Pick<CreateOptions<ShardsSetting>, 'shards'>,
-  ): Promise<ClusterNetworkManager>;
+  static create(address: string, options: Omit<SimpleCreateOptions, 'bind'>): Promise<ClusterNetworkManager>;
   /**
    * A node that gossips at `address` (`host:port`). It works alone immediately, and the cluster grows to three voters once three such nodes
    * have joined. It is short for `{ bind: address, voters: { expect: 3 }, bootstrap: 'alone' }`.
    * @param options any other setting. With `voters`, `bootstrap` has its usual default.
    */
-  static create(
-    address: string,
-    options?: Omit<CreateOptions<ShardsSetting>, 'bind'>,
-  ): Promise<ClusterNetworkManager>;
+  static create(address: string, options?: Omit<CreateOptions, 'bind'>): Promise<ClusterNetworkManager>;
   /** A node whose state machine is `{ apply, snapshot, restore }`. It is rebuilt from the Raft log in `dataDir` at every start. */
-  static create(
-    options: Omit<SimpleCreateOptions, 'shards'> & Pick<CreateOptions<ShardsSetting>, 'shards'>,
-    ports?: CreatePorts,
-  ): Promise<ClusterNetworkManager>;
+  static create(options: SimpleCreateOptions, ports?: CreatePorts): Promise<ClusterNetworkManager>;
   /**
    * Validates the configuration and the certificates; opens nothing yet. Without arguments: a node on loopback with free ports, a
    * generated id, a certificate from this user's development CA, and an in-memory Raft log.
    * @throws ClusterError `MANAGER_CONFIG_INVALID`, `MANAGER_TLS_REQUIRED`, `MANAGER_CERTIFICATE_UNREADABLE`,
    * `MANAGER_AUTHORITY_UNREADABLE`, or of a section's package, e.g. `RAFT_CONFIG_INVALID`. The message lists every problem, and the
    * code is that of the first.
-   */
-  static create(options?: CreateOptions<ShardsSetting>): Promise<ClusterNetworkManager>;
-  /** The same for either form of `shards`, with a logger or a metrics registry. */
-  static create(options: CreateOptions<ShardsSetting>, ports: CreatePorts): Promise<ClusterNetworkManager>;
-  /**
-   * The same, with a logger or a metrics registry as the second argument. It is a separate form, so that
-   * `list.map(ClusterNetworkManager.create)` compiles.
    */
   static create(options?: CreateOptions, ports?: CreatePorts): Promise<ClusterNetworkManager>;
   static async create(

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { silentLogger } from '@cluster/core';
 import { createAuthority, issueNodeCertificate } from '@cluster/manager/certificates';
-import type { ClusterNetworkManager, CreateOptions, ShardsSetting } from '@cluster/manager/node';
+import type { ClusterNetworkManager, CreateOptions } from '@cluster/manager/node';
 import { decode, encode } from '@cluster/sim/testing';
 import { type Packages, type Release, releases } from '../released.ts';
 
@@ -81,7 +81,7 @@ const stateMachineOf = (commands: string[]): CreateOptions => ({
   },
 });
 
-function databasesOf({ sqlite }: Packages, release: Release, home: string): CreateOptions<ShardsSetting> {
+function databasesOf({ sqlite }: Packages, release: Release, home: string): CreateOptions {
   if (sqlite === undefined) throw new Error('These packages have no SQL database.');
   const open = (name: string) => sqlite({ dir: join(home, name) });
   return {

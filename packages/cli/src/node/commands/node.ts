@@ -1,7 +1,7 @@
 import { describeError, type LogLevel } from '@cluster/core';
 import { withStandardNames } from '@cluster/core/support';
 import { jsonLogger } from '@cluster/core/node';
-import type { ClusterNetworkManager, CreateOptions, ShardsSetting } from '@cluster/manager/node';
+import type { ClusterNetworkManager, CreateOptions } from '@cluster/manager/node';
 import type { ServeSqlOptions, SqlServer } from '@cluster/sql/server';
 import { Command } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
@@ -23,7 +23,7 @@ interface Options extends NodeOptions {
 async function prepare(
   given: Omit<NodeConfiguration, 'sql'>,
   hasDatabase: boolean,
-): Promise<{ readonly settings: CreateOptions<ShardsSetting>; readonly seeds: readonly string[] }> {
+): Promise<{ readonly settings: CreateOptions; readonly seeds: readonly string[] }> {
   const { shards, others: settings } = splitShards(given, hasDatabase);
   if (hasDatabase) return { settings: await withDatabase(settings, shards), seeds: [] };
   const { join: seeds = [], ...others } = settings;
