@@ -4,6 +4,9 @@ import { join } from 'node:path';
 import { silentLogger } from '@cluster/core';
 import { type RemovedName, removedFrom, removedNames } from '@cluster/core/support';
 import { ClusterNetworkManager, settings } from '@cluster/manager/node';
+import type { StateMachine } from '@cluster/raft';
+import { startRaft } from '@cluster/raft/node';
+import { sqlite } from '@cluster/sql';
 import { afterAll, describe, expect, it } from 'vitest';
 import { runCli } from '../src/node/program.ts';
 
@@ -35,7 +38,7 @@ async function cluster(...args: readonly string[]): Promise<{ code: number; said
 }
 
 const create = (options: object): Promise<unknown> =>
-  ClusterNetworkManager.create({ logger: silentLogger, ...options });
+  ClusterNetworkManager.create({ inMemory: true, logger: silentLogger, ...options });
 
 describe.each(removedFrom('create()'))('the setting $name', (removed) => {
   const { name } = removed;
@@ -67,6 +70,17 @@ describe.each(removedFrom('create()'))('the setting $name', (removed) => {
     });
 });
 
+it('refuses a removed setting in a section that an environment variable gives as JSON', async () => {
+  await expect(settings({ env: { CLUSTER_RAFT: '{"rests":true}' } })).rejects.toThrow(
+    'In CLUSTER_RAFT: raft.rests was renamed to raft.quiesce.',
+  );
+});
+
+it('leaves a removed name to a program that declares it as its own setting', async () => {
+  const own = await settings({ env: { CLUSTER_SPARE_MS: '7' }, extra: { spareMs: 'number' } });
+  expect(own).toEqual({ spareMs: 7 });
+});
+
 const isFlag = ({ of }: RemovedName): boolean => of.startsWith('cluster ');
 
 it.each(removedNames.filter(isFlag))('$of refuses the flag $name', async (removed) => {
@@ -84,8 +98,30 @@ it.each(removedNames.filter(isFlag))('$of refuses the flag $name', async (remove
   if ('use' in removed) expect(help).toContain(removed.use);
 });
 
+const unused = (): never => expect.unreachable();
+
+const portWith = (members: object): StateMachine => ({ restore: unused, apply: unused, ...members });
+
+const databaseWith = (members: object): object => ({
+  stateMachine: portWith(members),
+  classify: unused,
+  read: unused,
+  encodeWrite: unused,
+  decodeResult: unused,
+});
+
 /** For each other owner in the table, the ways in which a program passes it these members. */
-const calls: Readonly<Record<string, readonly ((members: object) => unknown)[]>> = {};
+const calls: Readonly<Record<string, readonly ((members: object) => unknown)[]>> = {
+  'sqlite()': [(members) => sqlite({ dir: directory, ...members })],
+  stateMachine: [
+    (members) => create({ stateMachine: portWith(members) }),
+    (members) => create({ database: databaseWith(members) }),
+    (members) =>
+      create({ database: databaseWith({}), shards: [{ name: 'a', database: databaseWith(members) }] }),
+    (members) =>
+      startRaft({ nodeId: 'a', voters: ['a'], dataDir: directory }, { stateMachine: portWith(members) }),
+  ],
+};
 
 it.each(removedNames.filter((one) => one.of !== 'create()' && !isFlag(one)))(
   '$of refuses $name',

@@ -1,6 +1,5 @@
 /** Parses and describes configurations, of which each package has a zod schema. A bad value gives an error that names the key. */
 import * as z from 'zod';
-import { resolveAliases, withStandardNames } from './aliases.ts';
 import { ClusterError } from './errors.ts';
 import { checkWithDerivedDefaults } from './derived-defaults.ts';
 
@@ -38,14 +37,10 @@ export function parseConfig<S extends z.ZodType>(
   given: unknown = input,
 ): z.output<S> {
   dropPrevious(schema);
-  // The first pass reports an invalid value under the name that the user gave.
-  let checked = checkWithDerivedDefaults(schema, input, given);
-  const resolved = checked.ok ? resolveAliases(schema, input, code) : input;
-  if (!Object.is(resolved, input))
-    checked = checkWithDerivedDefaults(schema, resolved, resolveAliases(schema, given, code));
+  const checked = checkWithDerivedDefaults(schema, input, given);
   // zod adds the keys one by one. V8 switches such an object to dictionary mode when it has many, and each access takes several
   // times as long. The copy has fast properties, which matters on the send path.
-  if (checked.ok) return withStandardNames(checked.value as object) as z.output<S>;
+  if (checked.ok) return { ...(checked.value as object) } as z.output<S>;
   throw new ClusterError({
     code,
     fault: 'caller',

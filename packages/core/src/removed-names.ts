@@ -25,6 +25,14 @@ export type RemovedName = {
 
 /** Every removed name. */
 export const removedNames: readonly RemovedName[] = [
+  { of: 'create()', name: 'spareMs', use: 'leaveQuorumWaitMs' },
+  { of: 'create()', name: 'rosterTimeoutMs', use: 'membershipTimeoutMs' },
+  { of: 'create()', name: 'coordination.lifeTtlMs', use: 'leaseTtlMs' },
+  { of: 'create()', name: 'coordination.lives', use: 'nodeLeases' },
+  { of: 'create()', name: 'sessions.copyAt', use: 'backupPlacement' },
+  { of: 'create()', name: 'raft.rests', use: 'quiesce' },
+  { of: 'create()', name: 'raft.snapshotPieceBytes', use: 'snapshotChunkBytes' },
+  { of: 'create()', name: 'messaging.youngCollections', step: 'delete it, since it had no effect' },
   { of: 'cluster remove', name: '--bar', use: '--revoke' },
   { of: 'cluster wal', name: '--cut', use: '--truncate' },
   {

@@ -15,7 +15,7 @@ import {
   toPromise,
   wait,
 } from '@cluster/core';
-import { CallbackList, callUser, ClockWatch, guardedLogger, withStandardNames } from '@cluster/core/support';
+import { CallbackList, callUser, ClockWatch, guardedLogger } from '@cluster/core/support';
 import { ApplyThrottle } from './apply-throttle.ts';
 import { calls } from './arguments.ts';
 import { integerMax } from './bytes.ts';
@@ -32,7 +32,7 @@ import { memberInvalid } from './call-errors.ts';
 import { Calls, type ProposalResult, refuse } from './calls.ts';
 import {
   defaultSnapshotEntriesMax,
-  defaultSnapshotPieceBytesMax,
+  defaultSnapshotChunkBytesMax,
   nodeIdSchema,
   type RaftConfig,
   raftConfigSchema,
@@ -170,10 +170,9 @@ export class RaftReplica {
       ...this.config,
       takesSnapshots,
       snapshotEntriesMax,
-      snapshotPieceBytesMax:
-        withStandardNames(config).snapshotChunkBytes ??
-        Math.min(defaultSnapshotPieceBytesMax, this.config.commandBytesMax),
-      rests: mayQuiesce,
+      snapshotChunkBytesMax:
+        config.snapshotChunkBytes ?? Math.min(defaultSnapshotChunkBytesMax, this.config.commandBytesMax),
+      quiesce: mayQuiesce,
       ...(mayQuiesce && ports.keepalives && { quiescesEagerly: true }),
       backsOff: adaptsTimeouts,
     };

@@ -160,7 +160,7 @@ describe('a snapshot of a state machine that flushes', () => {
     { link: 'a fast link', delayMs: 1, largest: 1 << 20 },
     { link: 'a slow one', delayMs: 60, largest: 1 << 18 },
   ])('is sent in chunks of up to $largest bytes on $link', ({ delayMs, largest }) => {
-    const { group, leader, lagging } = withLaggingFollower({ snapshotPieceBytes: undefined });
+    const { group, leader, lagging } = withLaggingFollower({ snapshotChunkBytes: undefined });
     const { images } = group.ledger(leader);
     images.take = (done) => done({ ok: true, value: piecesOf(new Uint8Array(3 << 20), 1 << 20) });
     const sizes: number[] = [];

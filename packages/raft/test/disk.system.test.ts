@@ -319,7 +319,7 @@ describe('a group on real disks with a compacted log', () => {
           dataDir: join(folder, nodeId),
           snapshotEntries: 50,
           logTailEntries: 5,
-          snapshotPieceBytes: 4096,
+          snapshotChunkBytes: 4096,
           wal: { segmentBytes: 16_384, growthBytes: 16_384 },
         },
         { channel: wire.channel(nodeId), stateMachine: ledgers.get(nodeId) ?? new Ledger() },

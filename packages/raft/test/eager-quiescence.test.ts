@@ -5,7 +5,7 @@ import { snapshotOf } from './support/snapshots.ts';
 
 type Keep = NonNullable<Parameters<BenchCluster['pass']>[1]>;
 
-const eager = { rests: true, quiescesEagerly: true };
+const eager = { quiesce: true, quiescesEagerly: true };
 const without =
   (name: string): Keep =>
   ({ from, to }) =>
@@ -127,7 +127,7 @@ describe('an eager group', () => {
   });
 
   it.each<[string, Partial<CoreConfig>, Keep]>([
-    ['declines', { rests: false }, () => true],
+    ['declines', { quiesce: false }, () => true],
     ['does not know the request', {}, ({ to, message }) => to !== 'c' || message.type !== 'rest'],
   ])('sends heartbeats to a member that %s', (_, c, keep) => {
     const { group, leader } = settled({}, { c });

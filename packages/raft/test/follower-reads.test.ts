@@ -98,7 +98,7 @@ describe('a read at a follower that is a majority with the leader', () => {
     expect(ask(node, 'c')).toEqual([]);
   });
 
-  it.each([{ rests: true }, { rests: true, quiescesEagerly: true }])(
+  it.each([{ quiesce: true }, { quiesce: true, quiescesEagerly: true }])(
     'causes no election in a quiescent group, which quiesces again: %j',
     (config) => {
       const group = led(three, config);

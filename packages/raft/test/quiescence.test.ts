@@ -15,7 +15,7 @@ function heartbeats(group: BenchCluster): number {
 
 describe('an idle group', () => {
   it('sends no heartbeats, and keeps its leader', () => {
-    const group = new BenchCluster(names, { rests: true });
+    const group = new BenchCluster(names, { quiesce: true });
     const leader = group.elect('a');
     group.pass(2000);
     expect(heartbeats(group)).toBe(0);
@@ -24,14 +24,14 @@ describe('an idle group', () => {
   });
 
   it('has one timer at its leader', () => {
-    const group = new BenchCluster(names, { rests: true });
+    const group = new BenchCluster(names, { quiesce: true });
     const leader = group.elect('a');
     group.pass(2400);
     expect([...leader.timers.keys()]).toEqual(['heartbeat']);
   });
 
   it('renews quiescence at a fixed interval, and wakes its leader only for that', () => {
-    const group = new BenchCluster(names, { rests: true });
+    const group = new BenchCluster(names, { quiesce: true });
     const leader = group.elect('a');
     group.pass(3000);
     const inputs = vi.spyOn(leader.core, 'handle');
@@ -43,7 +43,7 @@ describe('an idle group', () => {
   });
 
   it('transfers leadership', () => {
-    const group = new BenchCluster(names, { rests: true });
+    const group = new BenchCluster(names, { quiesce: true });
     const leader = group.elect('a');
     group.pass(2400);
     leader.input({ type: 'TRANSFER', ref: 1, to: 'c', timeoutMs: 1000 });
@@ -52,7 +52,7 @@ describe('an idle group', () => {
   });
 
   it('quiesces only if every member supports it: an older release gets all heartbeats', () => {
-    const group = new BenchCluster(names, { rests: true }, {}, { c: { rests: false } });
+    const group = new BenchCluster(names, { quiesce: true }, {}, { c: { quiesce: false } });
     group.elect('a');
     group.pass(2000);
     expect(heartbeats(group)).toBe(2 * 20);
@@ -60,7 +60,7 @@ describe('an idle group', () => {
   });
 
   it.each(names)('wakes up immediately and permanently when %s has to stay active', (name) => {
-    const group = new BenchCluster(names, { rests: true });
+    const group = new BenchCluster(names, { quiesce: true });
     group.elect('a');
     group.pass(2400);
     group.node(name).input({ type: 'STAY_AWAKE' });
@@ -74,7 +74,7 @@ describe('an idle group', () => {
     ['its timers fire', (leader) => leader.pass(0)],
     ['somebody writes', (leader) => void leader.propose('x')],
   ])('does not assume a majority when its process was suspended, and %s', (_, goOn) => {
-    const group = new BenchCluster(names, { rests: true });
+    const group = new BenchCluster(names, { quiesce: true });
     const leader = group.elect('a');
     group.pass(2400);
     leader.nowMs += 5000;
@@ -84,7 +84,7 @@ describe('an idle group', () => {
   });
 
   it('leaves quiescence when its leader was suspended between a request and the responses', () => {
-    const group = new BenchCluster(names, { rests: true });
+    const group = new BenchCluster(names, { quiesce: true });
     const leader = group.elect('a');
     group.pass(2400);
     leader.clear();
@@ -99,7 +99,7 @@ describe('an idle group', () => {
   });
 
   it('gives a waking leader time to hear from a majority', () => {
-    const group = new BenchCluster(names, { rests: true });
+    const group = new BenchCluster(names, { quiesce: true });
     const leader = group.elect('a');
     group.pass(2400);
     // Just before the leader would have renewed quiescence. The responses take a while.
@@ -110,7 +110,7 @@ describe('an idle group', () => {
   });
 
   it('does not keep a leader that gets no responses', () => {
-    const group = new BenchCluster(names, { rests: true });
+    const group = new BenchCluster(names, { quiesce: true });
     const leader = group.elect('a');
     group.pass(2000);
     group.pass(2000, ({ from, to }) => from !== 'a' && to !== 'a');
@@ -119,7 +119,7 @@ describe('an idle group', () => {
   });
 
   it('wakes up when its leader loses the connection to a member, but not to a non-member', () => {
-    const group = new BenchCluster(names, { rests: true });
+    const group = new BenchCluster(names, { quiesce: true });
     const leader = group.elect('a');
     group.pass(2400);
     leader.lose('client/web');
@@ -129,7 +129,7 @@ describe('an idle group', () => {
   });
 
   it('campaigns immediately after a broken connection', () => {
-    const group = new BenchCluster(names, { rests: true });
+    const group = new BenchCluster(names, { quiesce: true });
     group.elect('a');
     group.pass(2000);
     group.nodes.delete('a');
@@ -140,7 +140,7 @@ describe('an idle group', () => {
 });
 
 it('a node rejects a quiescent period longer than any leader would request', () => {
-  const node = new Bench({ rests: true });
+  const node = new Bench({ quiesce: true });
   node.receive('b', { type: 'rest', term: 1, round: 1, commit: 0, forMs: 60_000 });
   node.pass(600);
   expect(node.sent('rested')).toEqual([]);

@@ -122,7 +122,7 @@ describe.each([
   });
 
   it('wakes a quiescent group', () => {
-    const group = started({ rests: true });
+    const group = started({ quiesce: true });
     const [name] = group.followerNames;
     group.clock.advance(3000);
     group.ledger(name).corrupt();

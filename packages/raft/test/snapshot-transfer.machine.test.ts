@@ -16,7 +16,7 @@ function leader(
 ): Bench {
   const entries = log(1, 1, 1, 1, 1).slice(3);
   const past = { base: { index: 3, term: 1 }, entries, appliedIndex: 3, snapshot };
-  const node = new Bench({ snapshotPieceBytes: 100, snapshotBytesPerSecondMax: 10_000, ...config }, past);
+  const node = new Bench({ snapshotChunkBytes: 100, snapshotBytesPerSecondMax: 10_000, ...config }, past);
   node.becomeLeader();
   node.accept('c');
   node.clear();

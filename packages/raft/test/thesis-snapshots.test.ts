@@ -8,7 +8,7 @@ import { words } from './support/ledger.ts';
 import { follower, metaOf, piece, receiveAll, snapshotOf } from './support/snapshots.ts';
 
 const three = ['a', 'b', 'c'];
-const config = { logTailEntries: 0, snapshotPieceBytes: 1024, snapshotEntries: 1_000_000 };
+const config = { logTailEntries: 0, snapshotChunkBytes: 1024, snapshotEntries: 1_000_000 };
 
 /** Writes through the leader until all running nodes have applied it. */
 function write(group: TestGroup, count: number, prefix = 'line'): void {

@@ -1,6 +1,5 @@
 /** Opens the Raft groups of a node. All of them share its connections. */
 import type { Clock, Disk, Logger, MetricsRegistry, Outcome, Tracer } from '@cluster/core';
-import { withStandardNames } from '@cluster/core/support';
 import {
   type DiskWatch,
   ElectionPacer,
@@ -375,7 +374,7 @@ export class Logs {
   /** A database commits each batch. The small groups do not, and other components wait for what they apply. */
   #dataSettings(groupId: number): GroupSettings {
     const { raft, maxStalenessMs } = this.#options.config;
-    const given = withStandardNames(raft) as Partial<RaftConfigInput>;
+    const given = raft as Partial<RaftConfigInput>;
     const heartbeatMsMax = groupId === mainGroup ? quiescence.heartbeatMsMax : quiescence.shardHeartbeatMsMax;
     const isRestShort =
       (given.heartbeatMs ?? 0) <= heartbeatMsMax &&
@@ -436,14 +435,17 @@ export class Logs {
     );
     if (isData) this.#cofounders = isEmpty ? ofEmptyLog : [];
     if (isData && isRestored) await this.#options.beforeRestoredStart?.();
-    // Unlike a spread, an assignment also overrides a setting that was given by its former name.
-    const merged = Object.assign(withStandardNames<object>(Object.fromEntries(given)), settings);
     const guarded =
       'isPlaced' in group
         ? await this.guard.open(groupId, group.stateMachine, lastIndex, group.isPlaced)
         : null;
     const raft = await Raft.start(
-      { ...merged, nodeId, voters: [...(isEmpty ? ofEmptyLog : ofStoredLog)] },
+      {
+        ...Object.fromEntries(given),
+        ...settings,
+        nodeId,
+        voters: [...(isEmpty ? ofEmptyLog : ofStoredLog)],
+      },
       {
         ...folder.ports,
         storage,

@@ -1,12 +1,11 @@
 /** The configuration sections of the underlying packages. Each package validates its section before anything is opened. */
 import { parseBalancerConfig } from '@cluster/balancer';
 import { ClusterError, type Logger, parseConfig } from '@cluster/core';
-import { resolveAliases } from '@cluster/core/support';
 import { parseHealthConfig } from '@cluster/health';
 import { raftConfigSchema, walConfigSchema } from '@cluster/raft';
 import { parseSwimConfig } from '@cluster/swim';
 import { transportConfigSchema } from '@cluster/transport';
-import { ConfigProblems } from '../base/config-problems.ts';
+import type { ConfigProblems } from '../base/config-problems.ts';
 import type { ManagerConfig } from '../base/config.ts';
 import { quorumSettings } from '../replication/quorum/open-quorum.ts';
 
@@ -67,11 +66,6 @@ export function checkSections(
   checkGiven('raft', () =>
     parseConfig(raftConfigSchema, { ...raft, nodeId, voters: [nodeId] }, 'RAFT_CONFIG_INVALID'),
   );
-  // A conflict between two names has been reported above.
-  sections.raft =
-    new ConfigProblems().check(() =>
-      resolveAliases(raftConfigSchema, sections.raft, 'RAFT_CONFIG_INVALID'),
-    ) ?? {};
   if (wal !== undefined) check('raft', () => parseConfig(walConfigSchema, wal, 'RAFT_CONFIG_INVALID'));
   const host = bind.host === 'localhost' ? '127.0.0.1' : bind.host;
   // SWIM also validates the addresses. It accepts any local IP address, but no host name other than `localhost`.

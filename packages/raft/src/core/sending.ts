@@ -36,7 +36,7 @@ interface TransferState {
   offset: number;
   /** When the last chunk was requested from the disk. */
   readMs: number;
-  /** The size of a chunk, in multiples of `snapshotPieceBytes`. */
+  /** The size of a chunk, in multiples of `snapshotChunkBytes`. */
   scale: number;
   /** How often the current chunk has been sent. */
   sends: number;
@@ -143,7 +143,7 @@ export class Sending {
   }
 
   #start(peer: string, need: Pick<TransferState, 'isBehind' | 'repair'>, nowMs: number, out: Out): void {
-    const { snapshotPieceBytes, snapshotBytesPerSecondMax, electionTimeoutMaxMs } = this.#shared.config;
+    const { snapshotChunkBytes, snapshotBytesPerSecondMax, electionTimeoutMaxMs } = this.#shared.config;
     const machine = this.#machineOf(peer);
     this.#transfers.set(peer, {
       ...need,
@@ -157,7 +157,7 @@ export class Sending {
       unmoved: 0,
       machine,
     });
-    const paceMs = Math.ceil((snapshotPieceBytes * 1000) / snapshotBytesPerSecondMax);
+    const paceMs = Math.ceil((snapshotChunkBytes * 1000) / snapshotBytesPerSecondMax);
     const ackTimeoutMs = Math.round(electionTimeoutMaxMs * this.#shared.links.scale(peer));
     machine.start({ ackTimeoutMs, paceMs }, nowMs, out);
     this.snapshotAvailable(nowMs, out);
@@ -277,14 +277,14 @@ export class Sending {
    */
   #moved(peer: string, transfer: SnapshotTransfer, nowMs: number, out: Out): void {
     const { config, links } = this.#shared;
-    const { snapshotPieceBytes, snapshotPieceBytesMax = 0, heartbeatMs } = config;
+    const { snapshotChunkBytes, snapshotChunkBytesMax = 0, heartbeatMs } = config;
     const { scale, sends, readMs } = transfer;
     transfer.sends = 0;
     const tookMs = nowMs - readMs;
     // The response to a chunk that was resent may belong to either attempt (Karn's algorithm).
     const busyMs = sends === 1 ? tookMs - links.roundTripMs(peer) : Infinity;
     if (busyMs > 4 * heartbeatMs) transfer.scale = Math.ceil(scale / 2);
-    else if (busyMs < 2 * heartbeatMs && 2 * scale * snapshotPieceBytes <= snapshotPieceBytesMax)
+    else if (busyMs < 2 * heartbeatMs && 2 * scale * snapshotChunkBytes <= snapshotChunkBytesMax)
       transfer.scale *= 2;
     transfer.machine.send({ type: 'CHUNK_ACKED', tookMs, scale }, nowMs, out);
   }
@@ -346,7 +346,7 @@ export class Sending {
         if (++transfer.sends > 1) transfer.scale = 1;
         transfer.unmoved = 0;
         transfer.readMs = nowMs;
-        const length = Math.min(transfer.scale * this.#shared.config.snapshotPieceBytes, id.bytes - offset);
+        const length = Math.min(transfer.scale * this.#shared.config.snapshotChunkBytes, id.bytes - offset);
         return out.emit({ type: 'readSnapshot', to: peer, id, offset, length });
       }
       case 'recordRoundTrip':

@@ -18,7 +18,7 @@ import { StorageIdentity, type StorageIdentityCheckpoint } from './storage-ident
 import { CandidateOrder } from './candidate-order.ts';
 import type { Corruption, Entry, LogBase, Role, SnapshotMeta } from './types.ts';
 
-/** The settings that the core uses. Checkpoints store them, so they keep their former names. */
+/** The settings that the core uses. */
 export interface CoreConfig {
   readonly nodeId: string;
   /** Voters of a log that holds no configuration yet. Empty on a node that waits to be added. */
@@ -53,16 +53,16 @@ export interface CoreConfig {
   readonly logTailEntries: number;
   readonly logTailBytes: number;
   readonly logBytesMax: number;
-  readonly snapshotPieceBytes: number;
+  readonly snapshotChunkBytes: number;
   /** Chunks grow to this size while the link and both nodes keep up. Absent: they do not grow. */
-  readonly snapshotPieceBytesMax?: number;
+  readonly snapshotChunkBytesMax?: number;
   readonly snapshotBytesPerSecondMax: number;
   /** If set, a chunk may wait in the queue of the total rate limit before it is read. */
   readonly snapshotBytesPerSecondTotalMax?: number | undefined;
   /** False: a voter that returns with wiped or replaced storage has no vote until the membership is changed manually. */
   readonly readmit?: boolean | undefined;
   /** An idle group may quiesce: the channel reports broken connections, and nothing relies on leases. */
-  readonly rests?: boolean;
+  readonly quiesce?: boolean;
   /** The node's keepalives reveal a silent leader, so the group quiesces as soon as it has settled. */
   readonly quiescesEagerly?: boolean;
   /** Election timeouts grow while elections keep failing. Not if the user has set them. */
@@ -166,7 +166,7 @@ export class Shared {
   }
 
   get mayQuiesce(): boolean {
-    return this.config.rests === true && !this.staysAwake;
+    return this.config.quiesce === true && !this.staysAwake;
   }
 
   /**

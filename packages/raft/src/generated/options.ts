@@ -25,8 +25,6 @@ export type RaftConfigInput = {
   checkQuorum?: RaftConfigInputValues['checkQuorum'];
   /** Quiesces an idle group to one heartbeat per second. A partitioned leader then steps down up to a second later, and is replaced up to a second later unless a write or read needs it. In a manager, quiescence ends when the program reads the leadership or listens to events. */
   quiesce?: RaftConfigInputValues['quiesce'];
-  /** The former name of `quiesce`. */
-  rests?: RaftConfigInputValues['rests'];
   /** Under sustained writes, a follower without local callers applies entries only at this interval, in larger batches. Default: immediately; in a manager, 10. For a state machine that commits each batch to a database. 0 to 1000 ms. */
   applyEveryMs?: RaftConfigInputValues['applyEveryMs'];
   /** Lets the leader serve `read({ consistency: 'lease' })` without a round of messages. Relies on bounded clock drift. Set it on all nodes, with the same election timeouts, before the first lease read. Failover then takes at least one election timeout. Default `false`. */
@@ -67,8 +65,6 @@ export type RaftConfigInput = {
   logBytesMax?: RaftConfigInputValues['logBytesMax'];
   /** The size of a snapshot chunk. The next chunk is sent when this one is acknowledged. If unset, chunks grow to 2 MiB on a fast link, but not beyond commandBytesMax. Default `262144` bytes, 1024 to 268435456. */
   snapshotChunkBytes?: RaftConfigInputValues['snapshotChunkBytes'];
-  /** The former name of `snapshotChunkBytes`. Default `262144` bytes, 1024 to 268435456. */
-  snapshotPieceBytes?: RaftConfigInputValues['snapshotPieceBytes'];
   /** The rate limit for sending a snapshot to one follower. Default `67108864` bytes/s, 1024 to 17179869184. */
   snapshotBytesPerSecondMax?: RaftConfigInputValues['snapshotBytesPerSecondMax'];
   /** The rate limit for all snapshots that the groups of one group store or manager send together. Use the same value for each group. Default: no limit. Concurrent transfers share it, so each takes longer and needs a larger logBytesMax. 1024 to 17179869184 bytes/s. */

@@ -48,7 +48,7 @@ export const defaults: CoreConfig = {
   logTailEntries: 0,
   logTailBytes: 1 << 20,
   logBytesMax: 1 << 28,
-  snapshotPieceBytes: 1 << 16,
+  snapshotChunkBytes: 1 << 16,
   snapshotBytesPerSecondMax: 1 << 26,
 };
 

@@ -43,7 +43,7 @@ export class Stage {
   #holds: Set<string> = new Set();
 
   constructor(names: readonly string[], config: Partial<CoreConfig>) {
-    this.#config = { snapshotPieceBytes: 1024, ...config };
+    this.#config = { snapshotChunkBytes: 1024, ...config };
     for (const nodeId of names) this.#enter(nodeId, names);
   }
 

@@ -16,7 +16,7 @@ export class StoredGroup extends TestGroup {
   ) {
     super(names, {
       ...options,
-      config: { snapshotEntries: 10, logTailEntries: 2, snapshotPieceBytes: 1024, ...config },
+      config: { snapshotEntries: 10, logTailEntries: 2, snapshotChunkBytes: 1024, ...config },
       ledger: () => new StoredLedger(flushes),
     });
     this.electLeader();

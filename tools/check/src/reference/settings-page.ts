@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { type ConfigEntry, describeConfig } from '@cluster/core';
-import { settingAliases } from '@cluster/core/support';
 import type { ApiEntry } from './api-exports.ts';
 import { anchorOf, code, type Page, tableOf } from './page.ts';
 
@@ -213,12 +212,9 @@ function rowOf(entry: ConfigEntry, { prefix, defaults = {}, given = {} }: Sectio
   const text = [description, advice].filter((part) => part !== '').join(' ');
   const [sentence, told] = defaultIn(text);
   const alone = entry.default === undefined ? told : code(JSON.stringify(entry.default));
-  const standard = (settingAliases as Readonly<Record<string, string>>)[key] ?? key;
   const usual =
     defaults[key] ??
-    (standard in given
-      ? `${code(JSON.stringify(given[standard]))} in a manager, ${alone ?? 'unset'} alone`
-      : alone);
+    (key in given ? `${code(JSON.stringify(given[key]))} in a manager, ${alone ?? 'unset'} alone` : alone);
   const what = entry.default === undefined ? text.replace(sentence, '') : text;
   return [
     code(prefix + key),

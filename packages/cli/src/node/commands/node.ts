@@ -1,5 +1,4 @@
 import { describeError, type LogLevel } from '@cluster/core';
-import { withStandardNames } from '@cluster/core/support';
 import { jsonLogger } from '@cluster/core/node';
 import type { ClusterNetworkManager, CreateOptions } from '@cluster/manager/node';
 import type { ServeSqlOptions, SqlServer } from '@cluster/sql/server';
@@ -127,7 +126,7 @@ export const nodeCommand =
           const { settings, seeds } = await prepare(given, options.database);
           const sql = await sqlPortOptions(sqlSettings, options.database);
           // The command only prints events, so its event listener need not disable quiescence.
-          const raft = { ...settings.raft, quiesce: withStandardNames({ ...settings.raft }).quiesce ?? true };
+          const raft = { ...settings.raft, quiesce: settings.raft?.quiesce ?? true };
           const manager = await ClusterNetworkManager.create({ ...settings, raft });
           const json = options.json === true || isJsonLog;
           done(await run(manager, { seeds, sql, trace: options.trace, json }, context.out, say));
