@@ -118,7 +118,7 @@ describe.skipIf(executablePath === undefined || lacksNamespaces)(
       );
       const election = ((await current.count()) > 0 ? current : elections).last();
       const cause = election.getByRole('button', { name: /cause/ });
-      expect(await cause.innerText()).toMatch(new RegExp(`${leader} .*injected bug`));
+      expect(await cause.innerText()).toMatch(new RegExp(`${leader} .*TypeError`));
       await cause.click();
       await expect.poll(() => page.innerText('.details'), patiently).toContain('faults.mjs');
       await lab.screenshot(page, 'crash');
