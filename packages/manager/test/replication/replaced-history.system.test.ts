@@ -71,17 +71,19 @@ describe('a client session ID that the new history assigns again', () => {
     const { cluster, fillTo, replace, valuesOf, world } = await setUp();
     const gateway = cluster.at('g');
     const group = method === 'propose' ? 3 : 0;
+    // An ID that openSession() can give in this group.
+    const id = group === 0 ? 32 : 33;
     const send: (sql: string) => Promise<unknown> = {
       query: (sql: string) => gateway.query(sql),
       propose: (sql: string) => gateway.propose(command(sql), { group }),
       sendMessage: (sql: string) => gateway.sendMessage('n1', { kind: 'Query', sql }),
     }[method];
-    await fillTo(30, group);
+    await fillTo(id, group);
     await world.settle(send('ADD before 1'));
     await replace();
-    await fillTo(30, group);
+    await fillTo(id, group);
     const clientId = await world.settle(gateway.openSession({ group }));
-    expect(clientId).toBe(30);
+    expect(clientId).toBe(id);
     await world.settle(gateway.propose(command('ADD a 1'), { group, session: { clientId, sequence: 2 } }));
     await world.settle(send('ADD b 1'));
     expect(await valuesOf(['a', 'b'], group)).toEqual([1, 1]);
@@ -91,12 +93,12 @@ describe('a client session ID that the new history assigns again', () => {
     const { cluster, fillTo, replace, valuesOf, world, write } = await setUp();
     const first = await simulatedClient(cluster, 'first', ['n1']);
     const second = await simulatedClient(cluster, 'second', ['g']);
-    await fillTo(30);
+    await fillTo(32);
     const session = { clientId: await world.settle(first.openSession()), sequence: 1 };
     for (const client of [first, second]) await world.settle(client.query('ADD a 1', { session }));
     expect(await valuesOf(['a'])).toEqual([1]);
     await replace();
-    await fillTo(30);
+    await fillTo(32);
     await write(second, 'b');
     expect((await cluster.outcome(first.query('ADD a 1', { session }))).code).toBe('MANAGER_SESSION_EXPIRED');
   });

@@ -28,7 +28,9 @@ async function expectCause({ world }: SimulatedCluster, calls: Calls, text: stri
     const beganMs = world.nowMs;
     const error = (await world.settle(call().catch((thrown: unknown) => thrown))) as ClusterError;
     expect(`${name}: ${error.message}`).toContain(text);
-    expect(`${name}: ${error.line}`).not.toMatch(/maxStalenessMs|longer timeout/);
+    const [line, weakerLevels] = error.line.split('If older data will do');
+    expect(`${name}: ${line}`).not.toMatch(/maxStalenessMs|longer timeout/);
+    if (name === 'read' || name === 'write') expect(weakerLevels !== undefined, name).toBe(name === 'read');
     // The explanation does not delay the error of a query.
     const limitMs = name === 'read' || name === 'write' ? timeoutMs + 50 : Infinity;
     expect(world.nowMs - beganMs).toBeLessThan(limitMs);

@@ -70,7 +70,7 @@ describe('the failure of', () => {
       rejection(v.transactions.begin({ timeoutMs: 500 })),
     ]);
     expect(refused).toMatchObject([{ code: 'MANAGER_SESSION_TIMEOUT' }, { code: 'MANAGER_LIFE_LOST' }]);
-    expect((await v.query('GET a')).rows).toEqual([[1]]);
+    expect((await v.query('GET a', { consistency: 'stale' })).rows).toEqual([[1]]);
     await leaderless;
     await cluster.join('w');
     expect(Number(await call('cart'))).toBeGreaterThan(1);

@@ -200,7 +200,11 @@ export class LocalReads {
     const confirmed = replica.confirmedSoon(deadline);
     if (confirmed !== undefined) await confirmed;
     const call = { timeoutMs: Math.min(deadline.leftMs, barrierMs), signal: deadline.signal };
-    const index = await replica.barrier(call, isPinned !== true);
+    const passed = replica.barrier(call, isPinned !== true);
+    // Raft checks its timeouts only at heartbeats, which is too late for the caller's own.
+    const index = await (call.timeoutMs < barrierMs
+      ? deadline.limit(passed, 'MANAGER_QUERY_TIMEOUT')
+      : passed);
     // A transaction may be acknowledged while its changes are not applied here before its outcome is known.
     await replica.decided(deadline);
     // Includes the changes of that transaction.
