@@ -50,9 +50,9 @@ import type {
   RouteOptions,
 } from './data/queries/options.ts';
 import type { Route } from './data/queries/ports.ts';
-import { SiblingOptions } from './base/sibling-options.ts';
+import { checkSiblingOptions } from './base/sibling-options.ts';
 import type { SqlStreams } from './data/transactions/sql-streams.ts';
-import { endingPromptly } from './data/queries/reads/row-iterator.ts';
+import { endingPromptly, type OnColumns, rowsAs } from './data/queries/reads/row-iterator.ts';
 import { capturedQuery } from './data/queries/sent-queries.ts';
 import type { RowsOptions } from './data/queries/reads/row-streams.ts';
 import { ShardResolver, unknownShard } from './replication/shard-resolver.ts';
@@ -108,7 +108,6 @@ export class PortableManager implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #spans: CallSpans | undefined;
   readonly #rejected: RejectedCalls | undefined;
-  readonly #siblingOptions: SiblingOptions;
   readonly #shards: ShardResolver;
   readonly #databases: ReadonlyMap<string, DatabaseManager>;
   readonly #sendRejected = (error: unknown): void => this.#rejected?.record('sendMessage', error);
@@ -125,7 +124,6 @@ export class PortableManager implements AsyncDisposable {
     const runtime = new Runtime(environment);
     this.#environment = environment;
     this.#runtime = runtime;
-    this.#siblingOptions = new SiblingOptions(environment.logger);
     this.#shards = new ShardResolver({
       clock: environment.clock,
       queryTimeoutMs: environment.config.queryTimeoutMs,
@@ -260,7 +258,7 @@ export class PortableManager implements AsyncDisposable {
   async routeQuery(sql: string, options: RouteOptions | (Priority & RouteOptions) = {}): Promise<Route> {
     if (typeof options === 'string') return this.routeQuery(sql, { priority: options });
     calls.check('routeQuery', { sql }, options);
-    this.#siblingOptions.check('routeQuery', options);
+    checkSiblingOptions('routeQuery', options);
     const { queries } = this.#runtime.running('routeQuery');
     throwIfAborted(options.signal);
     return this.#shards.inGroup(
@@ -305,7 +303,7 @@ export class PortableManager implements AsyncDisposable {
     let isPlain = false;
     try {
       calls.check('query', { sql }, options);
-      this.#siblingOptions.check('query', options);
+      checkSiblingOptions('query', options);
       const { queries } = this.#runtime.running('query');
       isPlain = this.#isPlain(options);
       const result = await this.#traced(
@@ -471,7 +469,7 @@ export class PortableManager implements AsyncDisposable {
     options: SendMessageOptions = {},
   ): Promise<BroadcastOutcome> {
     calls.check('broadcastMessage', { message }, options);
-    if (message.kind === 'Query') this.#siblingOptions.check('broadcastMessage', options);
+    if (message.kind === 'Query') checkSiblingOptions('broadcastMessage', options);
     const { membership, messenger } = this.#runtime.running('broadcastMessage').components;
     throwIfAborted(options.signal);
     const others = membership.members().filter(({ id, state }) => id !== this.nodeId && state !== 'Left');
@@ -511,7 +509,7 @@ export class PortableManager implements AsyncDisposable {
     return rejecting(this.#proposeRejected, () => {
       if (options !== noOptions || !(command instanceof Uint8Array)) {
         calls.check('propose', { command }, options);
-        this.#siblingOptions.check('propose', options);
+        checkSiblingOptions('propose', options);
       }
       const { groupHealth, queries } = this.#runtime.running('propose');
       const { writes } = queries;
@@ -540,7 +538,7 @@ export class PortableManager implements AsyncDisposable {
    */
   async barrier(options: CallOptions & ShardOptions = {}): Promise<number> {
     calls.check('barrier', {}, options);
-    this.#siblingOptions.check('barrier', options);
+    checkSiblingOptions('barrier', options);
     const { queries } = this.#runtime.running('barrier');
     const deadline = queryDeadline(this.#environment, options).ofRead();
     return this.#runtime.inFlight.during(() =>
@@ -556,7 +554,7 @@ export class PortableManager implements AsyncDisposable {
    */
   changes(options: ChangeOptions = {}): AsyncIterableIterator<AppliedEntry> {
     calls.check('changes', {}, options);
-    this.#siblingOptions.check('changes', options);
+    checkSiblingOptions('changes', options);
     return this.#runtime.running('changes').changes.follow(options, this.#shards);
   }
 
@@ -566,7 +564,7 @@ export class PortableManager implements AsyncDisposable {
    */
   async openSession(options: CallOptions & ShardOptions = {}): Promise<number> {
     calls.check('openSession', {}, options);
-    this.#siblingOptions.check('openSession', options);
+    checkSiblingOptions('openSession', options);
     const { queries } = this.#runtime.running('openSession');
     const deadline = queryDeadline(this.#environment, options);
     return this.#shards.inGroup('openSession', options, ({ group = mainGroup }) =>
@@ -582,15 +580,22 @@ export class PortableManager implements AsyncDisposable {
    * @throws ClusterError `MANAGER_NOT_VOTER`, `MANAGER_LOG_FAILED`, `MANAGER_DATABASE_REQUIRED`,
    * `MANAGER_REPLICA_BEHIND`, `MANAGER_QUERY_TIMEOUT`, or the database's own.
    */
-  async read(text: string, options: ReadOptions = {}): Promise<QueryRows> {
+  read<Row = Record<string, SqlValue>>(
+    text: string,
+    options: ReadOptions & AsObjects,
+  ): Promise<Pick<RowObjects<Row>, 'columns' | 'rows'>>;
+  /** Without `rows: 'objects'`, each row is an array. */
+  // oxlint-disable-next-line no-unused-vars -- as for `query`
+  read<_Row = unknown>(text: string, options?: ReadOptions): Promise<QueryRows>;
+  async read(text: string, options: ReadOptions & Partial<AsObjects> = {}): Promise<unknown> {
     let isPlain = false;
     try {
       calls.check('read', { sql: text }, options);
-      this.#siblingOptions.check('read', options);
+      checkSiblingOptions('read', options);
       const { sql, params } = withNumbers(text, options.params, 'read(options.params)');
       const { reads } = this.#runtime.running('read').queries;
       isPlain = this.#isPlain(options);
-      return await this.#traced(
+      const result = await this.#traced(
         ({ queryText }) => statementSpan(text, queryText),
         () =>
           this.#runtime.inFlight.during(() =>
@@ -599,6 +604,7 @@ export class PortableManager implements AsyncDisposable {
               : this.#shards.inGroup('read', options, (call) => reads.read(sql, params, call)),
           ),
       );
+      return withRowsAs(options, result);
     } catch (error) {
       const explained = isPlain ? this.#shards.explain(error, [mainGroup]) : error;
       this.#rejected?.record('read', explained);
@@ -612,19 +618,31 @@ export class PortableManager implements AsyncDisposable {
    * @throws ClusterError `MANAGER_DATABASE_REQUIRED`, `MANAGER_NO_ENDPOINT`, `MANAGER_QUERY_FAILED` if the remote node
    * fails during the read, or the database's own.
    */
-  rows(text: string, options: RowsOptions = {}): AsyncGenerator<readonly SqlValue[]> {
-    return endingPromptly(this.#rows(text, withCapturedParams(options)), options);
+  rows<Row = Record<string, SqlValue>>(text: string, options: RowsOptions & AsObjects): AsyncGenerator<Row>;
+  /** Without `rows: 'objects'`, each row is an array. */
+  // oxlint-disable-next-line no-unused-vars -- as for `query`
+  rows<_Row = unknown>(text: string, options?: RowsOptions): AsyncGenerator<readonly SqlValue[]>;
+  rows(text: string, options: RowsOptions & Partial<AsObjects> = {}): AsyncGenerator {
+    const captured = withCapturedParams(options);
+    return endingPromptly(
+      rowsAs(options, (onColumns) => this.#rows(text, captured, onColumns)),
+      options,
+    );
   }
 
-  async *#rows(text: string, options: RowsOptions): AsyncGenerator<readonly SqlValue[]> {
+  async *#rows(
+    text: string,
+    options: RowsOptions,
+    onColumns?: OnColumns,
+  ): AsyncGenerator<readonly SqlValue[]> {
     let group = mainGroup;
     try {
       calls.check('rows', { sql: text }, options);
-      this.#siblingOptions.check('rows', options);
+      checkSiblingOptions('rows', options);
       const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
       const call = 'shardKey' in options ? await this.#shards.withGroup('rows', options) : options;
       group = call.group ?? mainGroup;
-      const rows = this.#runtime.running('rows').queries.reads.rows(sql, params, call);
+      const rows = this.#runtime.running('rows').queries.reads.rows(sql, params, call, onColumns);
       const { tracing } = this.#environment;
       yield* tracing === undefined ? rows : inSpan(tracing, statementSpan(text, tracing.queryText), rows);
     } catch (error) {

@@ -24,6 +24,9 @@ import {
   member,
 } from './fakes.ts';
 
+type Read = (sql: string, options: object) => Promise<unknown>;
+const readerOf = (manager: Record<'query' | 'read', Read>) => manager;
+
 function setUp(
   config: ManagerConfigInput = {},
   openError?: Error,
@@ -154,7 +157,7 @@ describe('a slow local read', () => {
   ] as const)('by %s() times out, even if the database ignores the signal', async (call, consistency) => {
     const { manager, clock, stopped } = await slow();
     await settle();
-    const late = rejection(manager[call]('read a', { timeoutMs: 100, consistency }));
+    const late = rejection(readerOf(manager)[call]('read a', { timeoutMs: 100, consistency }));
     await clock.advance(100);
     const error = (await late) as ClusterError;
     expect(error).toMatchObject({ code: 'MANAGER_QUERY_TIMEOUT', retry: 'safe' });
@@ -167,7 +170,7 @@ describe('a slow local read', () => {
     const { manager, stopped } = await slow();
     await settle();
     const abort = new AbortController();
-    const given = rejection(manager[call]('read a', { signal: abort.signal }));
+    const given = rejection(readerOf(manager)[call]('read a', { signal: abort.signal }));
     await settle();
     abort.abort();
     expect(await given).toMatchObject({ code: 'MANAGER_ABORTED', retry: 'safe' });

@@ -435,6 +435,39 @@ it('libsqlClient() honours inherited options', async () => {
   expect(await write({ shard: 'eu' })).toEqual(['SQL_ARGUMENT_INVALID']);
 });
 
+it('a named token does not get past a Query handler', async () => {
+  const own = await startCluster(['a'], (dir) => ({ database: sqlite({ dir }), queryTimeoutMs: 60_000 }));
+  const node = own.node('a');
+  const server = await serveSql(node, { bind: '127.0.0.1:0', token: 'root', tokens: { report: 'report' } });
+  own.defer(() => server.close());
+  const select = async (url: string, authToken: string): Promise<unknown> => {
+    const client = createClient({ url, authToken });
+    return client
+      .execute('SELECT 7')
+      .then(({ rows }) => rows[0]?.[0], String)
+      .finally(() => client.close());
+  };
+  for (const url of [server.url, server.url.replace('http', 'ws')]) {
+    const remove = node.onMessage('Query', () => undefined);
+    expect([await select(url, 'report'), await select(url, 'root')]).toEqual([
+      expect.stringMatching(/403|RIGHT_MISSING/),
+      7,
+    ]);
+    remove();
+    expect(await select(url, 'report')).toBe(7);
+  }
+});
+
+it('rows() gives objects with the column names of the current schema', async () => {
+  const own = await startCluster(['a'], (dir) => ({ database: sqlite({ dir }), queryTimeoutMs: 60_000 }));
+  const node = own.node('a');
+  const all = () => Array.fromAsync(node.rows('SELECT * FROM t', { rows: 'objects' }));
+  await node.query('CREATE TABLE t (a); INSERT INTO t VALUES (1)');
+  expect(await all()).toEqual([{ a: 1 }]);
+  await node.query('ALTER TABLE t RENAME a TO b; ALTER TABLE t ADD c DEFAULT 2');
+  expect(await all()).toEqual([{ b: 1, c: 2 }]);
+});
+
 it('a cluster without shards refuses shard options and shard paths', async () => {
   const own = await startCluster(['a'], (dir) => ({ database: sqlite({ dir }), queryTimeoutMs: 60_000 }));
   const node = own.node('a');

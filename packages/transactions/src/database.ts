@@ -40,5 +40,5 @@ export { copyOptions } from './sql/call-options.ts';
 export { givenName, withCapturedParams, withNumbers } from './sql/sql-text.ts';
 export { type SqlToken, sqlTokens } from './sql/sql-tokens.ts';
 export { checkedValue, isSqlValue, pathOf, sqlValueTypes } from './sql/sql-values.ts';
-export { withRowsAs } from './sql/sql.ts';
+export { rowObject, withRowsAs } from './sql/sql.ts';
 export { type WriteGrant, WriteQueue, type WriteQueueOptions } from './write-queue/write-queue.ts';

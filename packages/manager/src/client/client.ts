@@ -33,12 +33,12 @@ import { messageTypeIds } from '../network/messaging/messages.ts';
 import { joinIdempotencyKey } from '../data/queries/statement.ts';
 import { OwnWritesByGroup } from '../data/queries/own-writes.ts';
 import { consistencyOf, type QueryOptions } from '../data/queries/options.ts';
-import { endingPromptly } from '../data/queries/reads/row-iterator.ts';
+import { endingPromptly, type OnColumns, rowsAs } from '../data/queries/reads/row-iterator.ts';
 import { type RowsOptions, rowsOfNodes } from '../data/queries/reads/row-streams.ts';
 import { withWeakerLevels } from '../replication/quorum-loss.ts';
 import { ShardResolver } from '../replication/shard-resolver.ts';
 import type { ShardInfo } from '../replication/catalogue/catalogue.ts';
-import { SiblingOptions } from '../base/sibling-options.ts';
+import { checkSiblingOptions } from '../base/sibling-options.ts';
 import type { PathMatrix, RoutingStrategy } from '../base/types.ts';
 import type { MetricValues } from '../base/metrics.ts';
 import { orThrow, tryControl } from '../network/messaging/peer-support.ts';
@@ -83,7 +83,6 @@ export class PortableClient implements AsyncDisposable {
   readonly #reads: ClientReads;
   readonly #quorums: ClientQuorums;
   readonly #own = new OwnWritesByGroup();
-  readonly #siblingOptions: SiblingOptions;
   readonly #shards: ShardResolver;
   /** An option of `connect()` that names another database than the default one. A call that selects none would miss it. */
   #straySelector: 'group' | 'participant' | null = null;
@@ -106,7 +105,6 @@ export class PortableClient implements AsyncDisposable {
       queryTimeoutMs: timeoutMs,
       routing = { settings: {}, seed: 0 },
     } = parts;
-    this.#siblingOptions = new SiblingOptions(routing.logger);
     this.#reads = new ClientReads({
       ...routing,
       clock,
@@ -173,7 +171,7 @@ export class PortableClient implements AsyncDisposable {
   /* oxlint-enable no-unused-vars */
   async query(text: string, options: ClientQueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
     calls.check('client.query', { sql: text }, options);
-    this.#siblingOptions.check('client.query', options);
+    checkSiblingOptions('client.query', options);
     return this.#shards.inGroup('query', options, (call) => this.#query(text, call));
   }
 
@@ -293,13 +291,25 @@ export class PortableClient implements AsyncDisposable {
    * Streams a result of any size from a snapshot that includes every write acknowledged before the call.
    * @throws ClusterError `MANAGER_NO_ENDPOINT`, `MANAGER_QUERY_FAILED` if the serving node fails, or the database's.
    */
-  rows(text: string, options: RowsOptions = {}): AsyncGenerator<readonly SqlValue[]> {
-    return endingPromptly(this.#rows(text, withCapturedParams(options)), options);
+  rows<Row = Record<string, SqlValue>>(text: string, options: RowsOptions & AsObjects): AsyncGenerator<Row>;
+  /** Without `rows: 'objects'`, each row is an array. */
+  // oxlint-disable-next-line no-unused-vars -- as for `query`
+  rows<_Row = unknown>(text: string, options?: RowsOptions): AsyncGenerator<readonly SqlValue[]>;
+  rows(text: string, options: RowsOptions & Partial<AsObjects> = {}): AsyncGenerator {
+    const captured = withCapturedParams(options);
+    return endingPromptly(
+      rowsAs(options, (onColumns) => this.#rows(text, captured, onColumns)),
+      options,
+    );
   }
 
-  async *#rows(text: string, options: RowsOptions): AsyncGenerator<readonly SqlValue[]> {
+  async *#rows(
+    text: string,
+    options: RowsOptions,
+    onColumns?: OnColumns,
+  ): AsyncGenerator<readonly SqlValue[]> {
     calls.check('client.rows', { sql: text }, options);
-    this.#siblingOptions.check('rows', options);
+    checkSiblingOptions('rows', options);
     const { sql, params } = withNumbers(text, options.params, 'rows(options.params)');
     this.assertOpen();
     const { nodes } = this.#parts;
@@ -307,7 +317,9 @@ export class PortableClient implements AsyncDisposable {
     const { messenger, route: shard } = this.#database(group);
     this.#reads.view.refresh();
     const candidates = shard.hosts() ?? this.#reads.view.candidates();
-    const route = this.#reads.balancer.pick({ candidates, priority: options.priority });
+    const route = options.local
+      ? null
+      : this.#reads.balancer.pick({ candidates, priority: options.priority });
     route?.done({ ok: null });
     const rows = rowsOfNodes(messenger, [...new Set([...(route ? [route.nodeId] : []), ...nodes])], {
       sql,
@@ -315,6 +327,7 @@ export class PortableClient implements AsyncDisposable {
       priority: options.priority,
       signal: options.signal,
       timeoutMs: options.timeoutMs,
+      onColumns,
     });
     try {
       // Only the first row waits for a quorum.
@@ -333,7 +346,7 @@ export class PortableClient implements AsyncDisposable {
    */
   async openSession(options: CallOptions & ShardOptions = {}): Promise<number> {
     calls.check('client.openSession', {}, options);
-    this.#siblingOptions.check('openSession', options);
+    checkSiblingOptions('openSession', options);
     const deadline = this.#deadline(options);
     return this.#shards.inGroup('openSession', options, ({ group }) =>
       this.#quorums.during(group, this.#database(group).remote.openWriter(null, deadline)),
@@ -399,7 +412,7 @@ export class PortableClient implements AsyncDisposable {
    */
   changes(options: ChangeOptions = {}): AsyncIterableIterator<AppliedEntry> {
     calls.check('changes', {}, options);
-    this.#siblingOptions.check('changes', options);
+    checkSiblingOptions('changes', options);
     this.assertOpen();
     const clock = this.#clock;
     const { messenger } = this.#parts;

@@ -50,20 +50,23 @@ const sending = {
   ack: rules.oneOf(['handled', 'received']),
   failFast: rules.flag,
 };
-const streaming = { ...waitRules, ...shard, params: rules.any, priority };
-const querying = {
+const streaming = {
   ...waitRules,
   ...shard,
   /** See sql-values.ts. */
   params: rules.any,
   rows: rules.oneOf(['arrays', 'objects']),
+  priority,
+  local: rules.flag,
+};
+const querying = {
+  ...streaming,
   consistency: rules.oneOf(['read-your-writes', 'linearizable', 'stale']),
   minIndex: rules.whole(0),
   session,
   idempotencyKey: shortText,
   key: rules.text,
   sessionId: rules.text,
-  priority,
 };
 const certificate: ValueRule = {
   accepts: (value) => typeof value === 'string' && (identity.test(value) || fingerprint.test(value)),
@@ -169,13 +172,9 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     dumpTrace: { values: rules.flag },
     changes: { signal: rules.signal, ...shard, fromIndex: rules.whole(1) },
     read: {
-      ...waitRules,
-      ...shard,
+      ...streaming,
       consistency: rules.oneOf(['linearizable', 'lease', 'stale']),
-      params: rules.any,
       minIndex: rules.whole(0),
-      priority,
-      local: rules.flag,
     },
     addNode: { ...waitRules, voter: rules.flag },
     removeNode: { ...waitRules, bar: rules.flag, mustExist: rules.flag },
@@ -199,7 +198,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
       logger: rules.any,
       shardKey: { accepts: () => false, expected: 'omitted: pass it to each call' },
     },
-    'client.query': { ...querying, local: rules.flag },
+    'client.query': querying,
     'client.rows': streaming,
     'client.explainRoute': { ...shard, key: rules.text, sessionId: rules.text, priority },
     'client.openSession': { ...waitRules, ...shard },

@@ -65,6 +65,7 @@ export function attachDatabases(
         ? null
         : (runtime.node?.components.coordination?.coordination.controlStore ?? null),
     hasReplica: () => (runtime.node?.replicas.serving(group) ?? null) !== null,
+    hasQueryHandler: () => runtime.dispatcher.hasHandler('Query'),
   });
   database?.attach?.(hostOf(mainGroup, manager));
   const managers = new Map<string, DatabaseManager>([[mainParticipant, manager]]);

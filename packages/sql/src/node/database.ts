@@ -357,8 +357,13 @@ export class SqliteDatabase implements Database {
    * @param caller who reads, for fair scheduling.
    * @throws ClusterError `SQL_REJECTED`
    */
-  rows(sql: string, params?: SqlParams, caller?: string): AsyncGenerator<readonly SqlValue[]> {
-    return this.#rows(sql, withCapturedParams({ params }).params, caller, ticketOf(params));
+  rows(
+    sql: string,
+    params?: SqlParams,
+    caller?: string,
+    onColumns?: (columns: readonly string[]) => void,
+  ): AsyncGenerator<readonly SqlValue[]> {
+    return this.#rows(sql, withCapturedParams({ params }).params, caller, ticketOf(params), onColumns);
   }
 
   async *#rows(
@@ -366,11 +371,12 @@ export class SqliteDatabase implements Database {
     params?: SqlParams,
     caller?: string,
     ticket?: Ticket,
+    onColumns?: (columns: readonly string[]) => void,
   ): AsyncGenerator<readonly SqlValue[]> {
     calls.check('rows', { sql });
     const query = withExactValues(withNumbers(sql, params));
     const { reading } = await this.#files.ready();
-    yield* reading.rows(query, caller, ticket);
+    yield* reading.rows(query, caller, ticket, onColumns);
   }
 
   /** The columns that a statement returns, with their declared types; none for a statement that does not compile here. */

@@ -77,6 +77,8 @@ export interface DatabaseHost {
   wroteElsewhere(): void;
   /** Whether this node has a replica of the database that follows the leader. A removed voter keeps its data, but has none. */
   hasReplica?(): boolean;
+  /** Whether the application has a `Query` handler. It may authorize clients, so the database must not serve them past it. */
+  hasQueryHandler?(): boolean;
   /**
    * Delays a move of this shard's replica, by at most 30 seconds, until the returned function is called once. Null: the replica is about
    * to be removed, so begin the transaction at another node.

@@ -167,8 +167,16 @@ export interface DatabaseReading {
    * A fast path for a short statement, without a signal or routing. Returns null if the statement may be slow and must go through `read`.
    */
   readNow?(sql: string, params: readonly SqlValue[]): QueryRows | Promise<QueryRows | null> | null;
-  /** Streams a result of any size. Without it, `manager.rows()` buffers the whole result. */
-  rows?(sql: string, params: readonly SqlValue[], caller?: string): AsyncIterable<readonly SqlValue[]>;
+  /**
+   * Streams a result of any size. Without it, `manager.rows()` buffers the whole result.
+   * @param onColumns call it with the column names before the first row, so that callers can ask for `rows: 'objects'`.
+   */
+  rows?(
+    sql: string,
+    params: readonly SqlValue[],
+    caller?: string,
+    onColumns?: (columns: readonly string[]) => void,
+  ): AsyncIterable<readonly SqlValue[]>;
 }
 
 /** What the manager offers to `admitWrite`. */

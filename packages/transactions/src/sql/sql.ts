@@ -38,14 +38,12 @@ export interface AsObjects {
 }
 
 /** The result with its rows in the form that the options ask for. */
-export function withRowsAs(
-  options: Partial<AsObjects>,
-  result: QueryResult,
-): QueryResult | RowObjects<Record<string, SqlValue>> {
+export function withRowsAs(options: Partial<AsObjects>, result: QueryRows): object {
   if (options.rows !== 'objects') return result;
   const { columns, rows } = result;
-  return {
-    ...result,
-    rows: rows.map((row) => Object.fromEntries(row.map((value, at) => [columns[at], value]))),
-  };
+  return { ...result, rows: rows.map((row) => rowObject(columns, row)) };
 }
+
+/** A row with its values by column name. */
+export const rowObject = (columns: readonly string[], row: readonly SqlValue[]): Record<string, SqlValue> =>
+  Object.fromEntries(row.map((value, at) => [columns[at], value]));

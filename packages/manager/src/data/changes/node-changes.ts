@@ -1,10 +1,9 @@
 /** Change data capture at a running node: serves its applied commands to readers, and reads them for `manager.changes()`. */
-import type { Clock, Logger } from '@cluster/core';
+import type { Clock } from '@cluster/core';
 import { LazySignal } from '@cluster/core/support';
 import type { AppliedEntry } from '@cluster/transactions';
 import { codeOf, managerError } from '../../base/errors.ts';
-import type { Dispatcher } from '../../network/messaging/dispatcher.ts';
-import { ignoredPayloadWarning } from '../../network/messaging/ignored-payload.ts';
+import { type Dispatcher, unhandledEntries } from '../../network/messaging/dispatcher.ts';
 import type { ClusterMessage, MessageOf } from '../../network/messaging/messages.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import { type ChangeFeedOptions, type ChangeOptions, followChanges } from './change-feed.ts';
@@ -12,7 +11,7 @@ import { ChangeSource, indexGone, patienceMs } from './change-source.ts';
 import { isAnchor } from './wire.ts';
 
 export interface NodeChangesOptions {
-  readonly context: { readonly nodeId: string; readonly clock: Clock; readonly logger: Logger };
+  readonly context: { readonly nodeId: string; readonly clock: Clock };
   readonly dispatcher: Dispatcher;
   readonly replicas: Replicas;
   readonly own: ChangeFeedOptions['own'];
@@ -35,9 +34,8 @@ export class NodeChanges {
     const source = new ChangeSource(context.clock, (group) =>
       this.#isStopped ? null : (replicas.serving(group)?.log ?? null),
     );
-    const warn = ignoredPayloadWarning(context.logger, 'ReplicationLog');
-    dispatcher.setBuiltIn('ReplicationLog', async (request, from, { role, signal }) => {
-      if (hasPayload(request)) warn(from);
+    dispatcher.setBuiltIn('ReplicationLog', async (request, _from, { role, signal }) => {
+      if (hasPayload(request)) throw unhandledEntries('ReplicationLog');
       const { mayForward: isPlaced, replica } = replicas.route(request.group, 'pinned');
       // A client may know or reach no replica at all.
       if (role === 'client' && replica === null) {

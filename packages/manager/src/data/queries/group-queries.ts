@@ -6,6 +6,7 @@ import { Ticket, ticketOf } from '@cluster/core/support';
 import type { QueryResult, SqlParams, SqlValue } from '@cluster/transactions';
 import { withNumbers } from '@cluster/transactions/database';
 import { Deadline, renewableDeadline } from '../../base/deadline.ts';
+import { logMissing } from '../../base/errors.ts';
 import type { Priority } from '../../base/types.ts';
 import { identityOf } from '../../network/messaging/writer-wire.ts';
 import { withWeakerLevels } from '../../replication/quorum-loss.ts';
@@ -244,6 +245,7 @@ export class GroupQueries {
     const level = consistencyOf(options);
     const required = options.minIndex ?? 0;
     const { actor: caller = this.#self, ownerId } = origin;
+    if (options.local === true && this.options.replica === null) throw logMissing('query', null);
     if (this.#mayReadNow(options, origin)) {
       const result = await this.local.readNow(statement, level === 'linearizable', required, queryDeadline);
       if (result !== null) {
@@ -258,7 +260,7 @@ export class GroupQueries {
       const { assertUnfenced, replica } = this.options;
       // The router would choose a replica that is not fenced yet.
       if (replica === null && consistency !== 'stale') assertUnfenced();
-      return origin.isRouted === true || replica?.log.isFenced?.() === true
+      return origin.isRouted === true || options.local === true || replica?.log.isFenced?.() === true
         ? this.local.read({ sql, params, consistency, minIndex, key, caller, isPinned: true }, deadline)
         : this.#readCoalesced(
             { sql, params, consistency, minIndex, key, priority, sessionId, ownerId, caller, own },

@@ -159,6 +159,17 @@ export class NodeQueries {
     const { callers, dispatcher, own } = this.#options;
     const { group = mainGroup } = options;
     const caller = callers.current;
+    // `clients` may deny the main database to this client, and the handler cannot have meant to run its statement there.
+    if (
+      options.group === undefined &&
+      caller?.isFromClient &&
+      this.#server.groupOf(caller.actor) !== mainGroup
+    )
+      throw managerError(
+        'MANAGER_ARGUMENT_INVALID',
+        `query() in a Query handler must name its group, because the default database of ${caller.actor} is a shard.`,
+        { advice: "Pass the `group` of the client's shard, or `group: 0` for the main database." },
+      );
     // Another node would run a main database query on the default database of its actor, unless a handler takes it there.
     const isMisleading =
       caller !== undefined &&

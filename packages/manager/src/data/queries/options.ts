@@ -60,6 +60,8 @@ export interface QueryOptions extends CallOptions {
    * priorities may be applied in any order. Default `Normal`, or in a `Query` handler that of the query being handled.
    */
   readonly priority?: Priority;
+  /** A read runs on this node's replica, or fails with `MANAGER_NOT_VOTER`. Default false. */
+  readonly local?: boolean;
 }
 
 /** The query for which `routeQuery()` chooses a node. */

@@ -5,9 +5,9 @@
  * The exception is a sender that takes every voter for a host of a placed shard: its query gets one more hop, which names the group.
  * Every response carries the load of the serving node, since load reports by gossip would be a second old.
  */
-import type { ClusterError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
 import { failureOf, TokenBuckets } from '@cluster/core/support';
-import type { QueryResult } from '@cluster/transactions';
+import type { QueryResult, SqlValue } from '@cluster/transactions';
 import { mainParticipant, withNumbers } from '@cluster/transactions/database';
 import { Deadline } from '../../base/deadline.ts';
 import { asClusterError, askAnother, managerError, resultUndeliverable } from '../../base/errors.ts';
@@ -21,7 +21,8 @@ import {
   messageTypeIds,
 } from '../../network/messaging/messages.ts';
 import type { PeerContext } from '../../network/messaging/ports.ts';
-import { wideCodec } from '../../network/messaging/query-wire.ts';
+import { queryResultOf } from '../../network/messaging/group-calls.ts';
+import { type RowsRequest, wideCodec } from '../../network/messaging/query-wire.ts';
 import {
   actorOf,
   boundOwner,
@@ -37,16 +38,17 @@ import { serveReleases } from '../../replication/proposals/result-release.ts';
 import { rejectionIndex } from '../../replication/proposals/write-outcome.ts';
 import { openTimeoutMs } from '../../replication/proposals/writer.ts';
 import type { ClientGuard } from './client-permissions.ts';
-import { databaseError, rowsToSend } from './database-error.ts';
+import { databaseError, requireDatabase, rowsToSend } from './database-error.ts';
 import { GroupCallServer } from './group-call-server.ts';
 import type { GroupQueries } from './group-queries.ts';
 import type { Endpoint } from './ports.ts';
 import type { QueryPaths, QueryPathsOptions } from './query-paths.ts';
 import { serveForwardedRows } from './reads/forwarded-rows.ts';
 import type { ReplicaReads } from './reads/replica-reads.ts';
-import { RowStreams } from './reads/row-streams.ts';
+import type { OnColumns } from './reads/row-iterator.ts';
+import { type Reader, RowStreams } from './reads/row-streams.ts';
 import { isWrite } from './statement.ts';
-import type { Writing } from './writes/write-pipeline.ts';
+import { isClient, type Writing } from './writes/write-pipeline.ts';
 
 type Query = MessageOf<'Query'>;
 type Response = ClusterMessageInput | Promise<ClusterMessageInput>;
@@ -160,24 +162,10 @@ export class QueryServer {
 
   constructor(options: QueryServerOptions) {
     this.#options = options;
-    const { context, reads } = options;
+    const { context } = options;
     const { perSecond, burst, clientsMax } = context.config.sessionOpens;
     this.#writerOpens = new TokenBuckets({ perSecond, burst }, clientsMax);
-    this.#rowStreams = new RowStreams(context.clock, context.nodeId, ({ params, sql, timeoutMs }, reader) => {
-      options.assertOpen('rows');
-      const group = reader.group ?? this.groupOf(reader.sender);
-      if (group !== undefined)
-        return reads.rows(
-          sql,
-          params,
-          { group, priority: reader.priority, timeoutMs: reader.snapshotTimeoutMs },
-          { ...reader, timeoutMs },
-        );
-      throw managerError(
-        'MANAGER_NO_ENDPOINT',
-        'This node has no replica of the database that the client uses.',
-      );
-    });
+    this.#rowStreams = new RowStreams(context.clock, context.nodeId, (...stream) => this.#rows(...stream));
     this.#dropParts = serveForwardedRows(context, options.messenger, this.#rowStreams, (peer, group) =>
       this.#refusalOfGroup(peer, group),
     );
@@ -288,6 +276,7 @@ export class QueryServer {
     server.handle(controlMessages.rows, (request, peer, group) => {
       const refusal = guard.refusalOfRead(peer, group === undefined ? undefined : this.#nameOf(group));
       const reader = {
+        peer,
         sender: identityOf(peer.role, peer.from),
         group,
         priority: peer.priority,
@@ -295,6 +284,43 @@ export class QueryServer {
       };
       return this.#rowStreams.answer(request, reader, refusal);
     });
+  }
+
+  #rows(request: RowsRequest, reader: Reader, onColumns: OnColumns): AsyncIterable<readonly SqlValue[]> {
+    const { assertOpen, dispatcher, reads } = this.#options;
+    assertOpen('rows');
+    const group = reader.group ?? this.groupOf(reader.sender);
+    if (group === undefined)
+      throw managerError(
+        'MANAGER_NO_ENDPOINT',
+        'This node has no replica of the database that the client uses.',
+      );
+    if (isClient(reader.client ?? reader.sender) && dispatcher.hasHandler('Query'))
+      return this.#rowsOfHandler(group, request, reader, onColumns);
+    const { params, sql, timeoutMs } = request;
+    const call = { group, priority: reader.priority, timeoutMs: reader.snapshotTimeoutMs };
+    return reads.rows(sql, params, call, onColumns, { ...reader, timeoutMs });
+  }
+
+  /** The application's handler may authorize clients, so it gets their streams as queries. */
+  async *#rowsOfHandler(
+    group: number,
+    { params, sql, timeoutMs }: RowsRequest,
+    { client = null, peer, sender }: Reader,
+    onColumns: OnColumns,
+  ): AsyncGenerator<readonly SqlValue[]> {
+    const { context, dispatcher, replicas } = this.#options;
+    if (group !== this.groupOf(client ?? sender)) throw this.#notDefault(group);
+    if (isWrite(requireDatabase(replicas.databaseOf(group), 'read'), sql, params))
+      throw managerError('MANAGER_MESSAGE_INVALID', 'rows() accepts read-only statements only.', {
+        advice: 'Use query() for statements that write.',
+      });
+    const query = wideCodec.encode({ kind: 'Query', sql, params, timeoutMs, actor: client });
+    const response = await dispatcher.receive('Query', query, peer, undefined, wideCodec);
+    const { columns, failure, rows } = queryResultOf(context.nodeId, response ?? new Uint8Array(0));
+    if (failure !== null) throw new ClusterError(failure);
+    onColumns(columns);
+    yield* rows;
   }
 
   #endpoints(hosts: readonly string[]): Endpoint[] {
@@ -327,11 +353,14 @@ export class QueryServer {
       );
     const refusal = guard.refusalOfRead(peer, name);
     if (refusal !== null || peer.role === 'node' || !dispatcher.hasHandler('Query')) return refusal;
-    if (group === this.groupOf(identityOf(peer.role, peer.from))) return null;
-    // The handler may authorize clients, so it must not be bypassed. It would run the query on another database.
+    return group === this.groupOf(identityOf(peer.role, peer.from)) ? null : this.#notDefault(group);
+  }
+
+  /** The handler may authorize clients, so it must not be bypassed. It would run the query on another database. */
+  #notDefault(group: number): ClusterError {
     return managerError(
       'MANAGER_GROUP_UNAVAILABLE',
-      `${context.nodeId} has a Query handler, so a client can use only its default database there, not Raft group ${group}.`,
+      `${this.#options.context.nodeId} has a Query handler, so a client can use only its default database there, not Raft group ${group}.`,
     );
   }
 

@@ -2,8 +2,7 @@
 import type { ClusterError } from '@cluster/core';
 import type { ManagerMetrics } from '../../base/metrics.ts';
 import type { CompleteContext } from '../../base/context.ts';
-import type { Dispatcher } from '../messaging/dispatcher.ts';
-import { ignoredPayloadWarning } from '../messaging/ignored-payload.ts';
+import { type Dispatcher, unhandledEntries } from '../messaging/dispatcher.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { NodeInfo } from '../../base/types.ts';
 import { Introductions, orderlyEnds } from './introductions.ts';
@@ -156,7 +155,7 @@ export class NodeMembership {
   /** `MetadataSync` returns the metadata of this node over mTLS, so the response is authenticated, unlike gossip. */
   #serveMetadata(): void {
     const {
-      context: { logger, nodeId },
+      context: { nodeId },
       dispatcher,
       membership: { metadata },
     } = this.#options;
@@ -164,9 +163,8 @@ export class NodeMembership {
     metadata.onChange((change) => {
       if (change.nodeId === nodeId) version++;
     });
-    const warn = ignoredPayloadWarning(logger, 'MetadataSync');
-    dispatcher.setBuiltIn('MetadataSync', ({ entries }, from) => {
-      if (Object.keys(entries).length > 0) warn(from);
+    dispatcher.setBuiltIn('MetadataSync', ({ entries }) => {
+      if (Object.keys(entries).length > 0) throw unhandledEntries('MetadataSync');
       return { kind: 'MetadataSync', nodeId, version, entries: Object.fromEntries(metadata.entries(nodeId)) };
     });
   }

@@ -16,6 +16,8 @@ export interface Caller {
   readonly actor: string;
   /** Another node has routed the query here, so it must not be forwarded. */
   readonly isRouted: boolean;
+  /** The handler has got the query from the client itself, and not from a node. */
+  readonly isFromClient?: boolean;
   readonly priority?: PeerContext['priority'];
   /** The session mark of the query. */
   readonly mark?: BoundMark | undefined;
@@ -135,7 +137,12 @@ export class Callers {
 
   /** Runs work for a client. */
   during<T>(client: string, work: () => Promise<T>): Promise<T> {
-    const caller = { ...this.current, actor: identityOf('client', client), isRouted: false };
+    const caller = {
+      ...this.current,
+      actor: identityOf('client', client),
+      isRouted: false,
+      isFromClient: false,
+    };
     return this.#context === undefined ? work() : this.#context.run(caller, work);
   }
 
@@ -158,13 +165,16 @@ export class Callers {
     // Before Node 24, the first use of a context permanently slows down every promise in the process.
     if (isBuiltIn) return handle();
     const actor = actorOf(message, context);
-    if (this.#context === undefined && actor !== this.#self) return handle();
     const mark = markOf(message, actor) ?? undefined;
+    // A handler may authorize by the actor, so it sees only plain identities that a node has named.
+    message.actor = actor === identityOf(context.role, context.from) ? null : actor;
+    if (this.#context === undefined && actor !== this.#self) return handle();
     // With `client`, the sender's application has chosen the session.
     const ofClient = client === undefined && actor.startsWith('client/') ? message.session : null;
     const caller = {
       actor: client ?? actor,
       isRouted: message.routed,
+      isFromClient: context.role === 'client',
       priority: context.priority,
       mark,
       sessionOfClient: ofClient?.clientId,
@@ -175,9 +185,6 @@ export class Callers {
       const tracked = ofClient === null ? work : () => this.#whileHandlingClient(ofClient, work);
       return this.#context === undefined ? tracked() : this.#context.run(caller, tracked);
     };
-    if (mark?.owner === undefined) return run(handle);
-    // A handler sees plain identities only.
-    message.actor = actor === identityOf(context.role, context.from) ? null : actor;
-    return run(() => this.#whileHandling(mark, handle));
+    return mark?.owner === undefined ? run(handle) : run(() => this.#whileHandling(mark, handle));
   };
 }

@@ -116,6 +116,12 @@ const stopping = (): ClusterError =>
     retry: 'safe',
   });
 
+/** A built-in handler responds to its kind of message, but has no use for the data that an application puts into one. */
+export const unhandledEntries = (kind: MessageKind): ClusterError =>
+  managerError('MANAGER_NO_HANDLER', `This node has no handler for the entries of ${kind} messages.`, {
+    advice: `Register one with onMessage('${kind}', handler), or send no entries.`,
+  });
+
 /** The options of a call that was given none. */
 export const noOptions: SendMessageOptions = {};
 

@@ -109,8 +109,8 @@ export const rowsRequest: Body<RowsRequest> = {
   decode: (bytes) => codec.decode('Query', bytes),
 };
 
-/** `index`: the stream ID; null on the last page. */
-export type RowsPage = Pick<MessageOf<'QueryResult'>, 'failure' | 'index' | 'nodeId' | 'rows'>;
+/** `index`: the stream ID; null on the last page. `columns`: only on the first one, and never from a node of 0.10. */
+export type RowsPage = Pick<MessageOf<'QueryResult'>, 'columns' | 'failure' | 'index' | 'nodeId' | 'rows'>;
 
 export const rowsPage: Body<RowsPage> = {
   encode: (page) => {

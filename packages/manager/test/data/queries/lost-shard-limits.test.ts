@@ -5,6 +5,8 @@ import { SharedSemaphore } from '../../../src/base/semaphore.ts';
 import { Deadline } from '../../../src/base/deadline.ts';
 import { RowStreams } from '../../../src/data/queries/reads/row-streams.ts';
 
+const peer = { from: 'client/web', role: 'client', signal: new AbortController().signal } as const;
+
 const clock = new ManualClock();
 
 it('the reads of one database take half of the permits, and its waiter gets one that another database frees', async () => {
@@ -34,7 +36,7 @@ it('result streams that wait for one shard leave one for another', async () => {
     yield [1];
   });
   const request = { sql: 'SELECT', params: [], minIndex: 0, routed: false, timeoutMs: 1000 };
-  const open = (group: number) => streams.answer(request, { sender: 'client/app', group });
+  const open = (group: number) => streams.answer(request, { peer, sender: 'client/app', group });
   for (let i = 0; i < 40; i++) void open(3);
   expect((await open(3)).failure?.code).toBe('MANAGER_OVERLOADED');
   expect((await open(4)).rows).toEqual([[1]]);

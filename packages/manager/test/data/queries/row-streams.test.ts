@@ -6,6 +6,8 @@ import { managerError } from '../../../src/base/errors.ts';
 import { rowsPage, rowsRequest } from '../../../src/network/messaging/query-wire.ts';
 import { rowsOfNodes, RowStreams } from '../../../src/data/queries/reads/row-streams.ts';
 
+const peer = { from: 'client/web', role: 'client', signal: new AbortController().signal } as const;
+
 const clock = new ManualClock();
 let closed = 0;
 let streams: RowStreams;
@@ -28,7 +30,7 @@ const messenger = {
   request: async (to: string, _type: number, bytes: Uint8Array): Promise<Uint8Array> => {
     asked.push(to);
     if (to === 'dead') throw managerError('MANAGER_NO_ENDPOINT', 'It is dead.');
-    return rowsPage.encode(await streams.answer(rowsRequest.decode(bytes), { sender: 'reader' }));
+    return rowsPage.encode(await streams.answer(rowsRequest.decode(bytes), { peer, sender: 'reader' }));
   },
 };
 const read = (count: number | null, nodes = ['n']): AsyncGenerator<readonly SqlValue[]> =>
@@ -74,7 +76,7 @@ it('a statement error is reported immediately, and no other node is tried', asyn
 it('one reader with many open cursors leaves room for another', async () => {
   const question = { sql: 'SELECT', params: [5000], minIndex: 0, routed: false, timeoutMs: 1000 };
   const open = async (reader: string): Promise<string> => {
-    const { failure } = await streams.answer(question, { sender: reader });
+    const { failure } = await streams.answer(question, { peer, sender: reader });
     return failure?.code ?? 'open';
   };
   const greedy: string[] = [];
@@ -96,7 +98,9 @@ it('a slow query sends the rows that it has, and a stream ends if its reader has
     }
   });
   const question = { sql: 'SELECT', params: [], minIndex: 0, routed: false, timeoutMs: 1000 };
-  const pages = [false, true].map((is) => slow.answer(question, { sender: 'reader', isCancelled: () => is }));
+  const pages = [false, true].map((is) =>
+    slow.answer(question, { peer, sender: 'reader', isCancelled: () => is }),
+  );
   for (let row = 0; row < 3; row++) await settle().then(() => clock.advance(100));
   expect((await pages[0])?.rows).toHaveLength(3);
   await settle();
@@ -106,9 +110,9 @@ it('a slow query sends the rows that it has, and a stream ends if its reader has
 
 it('only the process that has opened a stream can continue it', async () => {
   const question = { sql: 'SELECT', params: [5000], minIndex: 0, routed: false, timeoutMs: 1000 };
-  const { index } = await streams.answer(question, { sender: 'node/a', client: 'client/web' });
+  const { index } = await streams.answer(question, { peer, sender: 'node/a', client: 'client/web' });
   const next = { ...question, minIndex: index ?? 0 };
-  expect((await streams.answer(next, { sender: 'client/web' })).failure).not.toBeNull();
-  expect((await streams.answer(next, { sender: 'node/a', client: 'client/web' })).failure).toBeNull();
+  expect((await streams.answer(next, { peer, sender: 'client/web' })).failure).not.toBeNull();
+  expect((await streams.answer(next, { peer, sender: 'node/a', client: 'client/web' })).failure).toBeNull();
   streams.close();
 });

@@ -197,6 +197,4 @@ it('no call silently ignores an option that selects the database or guards a wri
     );
     expect(rows).toEqual([[names.indexOf(name) + 1]]);
   }
-  for (let i = 0; i < 2; i++) await value(gateway.read('GET a', { rows: 'objects' } as object));
-  expect(cluster.warnings.filter((line) => line.includes('ignoring an option'))).toHaveLength(1);
 });

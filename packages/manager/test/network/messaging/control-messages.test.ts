@@ -61,7 +61,7 @@ describe('control message IDs', () => {
 
 describe('binary control messages', () => {
   const { autopilot, openSession, rows, transactionWork } = controlMessages;
-  const page = { nodeId: 'n', rows: [], index: null, failure: null };
+  const page = { nodeId: 'n', columns: [], rows: [], index: null, failure: null };
 
   it('keep their released bytes', () => {
     const work = { id: 't', participant: 'p', statement: { sql: 'x', params: [1, 'a'] }, timeoutMs: 5.5 };

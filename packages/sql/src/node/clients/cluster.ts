@@ -53,8 +53,10 @@ export const shardHosts = new WeakMap<SqlCluster, DatabaseHost>();
 /** What all databases of a node share. Null if none of its databases is ours. */
 export const hostOf = (
   cluster: SqlCluster,
-): Pick<DatabaseHost, 'controlStore' | 'logger' | 'metrics' | 'spans' | 'tracer'> | null =>
-  localReplicas.get(cluster.database as object)?.host ?? shardHosts.get(cluster) ?? null;
+): Pick<
+  DatabaseHost,
+  'controlStore' | 'hasQueryHandler' | 'logger' | 'metrics' | 'spans' | 'tracer'
+> | null => localReplicas.get(cluster.database as object)?.host ?? shardHosts.get(cluster) ?? null;
 
 const accesses = new WeakMap<SqlCluster, ClusterAccess>();
 

@@ -211,14 +211,20 @@ export class ReadDispatch {
   }
 
   /** Yields the rows of one query, which are read in pages. */
-  async *rows(query: Statement, caller?: string, ticket?: Ticket): AsyncGenerator<readonly SqlValue[]> {
+  async *rows(
+    query: Statement,
+    caller?: string,
+    ticket?: Ticket,
+    onColumns?: (columns: readonly string[]) => void,
+  ): AsyncGenerator<readonly SqlValue[]> {
     const { thread, leave, onPaused } = await this.#open(query, { file: this.#file, caller, ticket });
     let pause: TimerHandle | null = null;
     try {
       for (;;) {
         const next = toPromise<SqlResult>((done) => thread.call('next', [], done));
-        const { rows } = accepted(await next);
+        const { columns, rows } = accepted(await next);
         if (rows.length === 0) return;
+        onColumns?.(columns);
         pause = onPaused && this.#backgroundClock.setTimer(pausedAfterMs, onPaused);
         yield* rows;
         pause?.cancel();

@@ -2,7 +2,7 @@
 import { ClusterError } from '@cluster/core';
 import { requestTarget } from '@cluster/core/node';
 import { missingRight, usualDatabase } from '@cluster/core/support';
-import type { SqlCluster } from '../clients/cluster.ts';
+import { hostOf, type SqlCluster } from '../clients/cluster.ts';
 import { databaseNameOf } from '../clients/selected-database.ts';
 import { HttpError, invalidRequest } from './http-error.ts';
 
@@ -66,6 +66,12 @@ export function managerOf(cluster: SqlCluster, database: string): SqlCluster {
 
 /** The connection checks the permissions, for each statement. @throws HttpError */
 export function callerOf(cluster: SqlCluster, client: string | null, shard: string | null): Caller {
+  if (client !== null && hostOf(cluster)?.hasQueryHandler?.() === true)
+    throw new HttpError(
+      403,
+      'MANAGER_RIGHT_MISSING',
+      `The client ${client} may not use the SQL port, which would bypass this node's Query handler. Connect it with ClusterClient, or remove the handler.`,
+    );
   if (shard !== null) return { client, database: databaseNameOf(managerOf(cluster, shard)) };
   const usual = client === null ? cluster : findManager(cluster, usualDatabase(cluster.clients, client));
   // A token whose default is a shard has no permission for the main database. If this node lacks that shard, each statement says so.

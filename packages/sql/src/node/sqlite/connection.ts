@@ -56,6 +56,13 @@ export const valueBytesMax = 64 * 1024 * 1024;
  */
 export type Output = 'plain' | 'typed' | 'none';
 
+/** An open query. */
+export interface Cursor {
+  readonly rows: Iterator<SqlValue[]>;
+  /** Call it after the first step: SQLite recompiles a statement that is older than its tables. */
+  columns(): readonly string[];
+}
+
 interface Table {
   readonly schema: string;
   readonly name: string;
@@ -416,10 +423,13 @@ export class Connection {
   }
 
   /** The rows of a user's query, to be read within {@link asUser}. */
-  iterate({ sql, verb }: Statement, values: readonly SqlValue[]): Iterator<SqlValue[]> {
+  iterate({ sql, verb }: Statement, values: readonly SqlValue[]): Cursor {
     // Not cached, because each iteration needs a statement of its own.
     const statement = this.#compiling(verb === 'explain' ? 'describe' : 'query', () => this.#compile(sql));
-    return statement.rows(values.map(bound));
+    return {
+      rows: statement.rows(values.map(bound)),
+      columns: () => statement.typedColumns.map(({ name }) => name),
+    };
   }
 
   /**

@@ -143,6 +143,7 @@ export function serveForwardedRows(
     controlMessages.forwardedRows,
     async ({ client, group, payload, snapshotTimeoutMs }, peer) => {
       const reader = {
+        peer,
         sender: identityOf(peer.role, peer.from),
         client,
         group,

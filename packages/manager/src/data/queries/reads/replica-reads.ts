@@ -22,6 +22,7 @@ import type { Replicas } from '../../../replication/replicas.ts';
 import { databaseError, requireDatabase, rowsToSend } from '../database-error.ts';
 import type { ReadOptions } from '../options.ts';
 import { forwardedRows, isTransient } from './forwarded-rows.ts';
+import type { OnColumns } from './row-iterator.ts';
 import type { Reader, RowsOptions } from './row-streams.ts';
 import { executeRead, rejectAsBehind } from './local-reads.ts';
 import { classifyStatement } from '../statement.ts';
@@ -155,6 +156,7 @@ export class ReplicaReads {
     sql: string,
     params: Params,
     options: RowsOptions,
+    onColumns: OnColumns | undefined,
     reader?: Reader & Pick<RowsRequest, 'timeoutMs'>,
   ): Rows {
     const { context, messenger, metrics, replicas } = this.#options;
@@ -169,15 +171,18 @@ export class ReplicaReads {
       const release = replica?.handoff.hold();
       if (replica && release) {
         try {
-          if (database.rows === undefined)
-            return yield* (await this.read(sql, params, { ...options, group, priority })).rows;
+          if (database.rows === undefined) {
+            const { columns, rows } = await this.read(sql, params, { ...options, group, priority });
+            onColumns?.(columns);
+            return yield* rows;
+          }
           await replica.barrier({ timeoutMs: deadline.leftMs, signal });
           await replica.decided(deadline);
           hasBegun = true;
           const caller = reader?.client ?? reader?.sender ?? replicas.self;
           const ticket = new Ticket(context.clock, priority, undefined, caller);
           try {
-            for await (const row of database.rows(sql, withTicket([...params], ticket), caller)) {
+            for await (const row of database.rows(sql, withTicket([...params], ticket), caller, onColumns)) {
               throwIfAborted(signal);
               yield row;
             }
@@ -195,6 +200,7 @@ export class ReplicaReads {
       }
       // A forwarded request is never forwarded again.
       if (reader?.sender.startsWith('node/') === true) throw replicas.notServing(group);
+      if (options.local === true) throw logMissing('rows', null);
       replicas.assertUnfenced();
       const isRetried = replicas.route(group, 'pinned').mayForward;
       const stream = {
@@ -204,6 +210,7 @@ export class ReplicaReads {
         priority,
         signal,
         isRetried,
+        onColumns,
         client: reader?.sender ?? null,
         timeoutMs: reader?.timeoutMs ?? timeoutMs,
         deadline: reader === undefined && timeoutMs !== undefined ? deadline : null,

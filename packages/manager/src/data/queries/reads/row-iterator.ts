@@ -1,5 +1,32 @@
+import type { CallOptions } from '@cluster/core';
 import { aborted, onAbort } from '@cluster/core/support';
-import type { RowsOptions } from './row-streams.ts';
+import type { AsObjects, SqlValue } from '@cluster/transactions';
+import { rowObject } from '@cluster/transactions/database';
+import { managerError } from '../../../base/errors.ts';
+
+/** Gets the column names of a stream before its first row. */
+export type OnColumns = (columns: readonly string[]) => void;
+type Open = (onColumns?: OnColumns) => AsyncGenerator<readonly SqlValue[]>;
+
+/** The rows of a stream in the form that the options ask for. @param options not validated yet. */
+export const rowsAs = (options: Partial<AsObjects> | null, open: Open): AsyncGenerator =>
+  options?.rows === 'objects' ? asObjects(open) : open();
+
+async function* asObjects(open: Open): AsyncGenerator<Record<string, SqlValue>> {
+  let columns: readonly string[] = [];
+  for await (const row of open((names) => (columns = names))) {
+    if (columns.length < row.length)
+      throw managerError(
+        'MANAGER_ARGUMENT_INVALID',
+        "rows(options.rows) cannot be 'objects': the replica has sent no column names.",
+        {
+          advice:
+            'Omit the option. It needs nodes of 0.11 or later, and a database whose rows() calls onColumns.',
+        },
+      );
+    yield rowObject(columns, row);
+  }
+}
 
 /**
  * Makes `return()`, `throw()` and the signal end a row iterator immediately, even while it waits for a fetch. A fetch cannot be
@@ -8,7 +35,7 @@ import type { RowsOptions } from './row-streams.ts';
  */
 export function endingPromptly<Row>(
   rows: AsyncGenerator<Row>,
-  options: RowsOptions | null,
+  options: CallOptions | null,
 ): AsyncGenerator<Row> {
   type Result = IteratorResult<Row>;
   const own = Object.getPrototypeOf(rows) as AsyncGenerator<Row>;

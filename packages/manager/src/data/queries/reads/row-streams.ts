@@ -9,11 +9,12 @@ import { abortable, aborted, failureOf, formatDuration, Shares, throwIfAborted }
 import type { SqlParams, SqlValue, ShardKey } from '@cluster/transactions';
 import { messageTimeoutMs } from '../../../base/deadline.ts';
 import type { Priority } from '../../../base/types.ts';
-import type { MessengerComponent } from '../../../network/messaging/ports.ts';
+import type { MessengerComponent, PeerContext } from '../../../network/messaging/ports.ts';
 import { asClusterError, managerError } from '../../../base/errors.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
 import { orThrow, tryControl } from '../../../network/messaging/peer-support.ts';
 import type { RowsPage, RowsRequest } from '../../../network/messaging/query-wire.ts';
+import type { OnColumns } from './row-iterator.ts';
 
 /** Options of `rows()`. */
 export interface RowsOptions extends Pick<CallOptions, 'signal'> {
@@ -27,6 +28,8 @@ export interface RowsOptions extends Pick<CallOptions, 'signal'> {
   readonly timeoutMs?: number | undefined;
   /** As for `query()`. Default `Normal`. */
   readonly priority?: Priority | undefined;
+  /** As for `query()`. Default false. */
+  readonly local?: boolean;
 }
 
 type Row = readonly SqlValue[];
@@ -45,6 +48,8 @@ const pageTimeoutMs = 30_000;
 
 /** The process that requests a stream, and for whom it does. */
 export interface Reader {
+  /** The context of the request. */
+  readonly peer: PeerContext;
   /** The identity in its certificate. Only it can continue the stream. */
   readonly sender: string;
   /** The client for which a node forwards the stream; null: for its own application. Absent: the sender reads for itself, or does not say. */
@@ -57,7 +62,7 @@ export interface Reader {
   readonly isCancelled?: () => boolean;
 }
 
-export type ReadRows = (request: RowsRequest, reader: Reader) => AsyncIterable<Row>;
+export type ReadRows = (request: RowsRequest, reader: Reader, onColumns: OnColumns) => AsyncIterable<Row>;
 
 interface Stream {
   readonly rows: AsyncIterator<Row>;
@@ -89,12 +94,13 @@ export class RowStreams {
   /** Serves one page. @param refusal why the reader may not read. It is sent as the page's failure, which keeps its code. */
   async answer(request: RowsRequest, reader: Reader, refusal: ClusterError | null = null): Promise<RowsPage> {
     const { minIndex, routed: isOver } = request;
-    const page = { nodeId: this.#nodeId, rows: [], index: null, failure: null };
+    const page: RowsPage = { nodeId: this.#nodeId, columns: [], rows: [], index: null, failure: null };
+    const onColumns: OnColumns = (names) => (page.columns = [...names]);
     try {
       if (refusal !== null) throw refusal;
       const number = minIndex === 0 ? ++this.#last : minIndex;
       const name = `${reader.sender} ${number}`;
-      const stream = minIndex === 0 ? this.#begin(request, reader) : this.#take(name);
+      const stream = minIndex === 0 ? this.#begin(request, reader, onColumns) : this.#take(name);
       let isKept = false;
       try {
         if (isOver) return page;
@@ -116,7 +122,7 @@ export class RowStreams {
     for (const name of this.#waiting.keys()) this.#end(this.#take(name));
   }
 
-  #begin(request: RowsRequest, reader: Reader): Stream {
+  #begin(request: RowsRequest, reader: Reader, onColumns: OnColumns): Stream {
     const { sender, client: holder = sender } = reader;
     const { group } = reader;
     // Streams that wait for a lost shard may have taken the holder's share.
@@ -127,7 +133,7 @@ export class RowStreams {
         'MANAGER_OVERLOADED',
         `${holder} has reached its fair share of ${this.#shares.of(holder)} open result streams on this node.`,
       );
-    const rows = this.#read(request, reader)[Symbol.asyncIterator]();
+    const rows = this.#read(request, reader, onColumns)[Symbol.asyncIterator]();
     if (holder !== null) this.#shares.add(holder);
     this.#byDatabase.add(`${holder} ${group}`);
     return { rows, holder, group };
@@ -178,6 +184,7 @@ export interface StreamedQuery extends CallOptions {
   readonly sql: string;
   readonly params: readonly SqlValue[];
   readonly priority?: Priority | undefined;
+  readonly onColumns?: OnColumns | undefined;
 }
 
 /** Requests one page from a node. */
@@ -208,7 +215,7 @@ export const rowsOfNodes = (
  */
 export async function* rowsOf(
   nodes: Iterable<AskPage>,
-  { sql, params, signal, timeoutMs = pageTimeoutMs }: StreamedQuery,
+  { sql, params, signal, onColumns, timeoutMs = pageTimeoutMs }: StreamedQuery,
 ): AsyncGenerator<Row> {
   const request = {
     sql,
@@ -227,6 +234,7 @@ export async function* rowsOf(
       for (let next = request; ;) {
         const page = await abortable(signal, aborted, () => (latest = ask(next, timeoutMs)));
         if (page.failure !== null) throw new ClusterError(page.failure);
+        if (!hasBegun) onColumns?.(page.columns);
         hasBegun = true;
         for (const row of page.rows) {
           throwIfAborted(signal);

@@ -13,7 +13,7 @@ import {
   type Step,
 } from '../../../script.ts';
 import { checkCount, followsSchemaChange, parseStatements, type Statement } from '../../../statements.ts';
-import { Connection } from '../../sqlite/connection.ts';
+import { Connection, type Cursor } from '../../sqlite/connection.ts';
 import { checkStructure } from '../../files/file-inspection.ts';
 import { metaValue } from '../../sqlite/internal-schema.ts';
 import type { ReaderCalls } from '../../threads/messages.ts';
@@ -52,7 +52,7 @@ export class Reader implements ReaderCalls {
   readonly #path: string;
   readonly #isOnlyForShort: boolean;
   readonly #connection: Connection;
-  #rows: Iterator<SqlValue[]> | null = null;
+  #cursor: Cursor | null = null;
   readonly #meter: RowMeter;
   /** By the query's SQL. */
   readonly #verdicts = new Map<string, Verdict>();
@@ -100,7 +100,7 @@ export class Reader implements ReaderCalls {
     this.#connection.output = 'plain';
     this.#connection.counters = {};
     return this.#connection.asUser('query', () => {
-      this.#rows = this.#connection.iterate(query, params);
+      this.#cursor = this.#connection.iterate(query, params);
       return pageOf([]);
     });
   }
@@ -109,18 +109,18 @@ export class Reader implements ReaderCalls {
     return this.#connection.asUser('describe', () => {
       const page: SqlValue[][] = [];
       for (let bytes = 0; bytes < pageBytes;) {
-        const next = this.#rows?.next();
+        const next = this.#cursor?.rows.next();
         if (next === undefined || next.done === true) break;
         page.push(next.value.map(plainValue));
         bytes += bytesOf(next.value);
       }
-      return pageOf(page);
+      return pageOf(page, page.length > 0 ? this.#cursor?.columns() : []);
     });
   }
 
   stop(): void {
-    this.#rows?.return?.();
-    this.#rows = null;
+    this.#cursor?.rows.return?.();
+    this.#cursor = null;
   }
 
   describe(sql: string): SqlResult {
@@ -271,9 +271,9 @@ export class Reader implements ReaderCalls {
 
 const notReadOnly = { ok: false, error: 'the statement is not read-only' } as const;
 
-const pageOf = (rows: readonly SqlValue[][]): SqlResult => ({
+const pageOf = (rows: readonly SqlValue[][], columns: readonly string[] = []): SqlResult => ({
   ok: true,
-  columns: [],
+  columns,
   rows,
   rowsAffected: 0,
   lastInsertRowid: null,

@@ -13,9 +13,6 @@ async function twoNodes(): Promise<SimulatedCluster> {
   return cluster;
 }
 
-const ignored = ({ warnings }: SimulatedCluster): string[] =>
-  warnings.filter((line) => /ignoring/.test(line));
-
 it.each<[string, ClusterMessageInput]>([
   ['a MetadataSync with entries', { ...sync, entries: { role: 'indexer' } }],
   ['a ReplicationLog with an entry', { ...log, entries: [Uint8Array.of(1)] }],
@@ -23,18 +20,16 @@ it.each<[string, ClusterMessageInput]>([
     'a ReplicationLog with a term and an entry as long as an anchor',
     { ...log, term: 1, entries: [new Uint8Array(40)] },
   ],
-])('%s is warned about once, unless a handler takes it', async (_, message) => {
+])('%s fails its sender, unless a handler takes it', async (_, message) => {
   const cluster = await twoNodes();
   const send = (): Promise<unknown> => cluster.world.settle(cluster.at('n1').sendMessage('n2', message));
   const unregister = cluster.at('n2').onMessage(message.kind, () => undefined);
   await send();
-  expect(ignored(cluster)).toEqual([]);
   unregister();
-  for (let i = 0; i < 2; i++) expect(await send()).toMatchObject({ kind: message.kind });
-  expect(ignored(cluster)).toEqual([expect.stringContaining(`onMessage('${message.kind}', handler)`)]);
+  await expect(send()).rejects.toMatchObject({ remoteCode: 'MANAGER_NO_HANDLER' });
 });
 
-it('requests without a payload, and those of a change feed, cause no warning', async () => {
+it('requests without a payload, and those of a change feed, need no handler', async () => {
   const cluster = await twoNodes();
   const [n1, { world }] = [cluster.at('n1'), cluster];
   await world.settle(n1.sendMessage('n2', { ...sync, entries: {} }));
@@ -46,5 +41,4 @@ it('requests without a payload, and those of a change feed, cause no warning', a
     expect(await cluster.query('n2', `SET x ${value}`)).toBe('ok');
     expect((await world.settle(next)).done).toBe(false);
   }
-  expect(ignored(cluster)).toEqual([]);
 });
