@@ -117,7 +117,10 @@ const calls: Readonly<Record<string, readonly ((members: object) => unknown)[]>>
     (members) => create({ stateMachine: portWith(members) }),
     (members) => create({ database: databaseWith(members) }),
     (members) =>
-      create({ database: databaseWith({}), shards: [{ name: 'a', database: databaseWith(members) }] }),
+      create({
+        database: databaseWith({}),
+        shards: [{ name: 'a', group: 3, database: databaseWith(members) }],
+      }),
     (members) =>
       startRaft({ nodeId: 'a', voters: ['a'], dataDir: directory }, { stateMachine: portWith(members) }),
   ],
