@@ -1,7 +1,8 @@
 import type { ApplyBatch, Done, StateMachinePort } from '@cluster/core';
 import { chunkSource } from '@cluster/core/support';
+import { Raft } from '@cluster/raft';
 import { KvDatabase } from '@cluster/transactions/testing';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
 const succeed = (done: Done<void>): void => done({ ok: true, value: undefined });
@@ -67,12 +68,11 @@ async function start(...names: readonly string[]) {
 }
 
 it('a manager passes the flags of a state machine on to Raft', async () => {
-  const { cluster, of } = await start('a');
-  const { buffer } = Uint8Array.of(1, 2, 3);
-  Object.assign(cluster.at('a').database as object, { encodeWrite: () => new Uint8Array(buffer, 1) });
-  await cluster.query('a', 'SET k 1');
-  // Without sharedCommands, it would have its own.
-  expect(of('a').commands[0]?.buffer).toBe(buffer);
+  const { cluster } = await start('a');
+  const starts = vi.spyOn(Raft, 'start');
+  await cluster.start('a');
+  const [, ports] = starts.mock.calls.find(([{ groupId = 0 }]) => groupId === 0) ?? [];
+  expect(ports?.stateMachine).toMatchObject({ sharedCommands: true });
 });
 
 it.each([[['a']], [['a', 'b', 'c']]])(
