@@ -1,5 +1,5 @@
 /** A process may be dumped several times, such as on a signal and again when it fails. Its dumps then overlap. */
-import type { TraceEvent, TraceStep } from '@cluster/core';
+import type { TraceCheckpoint, TraceEvent, TraceStep } from '@cluster/core';
 
 type Dump = readonly TraceEvent[];
 
@@ -22,6 +22,35 @@ export function joinDumps(dumps: readonly Dump[]): readonly Dump[] {
     if (owner !== at) [joined[owner], joined[at]] = [extend(joined[owner] as Dump, dump), []];
   }
   return joined.filter(({ length }) => length > 0);
+}
+
+/**
+ * Resets the cores of a node where its next process begins. That process may lack a core or a machine of the last one, as after an
+ * upgrade, and their last states would otherwise look current.
+ */
+export function markRestarts(dumps: readonly Dump[]): readonly Dump[] {
+  const processes = dumps.map((dump) => {
+    const steps = stepsOf(dump).filter(({ core }) => core !== 'world');
+    const cores = new Map(steps.map(({ node, core }) => [`${node}\n${core}`, { node, core }]));
+    return { dump, cores, first: steps[0], endMs: steps.at(-1)?.at ?? Infinity };
+  });
+  return processes.map(({ dump, cores, first }) => {
+    // A process may have several traces, one for each package, but runs each core only once.
+    const ended = processes.filter(
+      (other) => other.endMs < (first?.at ?? 0) && [...cores.keys()].some((key) => other.cores.has(key)),
+    );
+    const reset = {
+      kind: 'checkpoint',
+      seq: -1,
+      t: first?.t ?? 0,
+      state: new Uint8Array(0),
+      begins: true,
+      timers: [],
+      view: {},
+    } as const;
+    const places = new Map(ended.flatMap((other) => [...other.cores]));
+    return [...Array.from(places.values(), (place): TraceCheckpoint => ({ ...reset, ...place })), ...dump];
+  });
 }
 
 /** The earlier dump is kept whole, because it has steps that have left the buffer since. */

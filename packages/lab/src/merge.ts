@@ -15,7 +15,7 @@ import {
   type TraceRecord,
   type TraceStep,
 } from '@cluster/core';
-import { joinDumps } from './join-dumps.ts';
+import { joinDumps, markRestarts } from './join-dumps.ts';
 
 /** A unique message may appear to arrive this much earlier than it was sent. */
 const clockSkewMsMax = 100;
@@ -150,7 +150,8 @@ export function mergeTraces(
   });
   const [first] = traces;
   if (first === undefined) return [];
-  const events = new TraceMerger().add(joinDumps(dumps).map((records) => ({ source: records, records })));
+  const processes = markRestarts(joinDumps(dumps));
+  const events = new TraceMerger().add(processes.map((records) => ({ source: records, records })));
   const nodes = [...new Set(events.map(({ node }) => node))].toSorted();
   return [{ ...first.header, note: `live nodes ${nodes.join(', ')}, merged by wall clock` }, ...events];
 }

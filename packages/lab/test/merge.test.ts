@@ -12,6 +12,7 @@ import {
 import { VirtualClock } from '@cluster/sim';
 import { expect, test } from 'vitest';
 import { mergeTraces } from '../src/merge.ts';
+import { Moment } from '../src/node/stepper/moment.ts';
 
 const merge = (traces: readonly (readonly TraceRecord[])[]): readonly TraceRecord[] =>
   mergeTraces(traces.map((records) => decodeTrace(encodeTrace(records))));
@@ -104,4 +105,40 @@ test('a later trace does not overtake two nodes that seem to wait for each other
   };
   const merged = merge([echo('a', 'b', 1000), echo('b', 'a', 1001), echo('c', 'd', 60_000)]);
   expect(merged.slice(1)).toMatchObject([{ node: 'a' }, { node: 'b' }, { node: 'c' }]);
+});
+
+test('the machines of a process end when the next process of its node begins', () => {
+  const traceOf = (
+    at: number,
+    node: string,
+    ...machines: (readonly [core: string, id: string])[]
+  ): TraceRecord[] => [
+    header(node),
+    ...machines.map(([core, machine], index): TraceStep => {
+      const started = {
+        machine,
+        instance: machine,
+        event: {},
+        from: '',
+        to: 'up',
+        taken: [],
+        context: {},
+        actions: [],
+      };
+      const place = { seq: index + 1, t: index, at: at + index, node, core, cause: null };
+      return { kind: 'step', ...place, input: { type: 'START' }, machines: [started], effects: [] };
+    }),
+  ];
+  const moment = new Moment();
+  for (const record of merge([
+    traceOf(1000, 'a', ['health', 'health.work'], ['life', 'life']),
+    traceOf(1000, 'b', ['health', 'health.work']),
+    traceOf(2000, 'b', ['swim', 'swim.agent']),
+    traceOf(2000, 'a', ['health', 'health.passiveCheck'], ['nodeLease', 'leases.nodeLease']),
+  ]))
+    if (record.kind !== 'header') moment.apply(record);
+  const machinesOf = (node: string): string[] =>
+    [...moment.machinesOf(node)].map(([, { machine }]) => machine);
+  expect(machinesOf('a')).toEqual(['health.passiveCheck', 'leases.nodeLease']);
+  expect(machinesOf('b')).toEqual(['health.work', 'swim.agent']);
 });
