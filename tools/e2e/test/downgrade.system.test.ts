@@ -1,17 +1,17 @@
 /** The upgrade and the downgrade of the guide, between the last release and the packed packages, while a client writes. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { bundleWithSql, historyHas, packagesOf, previousBinding } from '@cluster/programs';
+import { bundleWithSql, historyHas, packagesOf } from '@cluster/programs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { commandsOf, GuideCluster, patiently } from './guide-cluster.ts';
 import { expectWrites, startWriter } from './guide-writer.ts';
 import { lacksNamespaces } from './shell.ts';
 import { packTimeoutMs } from './testing.ts';
 
-const released = '20293cd4';
+const released = 'ff97d8145';
 const programs = { old: '', current: '../node_modules/.bin/cluster' };
 const [restart] = commandsOf('upgrade', 'Downgrade');
-const [node] = commandsOf('older-releases', 'Downgrade');
+const [certs, node] = commandsOf('deploy', 'With the `cluster` command');
 let cluster: GuideCluster;
 
 const install = (id: string, version: keyof typeof programs): Promise<void> =>
@@ -21,10 +21,10 @@ async function expectRunning(id: string, version: keyof typeof programs): Promis
   expect(await cluster.run(id, 'cat /proc/$(cat pid)/cmdline')).toContain(programs[version]);
 }
 
-async function restartWith(version: keyof typeof programs): Promise<void> {
-  for (const id of cluster.ids) await install(id, version);
+async function restartWith(version: keyof typeof programs, ids = cluster.ids): Promise<void> {
+  for (const id of ids) await install(id, version);
   await cluster.restart();
-  for (const id of cluster.ids) await expectRunning(id, version);
+  for (const id of ids) await expectRunning(id, version);
   await expectWrites(cluster);
 }
 
@@ -43,15 +43,12 @@ describe.skipIf(lacksNamespaces || !(await historyHas(released)))(
         outdir: join(folder, 'bundle'),
         packagesOf: { root: packages, importer },
       };
-      programs.old = (await bundleWithSql(options, previousBinding)).cluster;
+      programs.old = (await bundleWithSql(options)).cluster;
       for (const id of cluster.ids) await install(id, 'old');
-      await cluster.run('client', commandsOf('deploy', 'With the `cluster` command')[0]);
-      for (const [at, id] of cluster.ids.entries()) {
+      await cluster.run('client', certs);
+      for (const id of cluster.ids) {
         cluster.copySecrets(id);
-        await cluster.start(
-          id,
-          node?.replaceAll('n1', id).replace('--bind 10.0.0.1', `--bind 10.0.0.${at + 1}`),
-        );
+        await cluster.start(id, node);
       }
       await cluster.untilReady();
       await startWriter(cluster);
@@ -68,8 +65,8 @@ describe.skipIf(lacksNamespaces || !(await historyHas(released)))(
       }
     });
 
-    it('takes back the upgrade of all nodes, and keeps the control store', async () => {
-      await restartWith('current');
+    it('takes back the upgrade of all nodes but the last, and keeps the control store', async () => {
+      await restartWith('current', ['n1', 'n2']);
       await cluster.run('client', 'cluster certs certs --clients report');
       await cluster.run('n2', 'cluster revoke client/report --data shop');
       // The cache must not hide a control store that has lost the revocation.

@@ -1,83 +1,38 @@
-/** Real sockets and directories: three nodes of a release are upgraded to the current version one by one, while clients write. */
-import { cpSync, rmSync } from 'node:fs';
+/**
+ * Real sockets and directories: four hosts of placed shards are upgraded from the previous release one by one, downgraded before the last
+ * one, and upgraded again. Meanwhile the nodes and a client of each release write, and no write may fail.
+ */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { silentLogger } from '@cluster/core';
-import type { HealthReport } from '@cluster/manager';
-import { createAuthority, issueNodeCertificate } from '@cluster/manager/certificates';
-import type { ClusterNetworkManager, CreateOptions } from '@cluster/manager/node';
+import { createAuthority, issueClientCertificate, issueNodeCertificate } from '@cluster/manager/certificates';
+import type { ClusterNetworkManager } from '@cluster/manager/node';
 import { freePorts, historyHas } from '@cluster/programs';
 import { decode, encode, until } from '@cluster/sim/testing';
-import { expect, onTestFinished, type TestContext, vi } from 'vitest';
+import { expect, onTestFinished, type TestContext } from 'vitest';
 import { currentPackages, type Packages, type Release, releasedPackages, releases } from './released.ts';
 
-export interface Upgrade extends Release {
-  readonly hasQuorum: boolean;
-  readonly isNightly: boolean;
-}
-
-/** CI upgrades the newest release. The oldest is also upgraded with partition quorum. */
-export const upgrades: readonly Upgrade[] = [
-  ...releases.map((release) => ({ ...release, hasQuorum: false, isNightly: release !== releases.at(-1) })),
-  { ...(releases[0] as Release), hasQuorum: true, isNightly: true },
-];
-
+const previous = releases.at(-1) as Release;
 const clusterName = 'upgraded';
-const voters = ['n1', 'n2', 'n3'];
-const writers = 4;
-const briefly = { timeoutMs: 5000 };
-const patiently = { timeoutMs: 30_000 };
+const ids = ['n1', 'n2', 'n3', 'n4'];
+const shardCount = 4;
+/** The main database and the shards. */
+const groups = [0, ...Array.from({ length: shardCount }, (_, at) => 3 + at)];
+const patiently = { timeoutMs: 60_000 };
+const insert = 'INSERT INTO commands VALUES (?)';
 
-interface Node {
-  readonly id: string;
-  readonly manager: ClusterNetworkManager;
-  readonly write: (command: string) => Promise<unknown>;
-  /** The commands in its own replica. */
-  readonly applied: () => Promise<readonly unknown[]>;
-}
-
-type NodeOptions = CreateOptions & { readonly nodeId: string; readonly dataDir: string };
-
-async function stateMachineNode(packages: Packages, options: NodeOptions): Promise<Node> {
-  const commands: string[] = [];
-  const manager = await packages.ClusterNetworkManager.create({
-    ...options,
-    stateMachine: {
-      restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
-      apply: ({ entries }, done) => {
-        for (const { command } of entries) commands.push(decode(command));
-        done({ ok: true, value: entries.map(() => new Uint8Array(0)) });
-      },
-    },
-  });
-  return {
-    id: options.nodeId,
-    manager,
-    write: (command) => manager.propose(encode(command), briefly),
-    applied: async () => commands,
-  };
-}
-
-async function sqlNode(packages: Packages, options: NodeOptions, dir: string): Promise<Node> {
-  if (packages.sqlite === undefined) throw new Error('This release has no SQL database.');
-  const database = packages.sqlite({ dir });
-  const manager = await packages.ClusterNetworkManager.create({ ...options, database });
-  return {
-    id: options.nodeId,
-    manager,
-    write: (command) => manager.query('INSERT INTO commands VALUES (?)', { params: [command], ...briefly }),
-    applied: async () => (await database.read('SELECT command FROM commands')).rows.flat(),
-  };
-}
+type Node = ClusterNetworkManager;
+type Writer = Pick<Node, 'query'>;
 
 /** A session responds with its node and its number of requests. If the request names another session, it adds that one's response. */
-function serveSessions({ id, manager: { sessions } }: Node): void {
+function serveSessions({ nodeId, sessions }: Node): void {
   sessions.serve((_session, saved) => {
     let count = saved?.[0] ?? 0;
     return {
       handle: async (request) => {
-        const own = `${id}:${++count}`;
+        const own = `${nodeId}:${++count}`;
         if (request.length === 0) return encode(own);
         return encode(`${own} ${decode(await sessions.call(decode(request), encode(''), patiently))}`);
       },
@@ -90,169 +45,164 @@ function serveSessions({ id, manager: { sessions } }: Node): void {
 async function expectNestedCalls(nodes: readonly Node[]): Promise<void> {
   await until(async () => {
     // A node that has just started cannot take sessions yet, and rebalancing may move them again.
-    await Promise.allSettled(nodes.map(({ id, manager }) => manager.sessions.migrate(id, id, briefly)));
-    for (const [at, { id, manager }] of nodes.entries()) {
-      const next = (nodes[(at + 1) % nodes.length] as Node).id;
-      const route = decode(await manager.sessions.call(id, encode(next), patiently));
-      if (route.replaceAll(/:\d+/g, '') !== `${id} ${next}`) return false;
+    await Promise.allSettled(
+      nodes.map(({ nodeId, sessions }) => sessions.migrate(nodeId, nodeId, { timeoutMs: 5000 })),
+    );
+    for (const [at, { nodeId, sessions }] of nodes.entries()) {
+      const next = (nodes[(at + 1) % nodes.length] as Node).nodeId;
+      const route = decode(await sessions.call(nodeId, encode(next), patiently));
+      if (route.replaceAll(/:\d+/g, '') !== `${nodeId} ${next}`) return false;
     }
     return true;
   }, 'each node owns the session with its name');
 }
 
-/** Each node writes a row, and the next one reads it. */
-async function expectQueries(nodes: readonly Node[], prefix: string): Promise<void> {
-  for (const [at, { id, manager }] of nodes.entries()) {
-    const call = { params: [`${prefix}-${id}`], ...patiently };
-    await manager.query('INSERT INTO commands VALUES (?)', call);
-    const reader = (nodes[(at + 1) % nodes.length] as Node).manager;
-    const sql = 'SELECT command FROM commands WHERE command = ?';
-    expect((await reader.query(sql, { ...call, consistency: 'linearizable' })).rows).toEqual([call.params]);
-  }
-}
+/** Every node is ready, and every shard has three voting replicas and no move. */
+const untilSettled = (nodes: readonly Node[], when: string): Promise<void> =>
+  until(async () => {
+    await setTimeout(200);
+    const { nodes: all, shards = [] } = await (nodes[0] as Node).status();
+    return (
+      all.filter(({ health }) => health?.ready === true).length === ids.length &&
+      shards.length === shardCount &&
+      shards.every(
+        ({ hosts, move }) => !move && hosts.filter(({ state }) => state === 'voting').length === 3,
+      ) &&
+      ids.every((id) => shards.some(({ hosts }) => hosts.some((host) => host.id === id)))
+    );
+  }, `the cluster is settled ${when}`);
 
-const addressOf = ({ manager }: Node): string => `127.0.0.1:${manager.gossipAddress.port}`;
-
-const pause = (): Promise<void> =>
-  new Promise((resolve) => {
-    setTimeout(resolve, 100);
-  });
-
-/** Clients that write one command after another, each at whichever node is there. */
+/** Each writer inserts one row after another, into each database in turn. */
 class Load {
-  readonly acknowledged: string[] = [];
-  readonly #nodes: readonly Node[];
-  readonly #clients: readonly Promise<void>[];
-  readonly #lastErrors: Record<string, string> = {};
-  #isOver = false;
+  readonly acknowledged = new Map(groups.map((group) => [group, [] as string[]]));
+  readonly failures: string[] = [];
+  readonly #writers = new Map<string, { isOver: boolean; writes: number; work?: Promise<void> }>();
+  #rows = 0;
 
-  constructor(nodes: readonly Node[]) {
-    this.#nodes = nodes;
-    this.#clients = Array.from({ length: writers }, (_, client) => this.#write(client));
+  add(name: string, writer: Writer): void {
+    const state: { isOver: boolean; writes: number; work?: Promise<void> } = { isOver: false, writes: 0 };
+    const write = async (): Promise<void> => {
+      for (; !state.isOver; state.writes++, await setTimeout(200)) {
+        const [group = 0, row] = [groups[state.writes % groups.length], `${name}.${this.#rows++}`];
+        await writer.query(insert, { params: [row], group, ...patiently }).then(
+          () => this.acknowledged.get(group)?.push(row),
+          (error: unknown) => this.failures.push(`${row} in group ${group}: ${String(error)}`),
+        );
+      }
+    };
+    state.work = write();
+    this.#writers.set(name, state);
   }
 
-  async #write(client: number): Promise<void> {
-    for (let i = 0; !this.#isOver; i++) {
-      const command = `${client}.${i}`;
-      const { id, write } = this.#nodes[(client + i) % this.#nodes.length] as Node;
-      // A failed write may or may not be in the log, as with every database.
-      await write(command).then(
-        () => void this.acknowledged.push(command),
-        (error: unknown) => void (this.#lastErrors[id] = String(error)),
-      );
-      await pause();
-    }
+  /** Waits for the write in flight. */
+  async remove(name: string): Promise<void> {
+    const state = this.#writers.get(name);
+    this.#writers.delete(name);
+    if (state !== undefined) state.isOver = true;
+    await state?.work;
   }
 
-  async goesOn(what: string): Promise<void> {
-    const goal = this.acknowledged.length + 50;
-    await until(() => this.acknowledged.length >= goal, what).catch(async (cause: unknown) => {
-      const health = await Promise.all(this.#nodes.map(({ manager }) => manager.healthCheck()));
-      throw new Error(`Writes have stopped: ${JSON.stringify([this.#lastErrors, health])}`, { cause });
-    });
+  /** Every writer writes to every database. */
+  async untilProgress(when: string): Promise<void> {
+    const goals = [...this.#writers.values()].map((state) => [state, state.writes + groups.length] as const);
+    await until(() => goals.every(([{ writes }, goal]) => writes >= goal), `writes continue ${when}`);
   }
 
   async end(): Promise<void> {
-    this.#isOver = true;
-    await Promise.all(this.#clients);
+    await Promise.all([...this.#writers.keys()].map((name) => this.remove(name)));
   }
 }
 
-export async function expectRollingUpgrade(upgrade: Upgrade, { skip }: TestContext): Promise<void> {
-  skip(!(await historyHas(upgrade.commit)), `the git history does not have ${upgrade.commit}`);
+export async function expectRollingUpgrade(hasQuorum: boolean, { skip }: TestContext): Promise<void> {
+  skip(!(await historyHas(previous.commit)), `the git history does not have ${previous.commit}`);
   const directory = await mkdtemp(join(tmpdir(), 'upgrade-'));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
-  const [old, current] = [await releasedPackages(upgrade, directory), await currentPackages(directory)];
-  const hasSqlAndSessions = upgrade.binding !== null;
+  const [old, current] = [await releasedPackages(previous, directory), await currentPackages(directory)];
   const authority = await createAuthority();
-  // Each node keeps its port, as the upgrade guide requires for 0.1.
-  const ports = await freePorts(voters.length);
-  const sqlDirOf = (packages: Packages, id: string): string =>
-    join(directory, `${id}-sql-${packages === old ? 'old' : 'current'}`);
-  const start = async (packages: Packages, at: number): Promise<Node> => {
-    const nodeId = voters[at] as string;
-    const options = {
+  const addresses = (await freePorts(2 * ids.length)).map((port) => `127.0.0.1:${port}`);
+  const start = async (packages: Packages, at: number, isFirst: boolean): Promise<Node> => {
+    const { ClusterNetworkManager: Manager, sqlite } = packages as Required<Packages>;
+    const nodeId = ids[at] as string;
+    const node = await Manager.create({
       nodeId,
       clusterName,
-      voters,
+      voters: { expect: 3 },
+      bootstrap: isFirst ? 'auto' : 'never',
       tls: await issueNodeCertificate(authority, { clusterName, nodeId }),
       gossipKeys: [Buffer.alloc(32, 7).toString('base64')],
       dataDir: join(directory, nodeId),
-      bind: `127.0.0.1:${ports[at]}`,
+      bind: addresses[at],
+      transport: { bind: addresses[ids.length + at] },
+      join: addresses.slice(0, ids.length),
       logger: silentLogger,
+      stallToleranceMs: 2000,
+      database: sqlite({ dir: join(directory, `${nodeId}-sql`) }),
+      shards: { count: shardCount, replicas: 3, balanceBy: 'count', open: ({ dir }) => sqlite({ dir }) },
       // A shorter wait than by default, for each restart.
-      ...(upgrade.hasQuorum && { quorum: { beatPeriodMs: 300, quorumTtlMs: 1500 } }),
-    };
-    const node = await (hasSqlAndSessions
-      ? sqlNode(packages, options, sqlDirOf(packages, nodeId))
-      : stateMachineNode(packages, options));
-    onTestFinished(() => node.manager.stop());
-    await node.manager.start();
+      ...(hasQuorum && { quorum: { beatPeriodMs: 300, quorumTtlMs: 1500 } }),
+    });
+    onTestFinished(() => node.stop());
+    await node.start();
+    serveSessions(node);
     return node;
   };
 
-  const nodes = await Promise.all(voters.map((_id, at) => start(old, at)));
-  const [first, ...others] = nodes as [Node, ...Node[]];
-  await Promise.all(others.map(({ manager }) => manager.joinCluster([addressOf(first)])));
-  let count = 0;
-  const expectSessionState = async (): Promise<void> => {
-    for (const { manager } of nodes)
-      expect(decode(await manager.sessions.call('one', encode(''), patiently)).slice(3)).toBe(`${++count}`);
-  };
-  if (hasSqlAndSessions) {
-    await first.manager.query('CREATE TABLE commands (command TEXT)', patiently);
-    nodes.forEach(serveSessions);
-    await expectSessionState();
+  const nodes = await Promise.all(ids.map((_id, at) => start(old, at, true)));
+  for (const group of groups)
+    await (nodes[0] as Node).query('CREATE TABLE commands (command TEXT)', { group, ...patiently });
+  await untilSettled(nodes, 'at the start');
+  const load = new Load();
+  for (const node of nodes) load.add(node.nodeId, node);
+  for (const [clientId, { ClusterClient }] of Object.entries({ old, current })) {
+    const client = await ClusterClient.connect({
+      clusterName,
+      nodes: addresses.slice(ids.length),
+      tls: await issueClientCertificate(authority, { clusterName, clientId }),
+      logger: silentLogger,
+      connectTimeoutMs: patiently.timeoutMs,
+    });
+    onTestFinished(() => client.stop());
+    load.add(clientId, client);
   }
-  const load = new Load(nodes);
   onTestFinished(() => load.end());
-  await load.goesOn('the old cluster takes writes');
 
-  // An old node restarts beside a new one, and a new node leaves beside old ones.
-  const steps = [
-    { at: 0, packages: current, leaves: true },
-    { at: 1, packages: old, leaves: false },
-    { at: 0, packages: current, leaves: true },
-    { at: 1, packages: current, leaves: false },
-    { at: 2, packages: current, leaves: true },
-  ];
-  for (const [step, { at, packages, leaves }] of steps.entries()) {
-    const { id, manager } = nodes[at] as Node;
-    if (leaves) await manager.leave();
-    await manager.stop();
-    // Two SQLite libraries in one process ignore each other's locks, and 0.2 and 0.3 close a connection some time after stop().
-    // That deletes the WAL, so the copy may need a retry.
-    if (hasSqlAndSessions && packages === current && manager instanceof old.ClusterNetworkManager)
-      await vi.waitFor(() => {
-        rmSync(sqlDirOf(current, id), { recursive: true, force: true });
-        cpSync(sqlDirOf(old, id), sqlDirOf(current, id), { recursive: true });
-      }, patiently.timeoutMs);
-    const next = (nodes[at] = await start(packages, at));
-    await next.manager.joinCluster(nodes.filter((node) => node !== next).map(addressOf));
-    // Beside 0.1, it gets a node lease only when a majority is upgraded. Until then it must not disturb the other nodes.
-    if (hasSqlAndSessions || packages === current) serveSessions(next);
-    await load.goesOn(`writes continue after step ${step}`);
-    await until(async () => {
-      // 0.1 reports only a status.
-      const { status, ready }: Partial<HealthReport> = await next.manager.healthCheck();
-      return ready ?? status !== 'unhealthy';
-    }, `${id} is ready after step ${step}`);
-    if (!hasSqlAndSessions) continue;
-    await expectQueries(nodes, `step${step}`);
+  let [calls, token] = [0, 0];
+  /** Restarts a node, while the next one holds a lock, which the restarted one then takes over. */
+  const restart = async (at: number, packages: Packages, when: string): Promise<void> => {
+    const [node, neighbour] = [nodes[at] as Node, nodes[(at + 1) % ids.length] as Node];
+    const held = await neighbour.locks.acquire('job', patiently);
+    await load.remove(node.nodeId);
+    await node.leave();
+    await node.stop();
+    const next = (nodes[at] = await start(packages, at, false));
+    load.add(next.nodeId, next);
+    await untilSettled(nodes, when);
+    await load.untilProgress(when);
+    expect(load.failures, `the failed writes ${when}`).toEqual([]);
+
+    expect(await next.locks.tryAcquire('job')).toBeNull();
+    const taking = next.locks.acquire('job', patiently);
+    await held.release();
+    await using taken = await taking;
+    expect(held.fencingToken).toBeGreaterThan(token);
+    expect((token = taken.fencingToken)).toBeGreaterThan(held.fencingToken);
     await expectNestedCalls(nodes);
-    await expectSessionState();
-  }
+    for (const { sessions } of nodes)
+      expect(decode(await sessions.call('one', encode(''), patiently)).slice(3)).toBe(`${++calls}`);
+  };
+  const allButLast = [...ids.keys()].slice(0, -1);
+  for (const at of allButLast) await restart(at, current, `after the upgrade of ${ids[at]}`);
+  for (const at of allButLast) await restart(at, old, `after the downgrade of ${ids[at]}`);
+  for (const at of ids.keys()) await restart(at, current, `after the second upgrade of ${ids[at]}`);
   await load.end();
 
-  await expectSessionState();
-  for (const { id, applied, manager } of nodes) {
-    expect(await manager.transactions.run(async () => 'committed', patiently)).toBe('committed');
-    await until(async () => {
-      const commands = await applied();
-      const distinct = new Set(commands);
-      expect(distinct.size).toBe(commands.length);
-      return load.acknowledged.every((command) => distinct.has(command));
-    }, `${id} has every acknowledged write`);
-    if (upgrade.hasQuorum) await until(() => manager.quorum?.holdsQuorum === true, `${id} holds the quorum`);
+  expect(load.failures).toEqual([]);
+  for (const node of nodes) {
+    expect(await node.transactions.run(async () => 'committed', patiently)).toBe('committed');
+    for (const [group, acknowledged] of load.acknowledged) {
+      const { rows } = await node.read('SELECT command FROM commands', { group, ...patiently });
+      expect(rows.flat().map(String).toSorted()).toEqual(acknowledged.toSorted());
+    }
+    if (hasQuorum) await until(() => node.quorum?.holdsQuorum === true, `${node.nodeId} holds the quorum`);
   }
 }

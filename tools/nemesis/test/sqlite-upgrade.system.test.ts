@@ -1,4 +1,4 @@
-// Real processes: nodes of the last release with SQLite 3.53.0 are upgraded, and one statement has another result on each version.
+// Real processes: nodes of 0.10 on the previous binding, with SQLite 3.53.0, are upgraded, and one statement has another result on each version.
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { restoreBackup } from '@cluster/raft/node';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Calls } from './sqlite-upgrade-node.ts';
 
-const released = '20293cd4';
+const released = 'ff97d8145';
 const patiently = { timeout: 120_000, interval: 100 };
 const supervisor = new Supervisor();
 const programs = { old: '', current: '' };

@@ -1,7 +1,5 @@
 import { it } from 'vitest';
-import { expectRollingUpgrade, upgrades } from './rolling-upgrade.ts';
+import { expectRollingUpgrade } from './rolling-upgrade.ts';
 
-it.for(upgrades.filter(({ isNightly }) => !isNightly))(
-  'a rolling upgrade from $version under load loses nothing (quorum: $hasQuorum)',
-  (upgrade, context) => expectRollingUpgrade(upgrade, context),
-);
+it('no write fails in a rolling upgrade, nor in a downgrade before its last node', (context) =>
+  expectRollingUpgrade(false, context));

@@ -16,7 +16,7 @@ export {
   flushAcknowledgedToAll,
   type GroupsMutant,
   liveNodeRenews,
-  olderPeerIgnored,
+  plainPeerIgnored,
   staleBeyondItsBound,
 } from './groups/mutants.ts';
 export { clusterWorld } from './cluster/cluster-world.ts';

@@ -8,7 +8,7 @@ const {
   flushAcknowledgedToAll,
   groupsWorldWith,
   liveNodeRenews,
-  olderPeerIgnored,
+  plainPeerIgnored,
   staleBeyondItsBound,
 } = await bundledWorlds();
 
@@ -37,9 +37,9 @@ describe('planted bugs in what Raft groups share are found', () => {
     );
   });
 
-  test('keepalives in place of heartbeats for an older node', () => {
-    expect(hunt(groupsWorldWith(olderPeerIgnored), { last: 20 })?.invariant).toBe(
-      'an older node notices a silent leader after a write',
+  test('keepalives in place of heartbeats for a node without keepalives', () => {
+    expect(hunt(groupsWorldWith(plainPeerIgnored), { last: 20 })?.invariant).toBe(
+      'a node without keepalives notices a silent leader after a write',
     );
   });
 

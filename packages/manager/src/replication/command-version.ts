@@ -11,6 +11,7 @@ import { orThrow, type Reply, tryControl } from '../network/messaging/peer-suppo
 import type { MessengerComponent } from '../network/messaging/ports.ts';
 import { CommandVersionUpgrade } from './command-version-upgrade.ts';
 import { agreedMembers } from './committed-members.ts';
+import { mainGroup } from './durable-state.ts';
 import type { CompleteLog } from './ports.ts';
 import type { Shard } from './shard.ts';
 
@@ -18,12 +19,14 @@ const pollMs = 1000;
 /** A member that has not responded for this long counts as down. */
 const timeoutMs = 5000;
 
+type VersionReply = Reply<{ rules: number; appliedIndex: number }>;
+
 export interface CommandVersionsOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly tracer?: Tracer | undefined;
   readonly messenger: MessengerComponent;
-  readonly databases: readonly Pick<Shard, 'database' | 'follow' | 'group'>[];
+  readonly databases: readonly Pick<Shard, 'database' | 'follow' | 'group' | 'isCounted'>[];
   /** Null while this node is not a member of the Raft group. */
   readonly logOf: (group: number) => CompleteLog | null;
   /** Whether gossip has declared that node dead, or it has left. */
@@ -35,6 +38,8 @@ export class CommandVersions {
   readonly #options: CommandVersionsOptions;
   readonly #upgrades = new Set<CommandVersionUpgrade>();
   readonly #unfollows: (() => void)[];
+  /** The requests of this poll to hosts outside a shard, by host and newest version. The shards of one kind share them. */
+  readonly #hostReplies = new Map<string, Promise<VersionReply>>();
   #timer: TimerHandle | null = null;
 
   constructor(options: CommandVersionsOptions) {
@@ -44,9 +49,7 @@ export class CommandVersions {
       rules: databases.find((one) => one.group === group)?.database.rules?.newest ?? 0,
       appliedIndex: logOf(group)?.status().appliedIndex ?? 0,
     }));
-    this.#unfollows = databases.map((shard) =>
-      shard.follow((database) => this.#watch(shard.group, database)),
-    );
+    this.#unfollows = databases.map((shard) => shard.follow((database) => this.#watch(shard, database)));
     if (databases.every(({ database }) => database.rules === undefined)) return;
     // A new cluster need not wait for the timer.
     messenger.onPeer(({ up }) => {
@@ -62,7 +65,10 @@ export class CommandVersions {
     for (const unfollow of this.#unfollows.splice(0)) unfollow();
   }
 
-  #watch(group: number, database: Database): (() => void) | undefined {
+  #watch(
+    { group, isCounted }: Pick<Shard, 'group' | 'isCounted'>,
+    database: Database,
+  ): (() => void) | undefined {
     const { nodeId, clock, isGone, logOf, tracer, onBug } = this.#options;
     database.watchCopies?.((index) => this.#hasAppliedElsewhere(group, index));
     if (database.rules === undefined) return undefined;
@@ -71,13 +77,23 @@ export class CommandVersions {
     const lacking = new Map<string, number>();
     const versionOf = async (member: string): Promise<number> => {
       if (!lacking.has(member)) lacking.set(member, clock.nowMs());
-      const reply = await this.#request(member, group);
+      const reply = await (this.#members(group)?.includes(member) === false
+        ? this.#hostReplies.getOrInsertComputed(`${member} ${rules.newest}`, () =>
+            this.#request(member, group),
+          )
+        : this.#request(member, group));
       if (reply.type === 'response' && reply.value.rules >= rules.newest) lacking.delete(member);
       else if (reply.type !== 'failed') lacking.set(member, -Infinity);
       return orThrow(reply).rules;
     };
     const isOlderOrDown = (member: string): boolean =>
       isGone(member) || clock.nowMs() - (lacking.get(member) ?? Infinity) >= timeoutMs;
+    const members = (): readonly string[] | null => {
+      const own = this.#members(group);
+      // A counted shard may move to any host, and every host can be downgraded until the last one is upgraded.
+      const { voters = [], learners = [] } = (isCounted ? logOf(mainGroup)?.status() : undefined) ?? {};
+      return own && [...new Set([...own, ...voters, ...learners])];
+    };
     const upgrade = new CommandVersionUpgrade({
       nodeId,
       group,
@@ -85,7 +101,7 @@ export class CommandVersions {
       tracer,
       onBug,
       rules,
-      members: () => this.#members(group),
+      members,
       versionOf: (member, done) => void complete(() => versionOf(member), done),
     });
     this.#upgrades.add(upgrade);
@@ -94,7 +110,7 @@ export class CommandVersions {
         rules.current() < rules.newest &&
         this.#upgrades.has(upgrade) &&
         logOf(group) !== null &&
-        !this.#members(group)?.some(isOlderOrDown),
+        !members()?.some(isOlderOrDown),
     );
     return () => {
       this.#upgrades.delete(upgrade);
@@ -108,6 +124,7 @@ export class CommandVersions {
   };
 
   #check(): void {
+    this.#hostReplies.clear();
     try {
       for (const upgrade of this.#upgrades) upgrade.check();
     } catch (error) {
@@ -127,7 +144,7 @@ export class CommandVersions {
     return responses.some((one) => one.status === 'fulfilled' && one.value.appliedIndex >= index);
   }
 
-  #request(nodeId: string, group: number): Promise<Reply<{ rules: number; appliedIndex: number }>> {
+  #request(nodeId: string, group: number): Promise<VersionReply> {
     const { messenger } = this.#options;
     const options = { timeoutMs, failFast: true };
     return tryControl(messenger, nodeId, controlMessages.commandRules, { group }, options);

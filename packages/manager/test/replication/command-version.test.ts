@@ -49,6 +49,40 @@ const knows =
   async () =>
     encode(JSON.stringify({ rules, appliedIndex, more: 'of a later release' }));
 
+it('a placed shard keeps its command version until the hosts without its replica support the next one', async () => {
+  const [clock, messenger, main, shard] = [
+    new ManualClock(),
+    new FakeMessenger(),
+    new FakeLog(),
+    new FakeLog(),
+  ];
+  main.state = { ...main.state, learners: ['n4'] };
+  let [newestOfN4, requestsToN4] = [1, 0];
+  messenger.requestPlan = (to) => {
+    if (to === 'n4') requestsToN4++;
+    return knows(to === 'n4' ? newestOfN4 : 2)();
+  };
+  const all = [new Rules(), new Rules()];
+  const versions = new CommandVersions({
+    onBug: (error) => expect.unreachable(String(error)),
+    nodeId: 'n1',
+    clock,
+    messenger,
+    databases: all.map((rules, at) => {
+      const database: Database = Object.assign(new FakeDatabase(), { rules });
+      return new Shard({ name: `shard-${at}`, group: 3 + at, database, clock, reopen: () => database });
+    }),
+    logOf: (group) => (group === 0 ? main : shard),
+    isGone: () => false,
+  });
+  await clock.advance(500);
+  expect([all.map(({ now }) => now), requestsToN4]).toEqual([[1, 1], 1]);
+  newestOfN4 = 2;
+  await clock.advance(2000);
+  expect(all.map(({ now }) => now)).toEqual([2, 2]);
+  versions.stop();
+});
+
 it('a sole member raises the command version before its first write', () => {
   const { log, rules, clock, messenger } = node({});
   log.state = { ...log.state, voters: ['n1'] };

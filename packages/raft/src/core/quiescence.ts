@@ -68,9 +68,9 @@ const periodHeartbeats = 20;
 
 /** The period of an eager group does not grow with slow heartbeats, so that health checks and staleness bounds hold. */
 const eagerPeriodMsMax = 1000;
-/** What the manager of 0.8 requests at most. */
+/** The longest period that the manager requests for a group that does not quiesce eagerly. */
 const formerQuiescentMsMax = 2100;
-/** With slower heartbeats, the shards of 0.8 never quiesced. They keep their failover time, because their keepalives never end. */
+/** With slower heartbeats, keepalives never end, so that a quiescent group keeps its failover time. */
 const formerHeartbeatMsMax = 100;
 
 type Timings = Pick<CoreConfig, 'heartbeatMs' | 'quiescesEagerly'>;

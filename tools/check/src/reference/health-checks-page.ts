@@ -74,7 +74,7 @@ const blocks: readonly string[] = [
         'no',
         'the event loop has [stalled](../guides/host-process.md#event-loop-stalls) in the last 30 s',
       ],
-      ['`members`', 'no', 'another member is suspected or dead'],
+      ['`members`', 'no', 'another member is suspected or dead, or runs a release before 0.10'],
       ['`paths`', 'no', 'the path to another member is slow or lossy, or requests to that member fail'],
     ],
   ),

@@ -1,5 +1,5 @@
 /** The application: it runs in every node, whatever its role, and in services outside the cluster. */
-import { ClusterError, Prng } from '@cluster/core';
+import { Prng } from '@cluster/core';
 import type { Deployment } from './deployment.ts';
 import { History } from './history.ts';
 import { invariants } from './invariants.ts';
@@ -144,8 +144,6 @@ export class Clients {
       deployment.note(`  ${id} (${workload}) fails: ${errorText(error).slice(0, 200)}`);
       if (workload === 'statements' && this.expectsTables && errorText(error).includes('no such table'))
         void deployment.fail(invariants.dataKept, `${id} failed: ${errorText(error)}`);
-      if (blamesOlderRelease(error))
-        void deployment.fail(invariants.sameRelease, `${id} failed: ${errorText(error)}`);
       // Each statement of a transaction may wait for another backup, before it ends in an ordinary conflict.
       const isConflict =
         codeOf(error) === 'MANAGER_TRANSACTION_REFUSED' && !errorText(error).includes('timed out');
@@ -192,9 +190,3 @@ export class Clients {
     }
   }
 }
-
-/** All simulated nodes run the same release, so no call may fail permanently because a node lacks its handler. */
-const blamesOlderRelease = (error: unknown): boolean =>
-  ClusterError.is(error) &&
-  error.retry === 'useless' &&
-  errorText(error.cause).includes('TRANSPORT_UNKNOWN_TYPE');

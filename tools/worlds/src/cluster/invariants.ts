@@ -21,7 +21,6 @@ export const invariants = {
   tolerant: 'a cluster that reports fault tolerance survives a kill',
   recovers: 'every node recovers, or its status names the fix',
   seedRejoins: 'a redeployed node is a member again within five seconds',
-  sameRelease: 'no call mistakes a node for one of an older release',
   serves: 'every ready node serves all calls',
   unreadyWhenCutOff: 'a node that is cut off from the quorum is not ready',
   linkHarmless: 'one broken link blocks no other node',

@@ -218,15 +218,6 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     breaks: [invariants.positionsUnique, invariants.feedComplete, invariants.serializable, invariants.serves],
     plan: during(['restoreTwice'], { hasService: true, workloads: ['statements', 'numbered', 'changes'] }),
   },
-  startingSeemsOld: {
-    name: 'a starting node rejects requests as a node of an older release does',
-    patches: [{ file: 'wiring/open-node.ts', find: 'isStarting = true', replace: 'isStarting = false' }],
-    breaks: [invariants.sameRelease],
-    plan: during(['restoreTwice'], {
-      hasService: true,
-      workloads: ['statements', 'numbered', 'changes', 'sessions'],
-    }),
-  },
   foundersGuessed: {
     name: 'each node derives the founders of the control store from its own view',
     patches: [

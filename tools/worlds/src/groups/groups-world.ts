@@ -42,7 +42,7 @@ const writesAfterCalm = 3;
 const superviseMs = 200;
 const transferEveryMs = 400;
 const lookEveryMs = 50;
-const olderNodeRate = 0.25;
+const plainNodeRate = 0.25;
 
 const counted = [
   'elections',
@@ -64,7 +64,7 @@ const counted = [
   'quiescentShards',
   'stuckLeaders',
   'eagerRests',
-  'olderNodes',
+  'plainNodes',
   'transfers',
   'snapshots',
   'installedFromLeader',
@@ -105,8 +105,8 @@ class GroupsRun {
   /** A pause suspends the whole machine: its clock stands still meanwhile. */
   readonly #suspends: boolean;
   readonly #quiesces: boolean;
-  /** A node without keepalives, as of release 0.8. */
-  readonly #olderNode: string | undefined;
+  /** A node without keepalives. */
+  readonly #plainNode: string | undefined;
   #isCalm = false;
 
   constructor(seed: number, { trace, started }: SeedOptions, mutant: GroupsMutant | undefined) {
@@ -123,7 +123,7 @@ class GroupsRun {
     this.#segmentBytes = prng.pick([4096, 4096, 65_536]) ?? 4096;
     this.#suspends = prng.chance(0.5);
     this.#quiesces = mutant === undefined || mutant.quiesces === true;
-    this.#olderNode = Prng.fromSeed(seed, 'older').chance(olderNodeRate) ? this.#nodes[0] : undefined;
+    this.#plainNode = Prng.fromSeed(seed, 'older').chance(plainNodeRate) ? this.#nodes[0] : undefined;
     const groupCount = prng.between(2, groupsMax);
     this.#groups = Array.from(
       { length: groupCount },
@@ -179,7 +179,7 @@ class GroupsRun {
     yield* pass(1000);
     yield* this.#await('every replica catches up', () => groups.every(({ isCaughtUp }) => isCaughtUp));
     for (const group of groups) group.verify();
-    if (this.#quiesces) yield* quiescenceTrial(this.#world, groups.at(-1) as Group, this.#olderNode);
+    if (this.#quiesces) yield* quiescenceTrial(this.#world, groups.at(-1) as Group, this.#plainNode);
     yield* pass(0);
   }
 
@@ -254,7 +254,7 @@ class GroupsRun {
           () => this.#isCalm,
         )
       : wire;
-    const keepalives = this.#quiesces && name !== this.#olderNode ? new Keepalives(channel, { clock }) : null;
+    const keepalives = this.#quiesces && name !== this.#plainNode ? new Keepalives(channel, { clock }) : null;
     const shardPorts = keepalives && {
       keepalives: mutant?.keepalives?.(keepalives) ?? keepalives,
       electionPacer: new ElectionPacer(),

@@ -99,8 +99,8 @@ export const liveNodeRenews: GroupsMutant = {
 };
 
 /** A shard quiesces right after a write, although a member does not watch the keepalives. */
-export const olderPeerIgnored: GroupsMutant = {
-  name: 'keepalives in place of heartbeats for an older node',
+export const plainPeerIgnored: GroupsMutant = {
+  name: 'keepalives in place of heartbeats for a node without keepalives',
   quiesces: true,
   keepalives: (keepalives) => ({
     add: (user) => keepalives.add(user),

@@ -12,8 +12,8 @@ const replacedWithinMs = 2100;
 const replacedAfterWriteMs = 500;
 const afterWriteMs = 200;
 
-/** @param olderNode a node without keepalives, as of release 0.8. */
-export function* quiescenceTrial(world: World, shard: Group, olderNode: string | undefined): Scenario {
+/** @param plainNode a node without keepalives. */
+export function* quiescenceTrial(world: World, shard: Group, plainNode: string | undefined): Scenario {
   const cores = [...shard.replicas.values()].map(({ core }) => core);
   const quiesce = function* (): Scenario {
     if (!(yield* until(() => cores.every(({ isQuiescent }) => isQuiescent), quiescesWithinMs)))
@@ -30,18 +30,21 @@ export function* quiescenceTrial(world: World, shard: Group, olderNode: string |
   shard.stuckNode = null;
   world.counters.add('stuckLeaders');
   yield* quiesce();
-  if (olderNode === undefined) return yield* eagerTrial(world, shard.replicas);
+  if (plainNode === undefined) return yield* eagerTrial(world, shard.replicas);
 
   const [[leader = ''], term] = [shard.leaders, latestTerm()];
   const others = [...shard.replicas.keys()].filter((node) => node !== leader);
   shard.replicas.get(leader)?.barrier(() => undefined);
   yield* pass(afterWriteMs);
   world.partition([[leader], others]);
-  const older = shard.replicas.get(olderNode)?.core;
-  if (leader !== olderNode && !(yield* until(() => older?.leaderId !== leader, replacedAfterWriteMs)))
-    world.fail('an older node notices a silent leader after a write', `${olderNode} follows ${leader}`);
+  const plain = shard.replicas.get(plainNode)?.core;
+  if (leader !== plainNode && !(yield* until(() => plain?.leaderId !== leader, replacedAfterWriteMs)))
+    world.fail(
+      'a node without keepalives notices a silent leader after a write',
+      `${plainNode} follows ${leader}`,
+    );
   if (!(yield* until(() => isElected(term), replacedWithinMs)))
     world.fail('a silent leader is replaced', leader);
-  world.counters.add('olderNodes');
+  world.counters.add('plainNodes');
   world.heal();
 }

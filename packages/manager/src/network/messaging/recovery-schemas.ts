@@ -41,7 +41,7 @@ export const recoveryStepSchema = z.discriminatedUnion('step', [
 export type RecoveryStep = z.output<typeof recoveryStepSchema>;
 
 /**
- * The steps that 0.8 lacks. `log` is the log ID of the generation that is being replaced, and `recovery` that of the next.
+ * The steps for a shard that has a quorum. `log` is the log ID of the generation that is being replaced, and `recovery` that of the next.
  * - `check`: fails unless the node has the disk space to set its replica aside.
  * - `pause`: closes the replica until `stop` or `resume` of the same recovery, a timeout, or a restart.
  * - `stop`: sets the replica aside. It fails unless the replica has been paused ever since.

@@ -31,7 +31,7 @@ const stagedSchema = z.object({
 });
 const reasonSchema = z.enum(['forked', 'unprovable']);
 const manifestSchema = z.discriminatedUnion('type', [
-  // A recovery gives no `reason`, and 0.8 ignores it.
+  // A recovery gives no `reason`.
   replicaExtentSchema.extend({ type: z.literal('kept'), reason: reasonSchema.optional() }),
   stagedSchema,
 ]);

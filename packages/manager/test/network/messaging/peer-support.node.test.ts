@@ -1,3 +1,6 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { MetricsRegistry, silentLogger } from '@cluster/core';
 import { engineOf } from '@cluster/transport/engine';
 import { startTransport } from '@cluster/transport/node';
@@ -8,6 +11,7 @@ import { controlMessages, controlTypeIds } from '../../../src/network/messaging/
 import { tryControl } from '../../../src/network/messaging/peer-support.ts';
 import { messengerComponent } from '../../../src/network/messaging/transport-adapter.ts';
 import { createAuthority, issueNodeCertificate } from '../../../src/node/authority.ts';
+import { ClusterNetworkManager } from '../../../src/node/create.ts';
 
 const host = '127.0.0.1';
 const authority = await createAuthority();
@@ -36,6 +40,40 @@ it.each([
 
   receiver.engine.isStarting = false;
   expect(await request(typeId)).toBe('TRANSPORT_UNKNOWN_TYPE');
+});
+
+it('a manager says that it is starting until it has all its handlers, so that no peer takes it for an old release', async () => {
+  const restoring = Promise.withResolvers<() => void>();
+  const names = { clusterName: 'prod', nodeId: 'n1' };
+  const dataDir = await mkdtemp(join(tmpdir(), 'starting-'));
+  onTestFinished(() => rm(dataDir, { recursive: true, force: true }));
+  const placeholder = await start('n3');
+  const { port } = placeholder.messenger.address;
+  await placeholder.messenger.close();
+  const manager = await ClusterNetworkManager.create({
+    ...names,
+    dataDir,
+    bind: `${host}:0`,
+    transport: { bind: `${host}:${port}` },
+    tls: await issueNodeCertificate(authority, names),
+    gossipKeys: [Buffer.alloc(32, 7).toString('base64')],
+    logger: silentLogger,
+    stateMachine: {
+      restore: (done) =>
+        restoring.resolve(() => done({ ok: true, value: { appliedIndex: 0, sessions: [] } })),
+      apply: ({ entries }, done) => done({ ok: true, value: entries.map(() => new Uint8Array(0)) }),
+    },
+  });
+  onTestFinished(() => manager.stop());
+  const started = manager.start();
+  const finishRestore = await restoring.promise;
+  const { messenger } = await start('n2', port);
+  const probe = () =>
+    messenger.request('n1', controlTypeIds.clusterIdentity, new Uint8Array(0), {}).catch(codeOf);
+  const whileStarting = await probe();
+  finishRestore();
+  await started;
+  expect([whileStarting, await probe()]).toEqual(['TRANSPORT_PEER_STARTING', 'TRANSPORT_NOT_AUTHORIZED']);
 });
 
 it.each([
