@@ -580,7 +580,7 @@ describe('create() without arguments', () => {
     manager.metadata.set(secret, secret);
     await manager.query(`SET ${secret} ${secret}`);
     await manager.sendMessage('solo', { kind: 'Custom', topic: secret, body: Buffer.from(secret) });
-    const before = await manager.dumpTrace();
+    const before = await manager.dumpTrace(undefined, { values: true });
     const { seq } = decodeTrace(before).records.findLast(({ kind }) => kind === 'step') as TraceStep;
     const response = await fetch(manager.inspectUrl as string);
     let text = '';
