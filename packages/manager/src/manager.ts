@@ -243,11 +243,6 @@ export class PortableManager implements AsyncDisposable {
     return this.#runtime.events.hub.listen(listener);
   }
 
-  /** @deprecated Use `events`, which does the same. */
-  subscribeToEvents(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<ClusterEvent> {
-    return this.events(options);
-  }
-
   /**
    * Chooses a node for a query that you send yourself. Report the outcome with `route.done(…)`, or close the route
    * with `using`.

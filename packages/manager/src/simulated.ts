@@ -73,8 +73,6 @@ export interface SimulatedOptions<
   readonly writeBackup?: (path: string, chunks: AsyncIterable<Uint8Array>) => Promise<void>;
   /** Without it, `forClient()` and `Query` handlers act for the node. @internal */
   readonly asyncContext?: <V>() => AsyncContext<V>;
-  /** @deprecated It has no effect: nodes exchange their names on connecting. */
-  readonly nodeAt?: (host: string) => string | undefined;
 }
 
 const gossipPort = 7946;

@@ -122,7 +122,6 @@ const always: Uses<ClusterNetworkManager> = {
   clients: [(m) => m.clients],
   forClient: [(m) => m.forClient('web', nothing), (m) => m.forClient(wrong, nothing)],
   events: [(m) => m.events(), (m) => m.events(wrong)],
-  subscribeToEvents: [(m) => m.subscribeToEvents(), (m) => m.subscribeToEvents(wrong)],
   onEvent: [(m) => m.onEvent(() => undefined), (m) => m.onEvent(wrong)],
   onMessage: [(m) => m.onMessage('Custom', () => undefined), (m) => m.onMessage('Custom', wrong)],
   healthCheck: [(m) => m.healthCheck()],
@@ -348,7 +347,7 @@ describe('a client', () => {
     const { signal } = new AbortController();
     expect(await endsOf(uses, client, { signal }, 1)).toEqual(invalid);
     await client.stop();
-    await client.close();
+    await client.stop();
     expect(await endsOf(uses, client, { signal })).toEqual(each(Object.keys(uses), 'MANAGER_STOPPED'));
     expect(await endsOf(uses, client, { signal }, 1)).toEqual(invalid);
     expect(getEventListeners(signal, 'abort')).toEqual([]);

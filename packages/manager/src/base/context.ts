@@ -52,8 +52,6 @@ export interface NodeContext {
   readonly readinessHolds?: (() => readonly string[]) | undefined;
   /** Sets the listener for changes of `readinessHolds`. */
   readonly onReadinessHolds?: ((listener: () => void) => void) | undefined;
-  /** @deprecated Has no effect: every node measures its stalls. */
-  readonly canStall?: boolean | undefined;
   readonly eventLoop?: EventLoopWatch | undefined;
   readonly latency?: LatencyWatch | undefined;
   /** Defers a function to the end of this event loop iteration. Absent: it runs immediately. */
@@ -73,7 +71,7 @@ export interface NodeContext {
 type WithFallback = 'diskProblems' | 'eventLoop' | 'onReadinessHolds' | 'participants' | 'readinessHolds';
 
 /** What the features use: `complete-components.ts` fills in the optional members. Those that a host may lack can be undefined. */
-export type CompleteContext = Required<Omit<NodeContext, 'canStall'>> & {
+export type CompleteContext = Required<NodeContext> & {
   [K in WithFallback]: NonNullable<NodeContext[K]>;
 };
 

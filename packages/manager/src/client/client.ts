@@ -459,11 +459,6 @@ export class PortableClient implements AsyncDisposable {
     this.#sleepers.runAll();
   }
 
-  /** @deprecated Use `stop`, which does the same. */
-  close(): Promise<void> {
-    return this.stop();
-  }
-
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
   }

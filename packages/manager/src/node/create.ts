@@ -277,7 +277,7 @@ export class ClusterNetworkManager extends PortableManager {
       knownSessions: knownSessionsFile(config, logger),
       seedsOf,
       writeBackup: (path, bytes) => writeBackupFile(path, bytes, config.dataDir),
-    } satisfies Required<Omit<Environment, 'canStall'>>);
+    } satisfies Required<Environment>);
     manager.#renewal = renewal;
     manager.#admin = admin;
     traceSavers.set(manager, traceSaver);

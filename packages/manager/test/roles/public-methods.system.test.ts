@@ -133,7 +133,6 @@ const table: Readonly<Record<string, Check>> = {
   getClusterMembers: ({ manager }) => expect(ids(manager.getClusterMembers())).toEqual(everyone),
   getAliveMembers: ({ manager }) => expect(ids(manager.getAliveMembers())).toEqual(everyone),
   events: subscribes((manager) => manager.events()),
-  subscribeToEvents: subscribes((manager) => manager.subscribeToEvents()),
   onEvent: ({ manager, key }) =>
     new Promise<void>((resolve) => {
       manager.onEvent(({ type }) => type === 'MetadataChanged' && resolve());

@@ -65,7 +65,6 @@ export const uncalledMethods: Readonly<Record<string, readonly string[]>> = {
   'It needs placed shards. The drain tests of the manager call it on simulated nodes.': [
     'manager.cancelDrain',
   ],
-  'It is a deprecated alias.': ['manager.subscribeToEvents', 'client.close'],
   'It is not for applications.': [
     ...of('manager', 'assertOpen forShard leadership.publish leadership.close'),
     ...of('client', 'assertOpen connected requestConnection'),
