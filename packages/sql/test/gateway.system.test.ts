@@ -82,7 +82,7 @@ it.each([0, 3])('describes statements with the schema of their transaction, at n
 
 it('a node with a custom database refuses a libSQL connection, and sends nothing', async () => {
   const query = vi.fn<typeof gateway.query>();
-  const custom = libsqlClient({ database: {}, query, transactions: gateway.transactions } as never);
+  const custom = libsqlClient({ database: {}, query, transactions: gateway.transactions });
   await expect(custom.execute('DELETE FROM t')).rejects.toMatchObject({ code: 'SQL_NO_CONNECTION' });
   expect(query).not.toHaveBeenCalled();
 });

@@ -38,6 +38,7 @@ import { DepthAdmission, mayExtendChain } from './admission/depth-admission.ts';
 import { type DryRunCall, DryRuns } from './admission/dry-runs.ts';
 import { admitHiddenKeys } from './admission/hidden-key-admission.ts';
 import { admitRenames } from './admission/rename-admission.ts';
+import { admitAcrossVersions } from './admission/sqlite-version-admission.ts';
 import { withApplyRetry } from './apply/apply-retry.ts';
 import type { Batch } from './apply/batch-parts.ts';
 import { DiskPause } from './apply/disk-pause.ts';
@@ -261,6 +262,7 @@ export class SqliteDatabase implements Database {
       version: this.#version,
       writer: this.#writer,
       dryRuns: this.#dryRuns,
+      admit: (sql) => admitAcrossVersions(this.#checksums.engine, this, () => [sql]),
       holder: () => this.#files.holder,
       lockOutcomes: () => this.#lockOutcomes,
     });
@@ -276,7 +278,7 @@ export class SqliteDatabase implements Database {
 
   /**
    * Detects a write that never ends, before it is in the Raft log.
-   * @throws ClusterError `SQL_WRITE_TOO_LONG`
+   * @throws ClusterError `SQL_WRITE_TOO_LONG`, `SQL_NODES_OUTDATED`
    */
   admitWrite(
     sql: string,
@@ -293,8 +295,12 @@ export class SqliteDatabase implements Database {
       if (isScript) return this.#admitScript(readScript(params), call);
       return isVacuum(sql) ? this.#checkVacuumSpace() : this.#admit(scriptOfString(sql, params), call);
     };
+    const texts = (): readonly string[] =>
+      isScript ? readScript(params).steps.flatMap((step) => (step.kind === 'sql' ? step.sql : [])) : [sql];
+    const checked = (): Promise<void> | undefined =>
+      admitAcrossVersions(this.#checksums.engine, this, texts)?.then(admit) ?? admit();
     const waits = this.#version.isPending && (isScript || needsNewestVersion.test(sql));
-    return waits ? this.#version.agreed(this.#ports.clock, admission?.signal).then(admit) : admit();
+    return waits ? this.#version.agreed(this.#ports.clock, admission?.signal).then(checked) : checked();
   }
 
   /** @throws ClusterError `SQL_NOT_ALLOWED`, and those of {@link withExactValues} */

@@ -103,6 +103,8 @@ export interface DatabaseEngine {
    * its own as the checksum of a block.
    */
   encodeComparisonStep(isFirst: boolean): Uint8Array;
+  /** Called with the versions that the members of the Raft group have reported, so that writes that depend on the version can be refused. */
+  setMemberVersions?(versions: readonly string[]): void;
   /** Repairs the indexes that another version has built. */
   readonly indexCheck?: IndexCheck;
 }

@@ -3,7 +3,7 @@ import { type Page, tableOf } from './page.ts';
 
 const blocks: readonly string[] = [
   '## Differences between SQLite versions',
-  'These statements can have another result on 3.53.4 than on 3.53.0. [Pause the writes that use them](../guides/upgrade.md#a-new-sqlite-version) during an upgrade.',
+  'These statements can have another result on 3.53.4 than on 3.53.0. Writes that use them are refused [while the versions differ](../guides/upgrade.md#a-new-sqlite-version).',
   tableOf(
     ['statement', 'on 3.53.0'],
     [

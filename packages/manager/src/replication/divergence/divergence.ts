@@ -80,6 +80,9 @@ export class Divergence {
     }
     if (replicas.databases.every(({ database }) => database.checksums === undefined)) return;
     reports.onReport(() => this.#guarded(() => this.#checkUnverified()));
+    messenger.onPeer(({ peer, up }) => {
+      if (up) for (const { versions } of this.#watched.values()) versions?.connected(peer);
+    });
     this.#poll(1);
     this.#schedule(2);
   }
@@ -208,6 +211,7 @@ export class Divergence {
     const { context, onBug } = this.#options;
     this.#checkUnverified();
     this.#reportUnconfirmed();
+    for (const { versions } of this.#watched.values()) versions?.poll(context.clock.nowMs()).catch(onBug);
     const isSampleDue = count % pollsPerSample === 0;
     for (const { checksums, comparison, vote } of this.#watched.values())
       if (!vote.isDeadlocked && (isSampleDue || checksums.engine?.comparisonState() !== 'compared'))

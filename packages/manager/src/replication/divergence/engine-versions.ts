@@ -1,5 +1,6 @@
 /** Finds out which version of the database engine other nodes run. */
 import type { CallOptions } from '@cluster/core';
+import { backoffMs } from '@cluster/core/support';
 import type { DatabaseEngine } from '@cluster/transactions';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import { tryControl } from '../../network/messaging/peer-support.ts';
@@ -10,6 +11,8 @@ import type { CompleteLog } from '../ports.ts';
 
 /** Short, because the report of a divergence waits for the responses. */
 const timeoutMs = 2000;
+/** Between surveys, while a member does not respond. */
+const retryMs = { min: 500, max: 60_000 };
 
 export type EngineStatus = Omit<EngineReport, 'nodeId'>;
 
@@ -42,6 +45,9 @@ export class EngineVersions {
   readonly #options: EngineVersionsOptions;
   #reports: readonly EngineReport[] = [];
   #refreshing: Promise<unknown> | null = null;
+  /** The surveys since the members or their processes last changed. */
+  #attempts = 0;
+  #retryAtMs = 0;
 
   constructor(options: EngineVersionsOptions) {
     this.#options = options;
@@ -57,14 +63,29 @@ export class EngineVersions {
 
   /** Asks the committed voters and learners. */
   async survey(index = 0): Promise<readonly EngineReport[]> {
-    const { group, log: logOf, messenger, nodeId: self } = this.#options;
-    const log = logOf();
+    const { engine, group, messenger, nodeId: self } = this.#options;
     const ask = async (nodeId: string): Promise<EngineReport> => ({
       nodeId,
       ...(nodeId === self ? this.status(index) : await requestEngine(messenger, nodeId, { group, index })),
     });
-    this.#reports = await Promise.all(((log && agreedMembers(log)) ?? []).toSorted().map(ask));
+    this.#reports = await Promise.all(this.#members().map(ask));
+    engine.setMemberVersions?.(this.#reports.flatMap((report) => report.engine ?? []));
     return this.#reports;
+  }
+
+  /** A peer has connected, perhaps after an upgrade. */
+  connected(peer: string): void {
+    if (this.#members().includes(peer)) this.#attempts = 0;
+  }
+
+  /** Keeps the engine informed of the members' versions. It sends nothing while all are known. */
+  async poll(nowMs: number): Promise<void> {
+    if (this.#options.engine.setMemberVersions === undefined || this.#refreshing !== null) return;
+    if (this.#members().join() !== this.#reports.map(({ nodeId }) => nodeId).join()) this.#attempts = 0;
+    const isKnown = this.#reports.every(({ engine }) => engine !== null);
+    if (this.#attempts > 0 && (isKnown || nowMs < this.#retryAtMs)) return;
+    this.#retryAtMs = nowMs + backoffMs(retryMs.min, this.#attempts++, retryMs.max);
+    await this.refresh();
   }
 
   /** Updates what {@link withCause} knows. Concurrent calls share one survey. */
@@ -83,5 +104,10 @@ export class EngineVersions {
     return known.some(({ state }) => state !== null && state !== 'compared')
       ? `${problem}; the likely cause is a statement that gave different results during the upgrade to ${version}`
       : problem;
+  }
+
+  #members(): readonly string[] {
+    const log = this.#options.log();
+    return ((log && agreedMembers(log)) ?? []).toSorted();
   }
 }

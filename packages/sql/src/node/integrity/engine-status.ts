@@ -7,6 +7,8 @@ export class EngineStatus implements DatabaseEngine {
   /** As the writer thread has last reported it. */
   comparison: ComparisonStatus = { state: 'compared' };
   readonly indexCheck: IndexCheck;
+  /** A version that a member runs, and this node does not. */
+  otherVersion: string | undefined;
 
   constructor(indexCheck: IndexCheck) {
     this.indexCheck = indexCheck;
@@ -14,6 +16,10 @@ export class EngineStatus implements DatabaseEngine {
 
   get version(): string {
     return `SQLite ${sqliteVersion()}`;
+  }
+
+  setMemberVersions(versions: readonly string[]): void {
+    this.otherVersion = versions.find((one) => one !== this.version);
   }
 
   comparisonState(): ComparisonState {

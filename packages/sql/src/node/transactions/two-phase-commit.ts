@@ -27,6 +27,8 @@ export interface TwoPhaseCommitOptions {
   readonly version: ActiveVersion;
   readonly writer: WriterQueue;
   readonly dryRuns: DryRuns | null;
+  /** Rejects a write that may not enter the Raft log now. */
+  readonly admit: (sql: string) => Promise<void> | undefined;
   readonly holder: () => HolderMark;
   /** Of the batch that was applied last. */
   readonly lockOutcomes: () => readonly LockOutcome[];
@@ -51,7 +53,7 @@ const scriptOf = (statements: readonly Write[]): Script => ({
 });
 
 export function twoPhaseCommit(options: TwoPhaseCommitOptions): DatabaseTransactions {
-  const { ports, version, writer, dryRuns, holder, lockOutcomes } = options;
+  const { ports, version, writer, dryRuns, admit, holder, lockOutcomes } = options;
   /** Statements whose run time was checked. */
   const admitted = new WeakSet<Statement>();
   /** Errors of statements that have rolled back their transaction. */
@@ -94,7 +96,12 @@ export function twoPhaseCommit(options: TwoPhaseCommitOptions): DatabaseTransact
       checkClockIndexes(parseStatements(statement.sql));
       return { ...withExactValues(statement), ...timeAndSeed(ports) };
     },
-    rehearse: (statements, done) => void settle(rehearse(statements), done),
+    rehearse: (statements, done) => {
+      const sql = statements.at(-1)?.sql;
+      const isWrite = sql !== undefined && !/^\s*select\b[^;]*$/i.test(sql);
+      const admission = isWrite ? admit(sql) : undefined;
+      void settle(admission?.then(() => rehearse(statements)) ?? rehearse(statements), done);
+    },
     isRollback: (error) => rollbacks.has(error),
     encode: (transaction) =>
       encodeCommand({
