@@ -58,9 +58,11 @@ describe.skipIf(executablePath === undefined || !canMount)(
       await follow(/DISK_FULL/, /DISK_FULL/, new RegExp(`^${full} [^]*DISK_FULL[^]*caused by`));
       await lab.screenshot(page, 'full-disk');
 
-      for (const trace of traces)
-        expect(readFileSync(resolve(lab.directory(), trace), 'utf8')).not.toContain(sessionId);
-      await page.fill('#search', sessionId);
+      const text = traces.map((trace) => readFileSync(resolve(lab.directory(), trace), 'utf8')).join('');
+      expect(text).not.toContain(sessionId);
+      const hashes = [...new Set(text.match(/(?<="newSession":")#\w+/g))];
+      expect(hashes).toHaveLength(1);
+      await page.fill('#search', hashes.join());
       await page
         .getByRole('listbox', { name: 'Steps' })
         .getByText(`pick ${unexpected}: session moved`)
