@@ -38,7 +38,7 @@ await a.stop();
 
 const timeoutMs = 30_000;
 await b.query('APPEND', { params: ['greeting', ', world'], timeoutMs });
-const { rows } = await c.query('GET', { params: ['greeting'], consistency: 'linearizable', timeoutMs });
+const { rows } = await c.query('GET', { params: ['greeting'], timeoutMs });
 console.log(rows); // → [ [ 'greeting', 'hello, world' ] ]
 
 await Promise.all([b.stop(), c.stop()]);

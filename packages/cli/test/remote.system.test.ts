@@ -1,6 +1,6 @@
 // `sql --cluster <file>` against a real node.
 import { writeFileSync } from 'node:fs';
-import { TestCluster } from '@cluster/manager/testing/cluster';
+import { startCluster, TestCluster } from '@cluster/manager/testing/cluster';
 import { sqlite } from '@cluster/sql';
 import { afterAll, expect, it } from 'vitest';
 import { runCli } from '../src/node/program.ts';
@@ -20,6 +20,26 @@ it('reads the addresses and the client certificate from a connection file', asyn
   writeFileSync(file, JSON.stringify(await testCluster.clientOptions('web')));
   const { code, said } = await cluster('sql', '--cluster', file, '--json', 'SELECT 6 * 7 AS answer');
   expect([code, JSON.parse(said)]).toEqual([0, { columns: ['answer'], rows: [[42]], rowsAffected: 0 }]);
+});
+
+it('without a quorum, a read names the weaker levels, and `--consistency` selects them', async () => {
+  const own = await startCluster(['a', 'b'], (dir) => ({ database: sqlite({ dir }), maxStalenessMs: 0 }));
+  await own.node('a').query('CREATE TABLE t AS SELECT 42');
+  const file = own.path('cluster.json');
+  writeFileSync(file, JSON.stringify(await own.clientOptions('web')));
+  await own.node('b').stop();
+  for (const where of [
+    ['--cluster', file],
+    ['--data', own.path('a')],
+  ]) {
+    const sql = ['sql', ...where, 'SELECT * FROM t'];
+    expect((await cluster(...sql, '--timeout', '1')).said).toContain("'read-your-writes' or 'stale'");
+    for (const level of ['read-your-writes', 'stale'])
+      expect(await cluster(...sql, '--consistency', level)).toEqual({
+        code: 0,
+        said: expect.stringContaining('42') as string,
+      });
+  }
 });
 
 it.each([

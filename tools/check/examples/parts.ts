@@ -126,23 +126,23 @@ const report = await clientCertificate('report');
 {
   const refusal = { code: 'MANAGER_RIGHT_MISSING', fault: 'caller', message: 'No.', advice: 'Ask.' } as const;
   const forbidden = failureOf(new ClusterError(refusal));
-  for (const manager of nodes)
-    manager.onMessage('Query', async ({ sql, params, session }, from) => {
+  for (const manager of nodes) {
+    const reports = new Set(['SELECT name FROM towns WHERE rowid = ?']);
+    manager.onMessage('Query', async ({ sql, params, session, consistency, minIndex, actor }, from) => {
       const asked = { nodeId: manager.nodeId, kind: 'QueryResult' } as const;
-      if (from === 'client/report' && sql.includes('salaries')) return { ...asked, failure: forbidden };
-      const { columns, rows, rowsAffected } = await manager.query(sql, {
-        params,
-        ...(session && { session }),
-      });
+      if ((actor ?? from) === 'client/report' && !reports.has(sql)) return { ...asked, failure: forbidden };
+      const options = { params, consistency, minIndex, ...(session && { session }) };
+      const { columns, rows, rowsAffected } = await manager.query(sql, options);
       return { ...asked, columns: [...columns], rows: rows.map((row) => [...row]), rowsAffected };
     });
+  }
   const client = await ClusterClient.connect({
     clusterName,
     tls: report,
     nodes: [{ nodeId: 'n1', address }],
   });
-  console.log((await client.query('SELECT 7')).rows); // → [ [ 7 ] ]
-  console.log(await client.query("SELECT 'salaries'").catch(codeOf)); // → MANAGER_RIGHT_MISSING
+  console.log((await client.query('SELECT name FROM towns WHERE rowid = ?', { params: [0] })).rows); // → []
+  console.log(await client.rows('SELECT * FROM towns').next().catch(codeOf)); // → MANAGER_RIGHT_MISSING
   await client.stop();
 }
 
