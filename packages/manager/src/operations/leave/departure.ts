@@ -12,10 +12,9 @@ import type { VoterReports } from '../../replication/voter-reports.ts';
 import { isManaged } from '../../topology/voters/autopilot.ts';
 import { GracefulLeave, type LeaveSteps } from './graceful-leave.ts';
 import { LeavePermits } from './leave-permits.ts';
-import { lacksVoters } from './leave-permits.machine.ts';
 import { drainTimeoutMs, leaveSteps, type LeavingNode, type SessionMigration } from './leave-steps.ts';
 import { leaveTimings } from './leave.machine.ts';
-import { type LeaveSituation, mayRestoreQuorum, setsAtRisk } from './stand-ins.ts';
+import { awaitsStandIn, type LeaveSituation } from './stand-ins.ts';
 
 export interface DepartureOptions extends LeavingNode {
   readonly knownVoters: KnownVoters;
@@ -61,7 +60,7 @@ export class Departure {
     this.#leave = new GracefulLeave({
       ...shared,
       leaveQuorumWaitMs: this.#waitMs,
-      isWorthWaiting: (denial) => leaveQuorumWaitMs !== undefined || this.#awaitsStandIn(denial),
+      isWorthWaiting: (denial) => leaveQuorumWaitMs !== undefined || awaitsStandIn(this.#situation(), denial),
       beginLeave: () => this.#beginLeave(),
       isHost: () => reports.placement?.hosts.includes(nodeId) === true,
       isUp: (id) => ['Alive', 'Suspect'].includes(options.membership.member(id)?.state ?? ''),
@@ -133,13 +132,6 @@ export class Departure {
     } catch {
       // The application's metadata fills the packet. Other nodes that leave may then wait for this one as a stand-in.
     }
-  }
-
-  #awaitsStandIn(denial: string | null): boolean {
-    const situation = this.#situation();
-    // A new leader denies all permits for seconds. Only a node that sees a risk waits for that.
-    const isNeeded = denial === null || lacksVoters(denial) || setsAtRisk(situation).length > 0;
-    return isNeeded && mayRestoreQuorum(situation);
   }
 
   #situation(): LeaveSituation {

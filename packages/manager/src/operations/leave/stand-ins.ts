@@ -6,6 +6,7 @@
  * All inputs are hints. A wrong one makes the node wait longer, or leave as it would without permits.
  */
 import { majorityOf, marginOf, shardGroupOf, type VoterSet } from '../../replication/fault-tolerance.ts';
+import { lacksVoters } from './leave-permits.machine.ts';
 
 /** What a leaving node knows of its cluster. */
 export interface LeaveSituation {
@@ -25,11 +26,11 @@ export interface LeaveSituation {
 }
 
 /** The voter sets that lack a quorum without this node and the others that are leaving. */
-export const setsAtRisk = ({ leaving, nodeId, voterSets }: LeaveSituation): readonly VoterSet[] =>
-  voterSets.filter((set) => set.voters.includes(nodeId) && marginOf(set, [nodeId, ...leaving]) < 0);
+const setsAtRisk = ({ leaving, nodeId, voterSets }: LeaveSituation): readonly VoterSet[] =>
+  voterSets.filter((set) => set.available.includes(nodeId) && marginOf(set, [nodeId, ...leaving]) < 0);
 
 /** Whether the leader can replace a lost voter in a set at risk or, if there is none yet, in any set that has this node. */
-export function mayRestoreQuorum(situation: LeaveSituation): boolean {
+function mayRestoreQuorum(situation: LeaveSituation): boolean {
   const { expectedVoters, nodeId, replicas, running, standIns, voterSets } = situation;
   const canChange = (set: VoterSet): boolean =>
     set.voters.filter((id) => running.includes(id)).length >= majorityOf(set);
@@ -40,4 +41,13 @@ export function mayRestoreQuorum(situation: LeaveSituation): boolean {
   const atRisk = setsAtRisk(situation);
   const sets = atRisk.length > 0 ? atRisk : voterSets.filter(({ voters }) => voters.includes(nodeId));
   return canChange(voterSets[0]) && sets.some((set) => canChange(set) && hasStandIn(set));
+}
+
+/** Whether to request a permit or, after this denial, another one. */
+export function awaitsStandIn(situation: LeaveSituation, denial: string | null): boolean {
+  // The leader may know of a permit that gossip has not shown yet. But it also denies all permits while any group has no quorum, and
+  // for seconds after its election: only a node that sees a risk of its own waits for that.
+  const isBlocked =
+    denial !== null && lacksVoters(denial) && situation.voterSets.every((set) => marginOf(set) >= 0);
+  return (denial === null || isBlocked || setsAtRisk(situation).length > 0) && mayRestoreQuorum(situation);
 }
