@@ -46,6 +46,8 @@ export interface CoordinationOptions {
   readonly controlStore: ControlStore;
   /** Reload a store that is at an older revision than this node has seen. Default: reject it with `MANAGER_RECORDS_RESTORED`. */
   readonly followsRollback?: boolean;
+  /** While it returns true, the control store may not be the cluster's, so no lock is granted and no job runs. */
+  readonly isUnconfirmed?: () => boolean;
   readonly ask: Ask;
   /** This node's replica of the control store. Null if it has none, or if the store is etcd. */
   readonly replica: () => LogStore | null;
@@ -160,6 +162,11 @@ export class Coordination {
   /** Whether any node uses a lease or the control store, as far as this node knows. */
   get isInUse(): boolean {
     return this.#inUse;
+  }
+
+  /** See {@link CoordinationOptions.isUnconfirmed}. */
+  get isUnconfirmed(): boolean {
+    return this.#options.isUnconfirmed?.() === true;
   }
 
   addReconciler(reconciler: Reconciler): void {

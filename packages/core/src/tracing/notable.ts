@@ -268,6 +268,7 @@ const notableStates: Readonly<Record<string, Labels>> = {
   'manager.lifecycle': { failed: ['failure', 'node failed'], '*': ['change', 'node state changed'] },
   'manager.bootstrap': { fenced: ['failure', 'node fenced'], '*': ['change', 'bootstrap state changed'] },
   'manager.autopilot': { '*': ['membership', 'autopilot state changed'] },
+  'manager.growth': { '*': ['membership', 'cluster growth state changed'] },
   'manager.leave': { '*': ['membership', 'leaving'] },
   'manager.rollingRestart': {
     halted: ['failure', 'rolling restart halted'],

@@ -14,17 +14,20 @@ import {
   type MachineStep,
   type Tracer,
 } from '@cluster/core';
-import { CancellableClock } from '@cluster/core/support';
+import { CancellableClock, formatDuration } from '@cluster/core/support';
 import type { FailureDetails } from '@cluster/core/support';
-import { nodeStopped } from '../errors.ts';
+import { leasesError, nodeStopped } from '../errors.ts';
 import type { LeaseNeed, NodeLease, NodeLeaseChange } from '../node-lease/node-lease.ts';
-import type { Cancellable, Commit, ControlStore } from '../store/control-store.ts';
+import { type Cancellable, type Commit, type ControlStore, storeTimedOut } from '../store/control-store.ts';
 import { claimRecord, formatRecord } from '../store/keys.ts';
 import type { OwnedCommit } from '../store/own-record.ts';
 import type { RecordsView } from '../store/records-view.ts';
 import { ClaimsCore, type ClaimsEffect, type ClaimsInput } from './claims-core.ts';
 import { encodeName, type Line, LockQueues } from './lock-queues.ts';
 import { Throttle } from './throttle.ts';
+
+/** How often a call checks `isUnconfirmed` again. */
+export const confirmationPollMs = 100;
 
 /** Ports of a node's distributed locks. A `Coordination` provides most of them. */
 export interface ClaimsOptions {
@@ -36,12 +39,34 @@ export interface ClaimsOptions {
   readonly controlStore: ControlStore;
   readonly records: RecordsView;
   readonly lease: NodeLease;
+  /** While it returns true, the control store may not be the cluster's, so no lock is granted and no job runs. */
+  readonly isUnconfirmed?: (() => boolean) | undefined;
   /** Receives the fencing token of each lock that this node acquires. */
   readonly onGranted?: ((token: number) => void) | undefined;
   /** A core with an injected bug, for testing the invariant checkers. */
   readonly claimsCore?: ClaimsCore | undefined;
   readonly onBug: (error: unknown) => void;
 }
+
+/** The error of a call that has timed out before the control store decided it. */
+export const undecidedInTime = (
+  {
+    controlStore,
+    isUnconfirmed,
+  }: Pick<ClaimsOptions, 'isUnconfirmed'> & { readonly controlStore: Pick<ControlStore, 'latestFailure'> },
+  action: string,
+  timeoutMs: number,
+): ClusterError =>
+  isUnconfirmed?.() === true
+    ? leasesError(
+        'MANAGER_LEASE_TIMEOUT',
+        `Could not ${action} within ${formatDuration(timeoutMs)}: this node has just started alone, and waits for an existing cluster to find it.`,
+        {
+          advice:
+            'Allow more than `swim.rejoinPeriodMs` (5 s), or name the voters in `voters`. No state changed.',
+        },
+      )
+    : storeTimedOut(controlStore, action, timeoutMs);
 
 /** Callbacks for one claim. */
 export interface ClaimListener {
@@ -96,6 +121,8 @@ export class Claims {
   readonly #driver: Driver<ClaimsInput, ClaimsEffect>;
   readonly #queues: LockQueues;
   readonly #writes = new Throttle();
+  /** The reads and writes that wait until the control store is confirmed, in order. */
+  readonly #postponed: (() => void)[] = [];
   /** Separate from the writes, so that a release does not wait behind new claims. */
   readonly #removals = new Throttle();
   readonly #watches: readonly Cancellable[];
@@ -201,7 +228,9 @@ export class Claims {
 
   /** Reads a lock's current wait queue. */
   read(name: string, done: Done<Line>): void {
-    this.#queues.readOnce(name, done);
+    if (!this.#mustWait) return this.#queues.readOnce(name, done);
+    this.#options.records.start();
+    this.#postpone(() => this.read(name, done));
   }
 
   /** Drops all claims locally. Other nodes see them end when this node's lease ends. */
@@ -217,6 +246,7 @@ export class Claims {
       for (const done of released) done();
     }
     this.#claims.clear();
+    this.#resume();
   }
 
   #dispatch(type: Exclude<ClaimsInput['type'], 'WANTED'>, claim: string): void {
@@ -268,6 +298,11 @@ export class Claims {
     const { lease } = this.#options;
     // Without a lease the claim waits for the next one.
     if (lease.id === null) return;
+    if (this.#mustWait)
+      return this.#postpone(() => {
+        const isDue = this.#claims.has(claim) && this.#core.stateOf(claim) === 'writing';
+        if (isDue && own.sent === null) this.#write(claim, own);
+      });
     const key = `${encodeName(own.name)}${ownMark(lease.id)}${++this.#written}`;
     const put = claimRecord.put(key, { by: lease.id, fenceEra: this.#fenceEra(own.fenceEra) });
     const sent = (own.sent = { key: put.key, by: lease.id });
@@ -286,6 +321,18 @@ export class Claims {
         this.#dispatch(outcome.value.result === 'lost' ? 'LEASE_ENDED' : 'WRITTEN', claim);
       },
     );
+  }
+
+  get #mustWait(): boolean {
+    return !this.#isStopped && (this.#postponed.length > 0 || this.#options.isUnconfirmed?.() === true);
+  }
+
+  #postpone(retry: () => void): void {
+    if (this.#postponed.push(retry) === 1) this.#timers.setTimer(confirmationPollMs, () => this.#resume());
+  }
+
+  #resume(): void {
+    for (const retry of this.#postponed.splice(0)) retry();
   }
 
   #remove(claim: string, own: OwnClaim): void {

@@ -11,9 +11,8 @@ import {
   waitRules,
 } from '@cluster/core/support';
 import { leasesError, lockLost, nodeStopped } from '../errors.ts';
-import { storeTimedOut } from '../store/control-store.ts';
 import { nodeOfLease } from '../store/keys.ts';
-import { Claims, type ClaimsOptions, releaseClaim } from './claims.ts';
+import { Claims, type ClaimsOptions, releaseClaim, undecidedInTime } from './claims.ts';
 import type { Jobs, OnceKey, OnceOptions, OnceResult, OnceRun } from './jobs.ts';
 import { lockName } from './lock-name.ts';
 import type { Line } from './lock-queues.ts';
@@ -269,7 +268,7 @@ export class Leases implements Locks<FencingToken> {
               cancel(
                 isQueued
                   ? waitTimedOut(name, timeoutMs)
-                  : storeTimedOut(this.#options.controlStore, `request lock ${name}`, timeoutMs),
+                  : undecidedInTime(this.#options, `request lock ${name}`, timeoutMs),
               ),
             );
       const stopWaiting = onAbort(signal, () => cancel(aborted(signal as AbortSignal)));

@@ -1,14 +1,9 @@
 /** This node's callers of `once()`. Executes the actions of their machines against the control store. */
-import { ClusterError, type Done, Stepper, type WallClock } from '@cluster/core';
-import {
-  type CommitResult,
-  type ControlStore,
-  type Snapshot,
-  storeTimedOut,
-} from '../store/control-store.ts';
+import { ClusterError, type Done, Stepper, type TimerHandle, type WallClock } from '@cluster/core';
+import { type CommitResult, type ControlStore, type Snapshot } from '../store/control-store.ts';
 import { onceRecord } from '../store/keys.ts';
 import { CallMachines } from './call-machines.ts';
-import type { ClaimsOptions } from './claims.ts';
+import { type ClaimsOptions, confirmationPollMs, undecidedInTime } from './claims.ts';
 import { encodeName } from './lock-queues.ts';
 import { OnceExpiry } from './once-expiry.ts';
 import { onceMachine } from './once.machine.ts';
@@ -57,7 +52,7 @@ export class OnceKeys {
     { name, key, rememberMs, timeoutMs }: OnceRequest,
     done: Done<boolean>,
   ): (error: ClusterError) => void {
-    const { clock, controlStore, records, wallClock } = this.#options;
+    const { clock, controlStore, isUnconfirmed, records, wallClock } = this.#options;
     const [startedMs, startedWallMs] = [clock.nowMs(), wallClock.nowMs()];
     const by = `${this.#id}.${++this.#count}`;
     // A record's key must not end with a slash.
@@ -76,11 +71,13 @@ export class OnceKeys {
     };
     const waitMs = Math.max(0, Math.min(timeoutMs, limitMs));
     const expire = (): void =>
-      cancel(undecided(storeTimedOut(controlStore, `claim a key of job ${name}`, waitMs)));
+      cancel(undecided(undecidedInTime(this.#options, `claim a key of job ${name}`, waitMs)));
     const timer = clock.setTimer(waitMs, expire);
+    let poll: TimerHandle | undefined;
     const finish: Done<boolean> = (outcome) => {
       isOver = true;
       timer.cancel();
+      poll?.cancel();
       machine.end();
       done(outcome);
     };
@@ -99,15 +96,18 @@ export class OnceKeys {
           else machine.send('OUTCOME_UNKNOWN');
         },
       );
+    const write = (): void =>
+      isUnconfirmed?.() === true
+        ? void (poll = clock.setTimer(confirmationPollMs, write))
+        : request<CommitResult>(
+            (respond) =>
+              controlStore.commit({ if: [{ key: put.key, revision: 0 }], put: [put], remove: [] }, respond),
+            ({ committed }) => (committed ? win() : machine.send('REFUSED')),
+          );
     records.start();
     this.expiry.start();
     machine.start({
-      write: () =>
-        request<CommitResult>(
-          (respond) =>
-            controlStore.commit({ if: [{ key: put.key, revision: 0 }], put: [put], remove: [] }, respond),
-          ({ committed }) => (committed ? win() : machine.send('REFUSED')),
-        ),
+      write,
       read: () =>
         request<Snapshot>(
           (respond) => controlStore.read([put.key], respond),

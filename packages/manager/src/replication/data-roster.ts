@@ -5,7 +5,7 @@ import { shardsIn } from './durable-state.ts';
 import type { CompleteLog, CompleteStatus } from './ports.ts';
 import type { Replicas } from './replicas.ts';
 import { forwardRosterChange } from './roster-wire.ts';
-import { RosterChanges } from './roster.ts';
+import { RosterChanges, type RosterOptions } from './roster.ts';
 import type { VoterReports } from './voter-reports.ts';
 import type { CatalogueComponent } from './catalogue/ports.ts';
 
@@ -17,6 +17,7 @@ export interface DataRosterOptions {
   readonly coordination: { logStatus(): CompleteStatus | null | undefined } | null;
   readonly replicas: Replicas;
   readonly reports: VoterReports;
+  readonly beforeChange: NonNullable<RosterOptions['beforeChange']>;
 }
 
 /** @throws ClusterError as `Replicas.requireData`. */
@@ -24,6 +25,7 @@ export type RequireRoster = (what: string) => RosterChanges;
 
 export const dataRoster =
   ({
+    beforeChange,
     catalogue,
     context,
     coordination,
@@ -41,6 +43,7 @@ export const dataRoster =
       isStopped: () => replicas.isStopped,
       contact: (id, { leftMs, signal }) => messenger.ping(id, { timeoutMs: leftMs, signal }),
       forward: forwardRosterChange(messenger, 'data'),
+      beforeChange,
       checkPromotion: (id) => catalogue.checkPromotion(id),
       checksLearners: catalogue.replicas !== null,
       followers: () => {

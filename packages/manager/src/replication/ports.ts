@@ -108,6 +108,12 @@ export interface MemberChange {
   readonly becomes: 'staged' | 'learner' | 'removed';
 }
 
+/** Gives a learner that has caught up its vote. */
+export interface Promotion {
+  readonly nodeId: string;
+  readonly becomes: 'voter';
+}
+
 /** A membership change of a specific configuration. */
 export interface RosterChange extends MemberChange {
   /** The configuration that is to be changed, by its log index; null: the current one. */
@@ -201,7 +207,7 @@ export interface LogComponent {
   }): Promise<AsyncIterable<Uint8Array>>;
   /** Works only on the leader. Resolves when the change is committed. One change at a time. */
   changeMembers(
-    changes: readonly MemberChange[],
+    changes: readonly (MemberChange | Promotion)[],
     options: { readonly timeoutMs: number; readonly signal?: AbortSignal | undefined },
   ): Promise<void>;
   /** Works only on the leader. Resolves when the other voter is the leader. */

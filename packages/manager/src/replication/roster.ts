@@ -30,6 +30,8 @@ export interface RosterOptions {
   readonly forward: (to: string, change: RosterChange, call: RosterCall) => Promise<void>;
   /** Rejects if the node must not get a vote. */
   readonly checkPromotion?: (nodeId: string) => Promise<void>;
+  /** Is awaited before this node, as the leader, makes a change. */
+  readonly beforeChange?: (change: RosterChange) => Promise<void> | undefined;
   /** Whether a new learner has to pass that check too. */
   readonly checksLearners?: boolean;
   /** The Raft groups that follow this one, as far as this node knows; null for one that is opening. */
@@ -125,8 +127,11 @@ export class RosterChanges implements RosterComponent {
   }
 
   /** Makes the change if this node leads. @throws ClusterError of the log, or `MANAGER_ROSTER_CHANGED`. */
-  async serve({ nodeId, becomes, epoch }: RosterChange, { timeoutMs, signal }: RosterCall): Promise<void> {
-    const { log } = this.#options;
+  async serve(change: RosterChange, { timeoutMs, signal }: RosterCall): Promise<void> {
+    const { nodeId, becomes, epoch } = change;
+    const { beforeChange, log } = this.#options;
+    const preparing = beforeChange?.(change);
+    if (preparing !== undefined) await preparing;
     const { learners, voters, role } = log.status();
     checkEpoch(log.status(), epoch);
     // The node already has the requested role.

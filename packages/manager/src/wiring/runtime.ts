@@ -48,7 +48,7 @@ import { Reconfiguration } from '../topology/reconfiguration/reconfiguration.ts'
 import { Backups } from '../recovery/backup/backup.ts';
 import { serveClusterIdentity } from '../topology/bootstrap/cluster-identity.ts';
 import { CommandVersions } from '../replication/command-version.ts';
-import { dataRoster } from '../replication/data-roster.ts';
+import { dataRoster, type RequireRoster } from '../replication/data-roster.ts';
 import { Divergence } from '../replication/divergence/divergence.ts';
 import { mainGroup, raftGroups } from '../replication/durable-state.ts';
 import { openLeaderBalancer } from '../replication/leadership/leader-balance/open-leader-balancer.ts';
@@ -68,6 +68,7 @@ import type { NodeTransactions } from '../data/transactions/node-transactions.ts
 import { openTransactions } from '../data/transactions/open-transactions.ts';
 import type { LifecycleState } from '../base/types.ts';
 import { Autopilot } from '../topology/voters/autopilot.ts';
+import { type Growth, openGrowth } from '../topology/voters/growth.ts';
 
 /** The features of a node that has started. */
 export interface RunningNode {
@@ -84,6 +85,7 @@ export interface RunningNode {
   readonly removals: Removals;
   /** Null unless `voters` is `{ expect }`. */
   readonly autopilot: Autopilot | null;
+  readonly growth: Growth | null;
   readonly placement: Placement;
   readonly reconfiguration: Reconfiguration;
   readonly changes: NodeChanges;
@@ -348,7 +350,8 @@ export class Runtime {
     components.targets?.serve(messenger, reports);
     components.targets?.lineages?.watch(reports, logs.get(mainGroup));
     const transfers = new LeadershipTransfers({ ...context, membership, messenger, balancer, catalogue });
-    const requireRoster = dataRoster({
+    const requireRoster: RequireRoster = dataRoster({
+      beforeChange: (change) => growth?.noteChange(change),
       context,
       catalogue,
       messenger,
@@ -538,6 +541,20 @@ export class Runtime {
               expected,
             ),
           );
+    const growth = this.#own(
+      components.localLogs &&
+        openGrowth({
+          ...components,
+          localLogs: components.localLogs,
+          context,
+          replicas,
+          requireRoster,
+          bootstrap,
+          isRemoved: (id) => removals.isRemoved(id),
+          isOpen: isStaying,
+          onBug,
+        }),
+    );
     const placement = this.#own(
       openPlacement({
         ...components,
@@ -563,6 +580,7 @@ export class Runtime {
       sessions,
       departure,
       autopilot,
+      growth,
     };
     const reconfiguration = new Reconfiguration({
       context,
@@ -601,7 +619,7 @@ export class Runtime {
 
   /** Starts the background work, and passes the events of the components to the features. */
   #startFeatures(node: RunningNode): void {
-    const { autopilot, bootstrap, components, knownVoters, members, replicas, transfers } = node;
+    const { autopilot, bootstrap, components, growth, knownVoters, members, replicas, transfers } = node;
     const { balancer, coordination, membership, messenger, paths } = components;
     const { events, lifecycle } = this;
     const [context, { admin, traceSaver }] = [this.#context, this.#environment];
@@ -684,6 +702,7 @@ export class Runtime {
     knownVoters.onAdvertised(() => peers.refresh());
     membership.onEvent((change) => {
       bootstrap.memberChanged(change.member);
+      growth?.observe();
       peers.refresh();
       if (change.type === 'Joined' && change.member?.id !== nodeId) lifecycle.memberSeen();
       events.memberChanged(change);
@@ -698,6 +717,7 @@ export class Runtime {
       if (this.#isQuiescenceDisabled) this.disableQuiescence();
       bootstrap.reconsider();
       autopilot?.observe();
+      growth?.observe();
       // When nodes hold leases, expired leases are counted as failovers instead.
       events.logChanged(change, coordination?.coordination.isInUse !== true);
     });
@@ -705,6 +725,7 @@ export class Runtime {
     bootstrap.start();
     node.removals.start();
     autopilot?.observe();
+    growth?.observe();
     // A restarted node may have found its peers before the listener was added.
     if (members.othersAlive().length > 0) lifecycle.memberSeen();
     peers.refresh();
@@ -732,7 +753,11 @@ export class Runtime {
   async #closeNode(): Promise<void> {
     const { closers, logger, shards = [], traceSaver } = this.#environment;
     for (const feature of this.#features.splice(0).toReversed()) feature.stop();
-    await Promise.all([this.node?.bootstrap.replaced, this.node?.removals.written]);
+    await Promise.all([
+      this.node?.bootstrap.replaced,
+      this.node?.removals.written,
+      this.#components?.localLogs?.growth.written,
+    ]);
     await closeInOrder(
       {
         ...(closers ?? (this.#components && closersOf(this.#components))),

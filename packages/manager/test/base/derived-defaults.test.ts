@@ -69,6 +69,6 @@ describe('a default that conflicts with a given setting', () => {
 it('the control store opens although the Raft message size is below its own command size', async () => {
   const cluster = new SimulatedCluster('a');
   await cluster.start('a', { raft: { messageBytesMax: 65_536 } });
-  const lock = await cluster.world.settle(cluster.at('a').locks.acquire('job', { timeoutMs: 5000 }));
+  const lock = await cluster.world.settle(cluster.at('a').locks.acquire('job', { timeoutMs: 10_000 }));
   expect(lock.isHeld()).toBe(true);
 });

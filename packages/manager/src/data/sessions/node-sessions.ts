@@ -116,7 +116,14 @@ export class NodeSessions {
       gatherMs,
       homes,
     }))
-      coordination.addReconciler(reconciler);
+      coordination.addReconciler({
+        step: reconciler.step,
+        // The cluster that may be about to find this node has sessions of the same IDs.
+        reconcile: (context, done) =>
+          coordination.isUnconfirmed
+            ? done({ ok: true, value: { left: new Set(), againMs: gatherMs } })
+            : reconciler.reconcile(context, done),
+      });
     this.#listen();
   }
 

@@ -161,6 +161,14 @@ export const controlMessages = {
   },
   /** Offers a vote to a spare or, if true, withdraws it as a candidate. The response: whether it may be promoted. */
   autopilot: { id: 57, from: nodes, request: flag, response: flag },
+  /** Asks a node whether it may become a voter of a new cluster: `topology/voters/growth.ts`. */
+  growth: {
+    since: '0.11',
+    id: extended(210),
+    from: nodes,
+    request: json('growth request', z.object({ stateKind: z.string().max(32), isLearner: z.boolean() })),
+    response: json('growth response', z.enum(['eligible', 'unready', 'unsuitable'])),
+  },
   /** Forwards `addNode` or `removeNode` to a voter. */
   nodeChange: {
     id: 58,

@@ -76,6 +76,7 @@ export interface MonitoredNode {
   readonly reconfiguration: { readonly drains: Pick<Drains, 'status'> };
   readonly placement: { status(call: CallOptions): Promise<readonly PlannedMove[]> };
   readonly autopilot: { readonly isWithdrawn: boolean } | null;
+  readonly growth: { readonly expectedVoters: number | undefined } | null;
 }
 
 export interface HealthReporterOptions {
@@ -293,7 +294,7 @@ export class HealthReporter {
       sessionsAwait: node.sessions?.awaits() ?? null,
       choice: node.bootstrap.health,
       isShared: config.voters === undefined,
-      expectedVoters: config.autopilot?.expect,
+      expectedVoters: config.autopilot?.expect ?? node.growth?.expectedVoters,
       searchProblem: this.#options.searchProblem(),
       advertisedVoters: node.knownVoters.advertised,
       quorum: components.quorum?.view ?? null,

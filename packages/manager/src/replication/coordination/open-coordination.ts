@@ -54,7 +54,11 @@ export interface OpenCoordinationInput {
   /** Absent: the control store is not founded through the main log. */
   readonly foundings?: Pick<GroupFoundings, 'arePlaced' | 'isAboutToFound' | 'openOnDemand'>;
   /** An isolated node neither uses nor serves a control store in Raft: it may belong to the wrong cluster. */
-  readonly isolation: { readonly isIsolated: boolean; onIsolationChanged(listener: () => void): void };
+  readonly isolation: {
+    readonly isIsolated: boolean;
+    readonly isUnconfirmed?: boolean;
+    onIsolationChanged(listener: () => void): void;
+  };
   /** Connects to etcd, if that is the control store. */
   readonly openEtcd: (etcd: EtcdConfig, timings: LeaseTimings) => Promise<EtcdStore>;
   readonly data: CompleteLog | null;
@@ -171,6 +175,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
         watchPauseMs,
       }),
     followsRollback: etcd === undefined,
+    isUnconfirmed: () => etcd === undefined && input.isolation.isUnconfirmed === true,
     onBug: onError,
   });
   const candidacy = new Candidacy({

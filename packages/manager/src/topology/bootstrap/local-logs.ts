@@ -24,6 +24,8 @@ export interface LocalLogsOptions {
   readonly admission: Admission;
   /** The logs were on disk before this start, so their content is unknown until they are replayed. */
   readonly isReplaying: boolean;
+  /** If this node has bootstrapped a cluster without asking any other: how long the members of an existing one need to find it. */
+  readonly redialMs: number;
   readonly catalogue: Pick<
     NodeCatalogue,
     'awaitsCount' | 'get' | 'hostsEveryShard' | 'isConfirmed' | 'isFounded' | 'whenConfirmed' | 'whenFounded'
@@ -36,6 +38,7 @@ export interface LocalLogsOptions {
 const isIsolated = (admission: Admission): boolean => admission === 'isolated' || admission === 'fenced';
 /** Bounds the wait of a call without a timeout. */
 const gateTimeoutMs = 60_000;
+const holdPollMs = 50;
 
 /** A lower bound: a change that is not committed yet may have added one. */
 export const committedVoters = ({ commitIndex, membersIndex, voters }: CompleteStatus): number =>
@@ -63,11 +66,15 @@ export class LocalLogs {
   /** The last index when the node stood aside although it knew a leader. Only a longer log shows that a leader has added it again. */
   #removedAtIndex: number | null = null;
   #refresh = (): void => undefined;
+  #holdsFirstWrite = (): boolean => false;
+  /** Null once this node knows whether its cluster existed before. */
+  #redialEndMs: number | null;
 
   constructor(options: LocalLogsOptions) {
     this.#options = options;
     this.#admission = options.admission;
     this.#isReplaying = options.isReplaying;
+    this.#redialEndMs = options.redialMs > 0 ? options.clock.nowMs() + options.redialMs : null;
   }
 
   /** Whether the node must exchange no Raft messages, report no leader and grant no locks. */
@@ -78,6 +85,14 @@ export class LocalLogs {
   /** Whether the logs are unused, and bootstrap may be about to discard them. */
   get isProvisional(): boolean {
     return !this.#hasContent && this.#admission !== 'open';
+  }
+
+  /** Whether this node may be a redeployed seed, whose cluster has yet to find it. Its own control store knows no lock and no used key. */
+  get isUnconfirmed(): boolean {
+    if (this.#redialEndMs === null) return false;
+    const isOver = this.#options.clock.nowMs() >= this.#redialEndMs && this.#admission !== 'held';
+    if (isOver || this.slotOf(mainGroup).status().voters.length > 1) this.#redialEndMs = null;
+    return this.#redialEndMs !== null;
   }
 
   onIsolationChanged(listener: () => void): void {
@@ -173,6 +188,10 @@ export class LocalLogs {
     this.#refresh = refresh;
   }
 
+  holdFirstWrite(isHeld: () => boolean): void {
+    this.#holdsFirstWrite = isHeld;
+  }
+
   admit(admission: Admission): void {
     if (admission === this.#admission) return;
     const wasIsolated = this.isIsolated;
@@ -200,6 +219,7 @@ export class LocalLogs {
       // A listed voter is a member of the new log too, and must not keep what it has built on the old one.
       this.#refresh();
       this.#isReplaying = this.#isReplica = this.#isRemoved = false;
+      this.#redialEndMs = null;
       const data = await this.#options.reopen(as, term);
       if (data !== null) this.slotOf(mainGroup).follow(data);
     } catch (error) {
@@ -214,7 +234,7 @@ export class LocalLogs {
     if (this.#hasContent && this.#admission === 'open') return true;
     this.#refresh();
     if (call === 'changeMembers') return this.#admission === 'open' || this.#admission === 'growing';
-    if (this.#admission !== 'open') return false;
+    if (this.#admission !== 'open' || this.#holdsFirstWrite()) return false;
     this.#hasContent = true;
     this.#refresh();
     return true;
@@ -267,7 +287,8 @@ export class LocalLogs {
         });
       if (this.#isStopped)
         throw managerError('MANAGER_STOPPED', 'The node stopped while the call waited for bootstrap.');
-      await deadline.sleep(deadline.leftMs, (wake) => {
+      // No event ends a hold.
+      await deadline.sleep(this.#admission === 'open' ? holdPollMs : deadline.leftMs, (wake) => {
         this.#waiting.add(wake);
         return () => void this.#waiting.delete(wake);
       });

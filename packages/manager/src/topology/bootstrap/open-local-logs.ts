@@ -19,6 +19,7 @@ import {
   markJoined,
   storeState,
 } from './data-directory.ts';
+import { GrowthMarker } from './growth-marker.ts';
 import { LocalLogs } from './local-logs.ts';
 import type { LocalLogsComponent } from './ports.ts';
 import { restoreOnce } from './restore-once.ts';
@@ -31,7 +32,10 @@ export interface OpenedLogs {
   readonly opened: ReadonlyMap<number, CompleteLog>;
   readonly shardHost: ShardHost;
   readonly localLogs: LocalLogsComponent;
-  readonly isolation: Pick<LocalLogs, 'isIsolated' | 'isProvisional' | 'onIsolationChanged'>;
+  readonly isolation: Pick<
+    LocalLogs,
+    'isIsolated' | 'isProvisional' | 'isUnconfirmed' | 'onIsolationChanged'
+  >;
   /** Fails the calls that wait for bootstrap. */
   readonly closeGate: () => void;
 }
@@ -56,6 +60,14 @@ function initialVoters(
   // A node that was added later is not in the list, but its stored log knows it.
   return voters.length === 0 || hasLog ? [] : null;
 }
+
+/** Whether a cluster that this node bootstraps grows to three voters by itself. */
+export const growsByDefault = ({ autopilot, dataDir, voters }: ManagerConfig): boolean =>
+  voters === undefined && autopilot === undefined && dataDir !== undefined;
+
+/** How long the members of a cluster need to redial a seed. None of them can know a port that the system has just chosen. */
+const redialMsOf = ({ advertise, bind, swim }: ManagerConfig): number =>
+  (advertise ?? bind).port === 0 ? 0 : Number(swim['rejoinPeriodMs'] ?? 5000);
 
 /** Drops all Raft messages while the node is isolated, and those of peers that the catalogue excludes. */
 const mutable = (channel: RaftChannel, local: LocalLogs, catalogue: NodeCatalogue): RaftChannel => ({
@@ -89,6 +101,11 @@ export async function openLocalLogs(
   let hasJoined = await hasJoinedOthers(disk, hasVoterList);
   let stored = await loadState(disk);
   const voters = initialVoters(nodeId, config, { hasLog, hasJoined });
+  const growth = await GrowthMarker.open(disk);
+  const markGrowth = (isNewCluster: boolean): Promise<void> =>
+    isNewCluster && growsByDefault(config) ? growth.set() : growth.remove();
+  const startsAlone = !hasVoterList && voters?.length === 1;
+  if (!hasLog || !growsByDefault(config)) await markGrowth(startsAlone);
   const canAsk = (config.join ?? []).length + Object.keys(config.peers).length > 0;
   const mustDiscover = hasVoterList && voters?.includes(nodeId) === true && canAsk;
   const mayBeDiscarded = !hasVoterList || voters?.length === 1 || config.dataDir === undefined;
@@ -98,6 +115,7 @@ export async function openLocalLogs(
     clock: ports.clock,
     admission: stored.fencedBy.length > 0 ? 'fenced' : mustDiscover && !hasLog ? 'isolated' : 'held',
     isReplaying: hasLog,
+    redialMs: startsAlone ? redialMsOf(config) : 0,
     catalogue,
     stopShards: () => shardHost.stop(),
     reopen: async (as, term) => {
@@ -105,6 +123,7 @@ export async function openLocalLogs(
       hasJoined = initial.length === 0;
       await shardHost.discard();
       await catalogue.discard((hasHadShards) => deleteLogs(disk, hasJoined, hasVoterList, hasHadShards));
+      await markGrowth(as === 'alone');
       logs.startOver(initial, term);
       return open();
     },
@@ -123,6 +142,8 @@ export async function openLocalLogs(
       // The log shows this only until its first election. On a full disk, only this process knows it.
       await storeState(disk, stored).catch(() => undefined);
     }
+    // A restored or recovered cluster is a new one. On a full disk, only this process knows it.
+    await markGrowth(true).catch(() => undefined);
     await options.beforeRestoredStart?.();
   };
   const channel = mutable(options.channel, local, catalogue);
@@ -171,6 +192,7 @@ export async function openLocalLogs(
     stored,
     mustDiscover,
     isNew: !hasLog,
+    growth,
     get hasJoined() {
       return hasJoined;
     },
@@ -181,6 +203,7 @@ export async function openLocalLogs(
     admit: (admission) => local.admit(admission),
     reconfirm: () => catalogue.reconfirm(),
     onFirstWrite: (refresh) => local.onFirstWrite(refresh),
+    holdFirstWrite: (isHeld) => local.holdFirstWrite(isHeld),
   };
   return { logs, opened, shardHost, localLogs, isolation: local, closeGate: () => local.stop() };
 }

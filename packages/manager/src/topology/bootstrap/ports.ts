@@ -1,4 +1,5 @@
 /** The port through which bootstrap inspects, gates and replaces the Raft groups of a node. */
+import type { GrowthMarker } from './growth-marker.ts';
 import type { NewLog } from './inputs-and-effects.ts';
 import type { Admission } from './states.ts';
 import type { StoredState } from './storage-memory.ts';
@@ -14,6 +15,7 @@ export interface LocalLogsComponent {
   readonly isNew: boolean;
   /** Whether the node is an initial voter that must ask for an existing cluster while its log is empty. */
   readonly mustDiscover: boolean;
+  readonly growth: GrowthMarker;
   /** Null on a gateway. Unlike the status of the logs, it is not masked by the admission. */
   inspect(): LocalLog | null;
   store(state: StoredState): Promise<void>;
@@ -26,4 +28,6 @@ export interface LocalLogsComponent {
   reconfirm?(): void;
   /** Calls `refresh` before the first write is admitted and after it, so that both the admission and the claim are current. */
   onFirstWrite(refresh: () => void): void;
+  /** Delays the first write while the function returns true. */
+  holdFirstWrite(isHeld: () => boolean): void;
 }

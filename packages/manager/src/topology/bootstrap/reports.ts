@@ -66,7 +66,10 @@ export function reportTo(
   // Before their first election, a majority of the listed voters need not wait for the rest.
   if (voters.length > 1 && !hasSeenLogId(known.situation))
     return { ...report, missing: report.missing.filter((id) => !voters.includes(id)) };
-  const isRemembered = known.stored.voters?.includes(nodeId) === true;
+  const { log } = known.situation;
+  // A learner announces no log, although it may have the last replica of its only voter's.
+  const isOnlyVoter = log?.standing === 'learner' && log.id !== null && log.voters.join() === nodeId;
+  const isRemembered = isOnlyVoter || known.stored.voters?.includes(nodeId) === true;
   const gossiped = peerOf(known.situation, nodeId)?.claim ?? claim;
   // The holder of a provisional log may ask before gossip shows that it is back. It would conclude that it has lost an earlier log.
   if (claim.type === 'empty' && gossiped.type === 'empty' && !isRemembered)

@@ -79,7 +79,15 @@ const placeOf = (member?: MemberView): Pick<Server, 'datacenter' | 'rack'> => ({
   rack: member?.tags[tagNames.rack] ?? '',
 });
 
-const backlogOf = (
+export const spareOf = (member: MemberView): Server => ({
+  id: member.id,
+  role: 'spare',
+  health: 'up',
+  isManaged: true,
+  ...placeOf(member),
+});
+
+export const backlogOf = (
   { matchIndex, snapshot }: CompleteStatus['followers'][number],
   commitIndex: number,
 ): Backlog => ({
@@ -110,20 +118,13 @@ export async function successorOf(
   const alive = members.filter((member) => member.state === 'Alive' && isManaged(member));
   const staged = alive.find(({ id }) => staging.includes(id));
   if (staged !== undefined) return staged.id;
-  const toServer = (member: MemberView): Server => ({
-    id: member.id,
-    role: 'spare',
-    health: 'up',
-    isManaged: true,
-    ...placeOf(member),
-  });
-  const remaining = members.filter(({ id }) => id !== nodeId && voters.includes(id)).map(toServer);
+  const remaining = members.filter(({ id }) => id !== nodeId && voters.includes(id)).map(spareOf);
   const { draining, replicas } = options.catalogue;
   const isSpare = ({ id }: MemberView): boolean =>
     replicas === null
       ? !voters.includes(id) && !learners.includes(id)
       : learners.includes(id) && !draining.includes(id);
-  let spares = alive.filter(isSpare).map(toServer);
+  let spares = alive.filter(isSpare).map(spareOf);
   for (;;) {
     const best = bestSpare(spares, remaining);
     if (best === undefined) return null;

@@ -70,6 +70,7 @@ const routine: Readonly<Record<string, string>> = {
     'SURVEYED, PEER_REPORTED, after discoveryTimeout, PROMISE_REQUESTED, after settleTime, PROMISE_REFUSED, PROMISES_GRANTED, LOG_REPLACED, after pollInterval, after announcementTime, after gracePeriod',
   'manager.tombstones': 'OUTDATED, ACKNOWLEDGED, after backoff',
   'manager.autopilot': 'OBSERVED, CHANGE_COMMITTED, after backoff',
+  'manager.growth': 'OBSERVED, VERIFIED, SUCCEEDED, after backoff',
   'manager.lifecycle': 'START, JOIN, LEAVE, STOP, OPENED, MEMBER_SEEN, JOINED, LEFT, DRAINED, CLOSED',
   'manager.rollingRestart': 'STARTED, RESUMED, READY, DRAINED, RESTARTED, REJOINED, HEALTHY, after pause',
   'manager.shardRecovery':

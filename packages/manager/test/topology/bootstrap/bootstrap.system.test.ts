@@ -5,6 +5,7 @@ import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { ClusterNetworkManager, type CreateOptions } from '../../../src/node.ts';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { startNode, TestCluster } from '../../test-cluster.ts';
+import { withoutGrowth } from '../../without-growth.ts';
 
 const cluster = new TestCluster(() => ({
   database: new KvDatabase(),
@@ -81,6 +82,7 @@ it('two Raft logs that both have writes are not merged, and both nodes report it
 });
 
 it('a node with a data directory accepts writes immediately, and one that has joined peers waits for them after a restart', async () => {
+  withoutGrowth();
   const of = (id: string): CreateOptions => ({ dataDir: cluster.path(id) });
   const first = await start('n1', of('n1'));
   expect(await first.joinCluster([])).toBe(0);

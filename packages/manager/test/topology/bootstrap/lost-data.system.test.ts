@@ -2,9 +2,11 @@
 import { expect, it } from 'vitest';
 import type { ManagerConfigInput } from '../../../src/generated/options.ts';
 import { SimulatedCluster } from '../../simulated-cluster.ts';
+import { withoutGrowth } from '../../without-growth.ts';
 
 /** `a` is the only voter and has `key`. `x` and `y` have joined it. */
 async function withGateways(config: ManagerConfigInput = {}): Promise<SimulatedCluster> {
+  withoutGrowth();
   const cluster = new SimulatedCluster('a', 'x', 'y');
   await cluster.start('a', {});
   expect(await cluster.query('a', 'SET key 1')).toBe('ok');

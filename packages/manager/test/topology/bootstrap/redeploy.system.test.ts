@@ -200,6 +200,44 @@ describe('a redeployed seed without seeds of its own', () => {
     },
   );
 
+  it('grants no lock, runs no job and opens no session before the members have found it', async () => {
+    const cluster = await joined();
+    const { world } = cluster;
+    const serve = (name: string): void =>
+      cluster.at(name).sessions.serve(() => {
+        let calls = 0;
+        return { handle: () => Uint8Array.of(++calls) };
+      });
+    const call = (name: string) => cluster.at(name).sessions.call('cart', new Uint8Array(1));
+    const runs: string[] = [];
+    const once = (name: string) => cluster.at(name).locks.once('bill', 'may', () => runs.push(name));
+    serve('b');
+    await world.settle(Promise.all([cluster.at('b').locks.acquire('job'), once('b'), call('b')]));
+    await cluster.leave('a');
+    await world.pass(3000);
+    world.partition([['a'], ['b', 'c']]);
+    world.after(2500, () => world.heal());
+    await cluster.start('a');
+    serve('a');
+    const [lock, , count] = await world.settle(
+      Promise.all([cluster.at('a').locks.tryAcquire('job'), once('a'), call('a')]),
+    );
+    expect([lock, runs, count[0]]).toEqual([null, ['b'], 2]);
+  });
+
+  it('cannot tell that it is the first node, and grants its locks in order after five seconds', async () => {
+    const cluster = inMemory('a');
+    await cluster.start('a', alone);
+    const { locks } = cluster.at('a');
+    await expect(cluster.world.settle(locks.acquire('job', { timeoutMs: 0 }))).rejects.toThrow(
+      'this node has just started alone',
+    );
+    const first = cluster.outcome(locks.acquire('job'));
+    const second = locks.tryAcquire('job');
+    expect(await first).toEqual({ code: 'ok', tookMs: expect.closeTo(5100, -3) });
+    expect(await cluster.world.settle(second)).toBeNull();
+  });
+
   it('raises the fencing tokens above those that it granted while it was alone', async () => {
     const cluster = await joined();
     const acquire = (name: string) => cluster.world.settle(cluster.at(name).locks.acquire('job'));

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ManagerConfigInput } from '../../../src/generated/options.ts';
 import { SimulatedCluster } from '../../simulated-cluster.ts';
+import { withoutGrowth } from '../../without-growth.ts';
 
 const names = ['n1', 'n2', 'n3'];
 const warning =
@@ -141,6 +142,7 @@ describe('the loser of a split brain', () => {
 
 describe('nodes with default settings', () => {
   async function joined(): Promise<SimulatedCluster> {
+    withoutGrowth();
     const cluster = new SimulatedCluster('z', 'b', 'c', 'a');
     for (const name of ['z', 'b', 'c']) await cluster.start(name, {});
     await cluster.until('b has elected itself', () => cluster.at('b').leadership.isLeader);

@@ -53,6 +53,12 @@ export function quorumChecks(input: QuorumInput): HealthCheck[] {
       false,
       `${search}the voters are ${voters.join(', ')}, but none of them has a replica: ${restart}, without \`bootstrap: "never"\``,
     );
+  // A learner has no election timeout, so it does not notice that its leader is gone.
+  if (log?.status.standing === 'learner' && !input.isInMemory && voters.every(hasNoReplica))
+    return check(
+      false,
+      `the voters are ${voters.join(', ')}, but none of them has a replica: start them on their data directories, or run \`cluster recover\` on that of this node`,
+    );
   if (reachable.length < needed) return check(false, detail + searchAdvice(input));
   if (log !== null) return check(true, detail);
   // Only a voter's report tells a gateway from a voter whose disk was wiped.
