@@ -102,7 +102,7 @@ const hotspots = z.strictObject({
       'Minimum request rate of a hot spot: from this balancer, or from all if endpoints report their demand.',
     advice: 'Use a rate that one endpoint serves easily.',
   }),
-  timesMedian: z.number().min(1).max(1000).default(2).meta({
+  medianMultiplier: z.number().min(1).max(1000).default(2).meta({
     description: 'Minimum request rate of a hot spot, as a multiple of the median.',
     advice: '1 reports every busy endpoint.',
   }),
@@ -126,10 +126,10 @@ const hedging = z.strictObject({
     advice: 'Raise it if endpoints often hang and there is spare capacity.',
   }),
   quantile: z.number().min(0.5).max(0.99).default(0.95).meta({
-    description: 'Quantile of the latencies that `times` refers to.',
+    description: 'Quantile of the latencies that `multiplier` refers to.',
     advice: 'Rarely needs tuning.',
   }),
-  times: z.number().min(1).max(100).default(4).meta({
+  multiplier: z.number().min(1).max(100).default(4).meta({
     description:
       'Hedging delay, as a multiple of the latency quantile. For an endpoint that often hangs, the multiple is 1.',
     advice: 'Use 1 if there is spare capacity and all requests cost about the same.',
@@ -185,12 +185,12 @@ export const balancerConfigSchema = z.strictObject({
     description: 'EWMA smoothing factor for latency.',
     advice: 'Raise it to react sooner when an endpoint slows down.',
   }),
-  loadMemoryMs: z.number().min(1).max(3_600_000).default(1000).meta({
+  loadDecayMs: z.number().min(1).max(3_600_000).default(1000).meta({
     unit: 'ms',
     description: 'Decay time constant of reported queue depth and utilisation.',
     advice: 'At least a few report intervals.',
   }),
-  latencyMemoryMs: z.number().min(1).max(3_600_000).default(10_000).meta({
+  latencyDecayMs: z.number().min(1).max(3_600_000).default(10_000).meta({
     unit: 'ms',
     description: 'Decay time constant of a latency estimate that gets no new samples.',
     advice: 'Raise it to retry slow nodes more rarely.',

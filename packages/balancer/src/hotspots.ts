@@ -35,7 +35,7 @@ export type HotspotEvent =
 
 export interface HotspotOptions {
   readonly queriesPerSecond: number;
-  readonly timesMedian: number;
+  readonly medianMultiplier: number;
 }
 
 /** The mitigations for a key while it is hot. */
@@ -131,11 +131,11 @@ export class Hotspots {
   }
 
   #classifyNodes(): readonly HotspotEvent[] {
-    const { queriesPerSecond, timesMedian } = this.#options;
+    const { queriesPerSecond, medianMultiplier } = this.#options;
     const rates = this.#ratesOfNodes();
     const sorted = [...rates.values()].sort((a, b) => a - b);
     const median = sorted[Math.floor((sorted.length - 1) / 2)] ?? 0;
-    const bound = Math.max(queriesPerSecond, rates.size > 1 ? timesMedian * median : 0);
+    const bound = Math.max(queriesPerSecond, rates.size > 1 ? medianMultiplier * median : 0);
     const events: HotspotEvent[] = [];
     for (const [nodeId, node] of this.#nodes) {
       const rate = rates.get(nodeId) ?? 0;

@@ -121,7 +121,7 @@ it('the same request for two hot keys is not coalesced', async () => {
 });
 
 it('many keys cost little, and none is mistaken for a hot key', () => {
-  const bench = workbench(['a', 'b'], { strategy: 'round-robin', hotspots: { timesMedian: 1 } });
+  const bench = workbench(['a', 'b'], { strategy: 'round-robin', hotspots: { medianMultiplier: 1 } });
   for (let i = 0; i < 40_000; i++) {
     bench.clock.advance(0.1);
     bench.balancer.pick({ key: `k${i % 3000}` })?.done({ ok: true });

@@ -33,6 +33,11 @@ export const removedNames: readonly RemovedName[] = [
   { of: 'create()', name: 'raft.rests', use: 'quiesce' },
   { of: 'create()', name: 'raft.snapshotPieceBytes', use: 'snapshotChunkBytes' },
   { of: 'create()', name: 'messaging.youngCollections', step: 'delete it, since it had no effect' },
+  { of: 'create()', name: 'health.workRetryMs', use: 'passiveRetryMs' },
+  { of: 'create()', name: 'balancer.loadMemoryMs', use: 'loadDecayMs' },
+  { of: 'create()', name: 'balancer.latencyMemoryMs', use: 'latencyDecayMs' },
+  { of: 'create()', name: 'balancer.hotspots.timesMedian', use: 'medianMultiplier' },
+  { of: 'create()', name: 'balancer.hedging.times', use: 'multiplier' },
   { of: 'cluster remove', name: '--bar', use: '--revoke' },
   { of: 'cluster wal', name: '--cut', use: '--truncate' },
   {

@@ -83,7 +83,7 @@ export const healthConfigSchema = z
       'Number of nodes that must see calls to a peer fail before it is `failing`. Capped at the number of watched peers.',
       'Raise it if individual nodes often have bad paths.',
     ),
-    workRetryMs: ms(
+    passiveRetryMs: ms(
       30_000,
       'How long a peer stays `failing` before it is retried.',
       'Use the shortest time that a recovery takes.',

@@ -340,7 +340,7 @@ describe('a client', () => {
     messenger.requestPlan = () => expect.unreachable();
     const timeouts = { queryTimeoutMs: 100, attemptTimeoutMs: 100 };
     const client = new ClusterClient({ clock: new ManualClock(), messenger, nodes: ['n1'], ...timeouts });
-    const inAnyState = ['getAllMetrics', 'prometheus', 'stop', 'close', String(Symbol.asyncDispose)];
+    const inAnyState = ['getAllMetrics', 'prometheus', 'stop', String(Symbol.asyncDispose)];
     const listed = [...Object.keys(uses), ...inAnyState, 'assertOpen', 'connected'];
     expect(namesOf(client)).toEqual(listed.sort());
     const invalid = each(withArguments(uses), 'MANAGER_ARGUMENT_INVALID');

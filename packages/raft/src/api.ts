@@ -63,7 +63,7 @@ export interface RaftStatus {
   /** The log index of the configuration; 0 for the bootstrap configuration. It is committed once this index is. */
   readonly configurationIndex: number;
   /** Other nodes report that this node is not in the committed configuration. Its own log may not show that. */
-  readonly leftOut: boolean;
+  readonly isRemoved: boolean;
   /** The log ID, which tells independently bootstrapped groups apart; null until it is committed. */
   readonly log: string | null;
   /** The log ID that a `LogCopy` has given this log in advance. Absent once it is committed. */
@@ -155,10 +155,10 @@ export type RaftEventBody =
    */
   | { readonly type: 'StrangerHeard'; readonly peer: string; readonly log: string | null }
   /**
-   * The data directory of a member, or of this node, was wiped or rolled back, so that node cannot vote. `isTakenIn`:
+   * The data directory of a member, or of this node, was wiped or rolled back, so that node cannot vote. `isReadmitted`:
    * it will be readmitted automatically.
    */
-  | { readonly type: 'StorageReplaced'; readonly nodeId: string; readonly isTakenIn: boolean }
+  | { readonly type: 'StorageReplaced'; readonly nodeId: string; readonly isReadmitted: boolean }
   /** The member has caught up, and is a voter again. */
   | { readonly type: 'StorageTakenIn'; readonly nodeId: string }
   /** A leader has replaced what this node's Raft log had lost, and `isLogIncomplete` has become false. */

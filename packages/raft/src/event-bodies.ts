@@ -50,7 +50,7 @@ export function eventBodyOf(effect: EventEffect, readmits = true): RaftEventBody
     case 'strangerHeard':
       return { type: 'StrangerHeard', peer: effect.from, log: logName(effect.log) };
     case 'storageReplaced':
-      return { type: 'StorageReplaced', nodeId: effect.nodeId, isTakenIn: readmits };
+      return { type: 'StorageReplaced', nodeId: effect.nodeId, isReadmitted: readmits };
     case 'storageTakenIn':
       return { type: 'StorageTakenIn', nodeId: effect.nodeId };
   }

@@ -488,8 +488,8 @@ export class RaftReplica {
     const { firstIndex, bytes: logBytes } = log;
     const snapshot = this.core.snapshot && sizeOf(this.core.snapshot);
     const where = { nodeId, groupId, role, term, leaderId, voters: configuration.voters, configuration };
-    const { isLeftOut: leftOut, configurationIndex } = this.core;
-    const members = { configurationIndex, leftOut };
+    const { isLeftOut: isRemoved, configurationIndex } = this.core;
+    const members = { configurationIndex, isRemoved };
     const { corruption } = this.core;
     const repair = corruption === null ? null : { reason: corruption };
     const receiving = isStopped ? null : this.core.receiving(this.#ports.clock.nowMs());

@@ -371,10 +371,10 @@ describe('a group on real disks with a compacted log', () => {
     const file = openSync(join(dataDir, 'wal/0000000000000001.wal'), 'r+');
     writeSync(file, Uint8Array.of(0xee), 0, 1, 250);
     closeSync(file);
-    const damage = expect.stringMatching(/0000000000000001\.wal at offset \d+/);
-    expect((await inspectLog(dataDir)).segments).toMatchObject([{ damage }]);
-    expect((await cutLog(dataDir)).segments).toMatchObject([{ damage }]);
-    expect((await inspectLog(dataDir)).segments).toMatchObject([{ damage: null }]);
+    const corruption = expect.stringMatching(/0000000000000001\.wal at offset \d+/);
+    expect((await inspectLog(dataDir)).segments).toMatchObject([{ corruption }]);
+    expect((await cutLog(dataDir)).segments).toMatchObject([{ corruption }]);
+    expect((await inspectLog(dataDir)).segments).toMatchObject([{ corruption: null }]);
     await (await open()).stop();
   });
 });

@@ -88,7 +88,7 @@ describe('a replica', () => {
       voters: ['a'],
       configuration: votersOnly(['a']),
       configurationIndex: 0,
-      leftOut: false,
+      isRemoved: false,
       log: null,
       admission: 'member',
       isLogIncomplete: false,

@@ -29,8 +29,8 @@ describe('log inspection', () => {
   it('lists the segments of an intact log, and reports no corruption', async () => {
     const disk = await filled();
     const report = await run(inspectWal(disk, 'wal'));
-    expect(report).toMatchObject({ behindDamage: [], problem: null });
-    expect(report.segments.map(({ damage }) => damage)).toEqual([null, null, null]);
+    expect(report).toMatchObject({ afterCorruption: [], problem: null });
+    expect(report.segments.map(({ corruption }) => corruption)).toEqual([null, null, null]);
     expect(report.segments.reduce((sum, { frames }) => sum + frames, 0)).toBe(31);
     expect(await run(cutWal(disk, 'wal'))).toEqual(report);
     expect(recovered(openWal(disk)).entries).toHaveLength(30);
@@ -41,8 +41,8 @@ describe('log inspection', () => {
     await flip(disk, nameOf(2), 2000);
     const before = await run(inspectWal(disk, 'wal'));
     const [first, second] = before.segments;
-    expect([first?.damage, second?.path, before.behindDamage]).toEqual([null, nameOf(2), [nameOf(3)]]);
-    expect(second?.damage).toContain(`${nameOf(2)} at offset ${second?.soundBytes}`);
+    expect([first?.corruption, second?.path, before.afterCorruption]).toEqual([null, nameOf(2), [nameOf(3)]]);
+    expect(second?.corruption).toContain(`${nameOf(2)} at offset ${second?.validBytes}`);
     expect(await run(inspectWal(disk, 'wal'))).toEqual(before);
     expect(recoveryError(openWal(disk)).code).toBe('RAFT_LOG_DAMAGED');
   });

@@ -18,7 +18,7 @@ export interface FaultTarget {
   setClockRate(node: string, rate: number): void;
   partition(sides: readonly (readonly string[])[], options: { readonly isBridged?: boolean }): void;
   cut(from: string, to: string): void;
-  mend(from: string, to: string): void;
+  healLink(from: string, to: string): void;
   heal(): void;
   setNetwork(options: NetworkOptions): void;
   setLink(from: string, to: string, options: NetworkOptions): void;
@@ -123,7 +123,7 @@ export function performFault(world: FaultTarget, fault: Fault): void {
     case 'cut':
       return world.cut(fault.from, fault.to);
     case 'mend':
-      return world.mend(fault.from, fault.to);
+      return world.healLink(fault.from, fault.to);
     case 'heal':
       return world.heal();
     case 'network':

@@ -279,8 +279,8 @@ export class World {
     this.#fabric.links.cut(this.#node(from).host, this.#node(to).host);
   }
 
-  mend(from: string, to: string): void {
-    this.#fabric.links.mend(this.#node(from).host, this.#node(to).host);
+  healLink(from: string, to: string): void {
+    this.#fabric.links.healLink(this.#node(from).host, this.#node(to).host);
   }
 
   /** True when a packet would get from one node to the other. Its process need not run. */
@@ -322,7 +322,7 @@ export class World {
   }
 
   /** The datagrams and messages in flight, excluding stream data; empty in a world that is not traced. */
-  get underWay(): readonly MessageUnderWay[] {
+  get inFlight(): readonly MessageUnderWay[] {
     const flights = this.#kernel.messages?.flights ?? [];
     return Array.from(flights, ({ id, from, to, arrivesAtMs }) => ({
       id,

@@ -35,7 +35,7 @@ test.each<[string, (world: World) => void, NetworkOptions, string[]]>([
 });
 
 /** Numbers of the messages that are still in flight. */
-function underWay(records: readonly TraceRecord[]): number[] {
+function inFlight(records: readonly TraceRecord[]): number[] {
   const copies = new Map<number, number>();
   for (const record of records) {
     if (record.kind === 'message') copies.set(record.id, 1);
@@ -86,7 +86,7 @@ test('messages of every transport are counted, and none vanishes while processes
     records.filter((one): one is TraceMessage => one.kind === 'message').map(({ via }) => via),
   );
   expect([...ways].toSorted()).toEqual(['datagram', 'stream']);
-  expect(underWay(records)).toEqual([]);
+  expect(inFlight(records)).toEqual([]);
 });
 
 /** Three segments of a stream are in flight, and arrive after 10, 11 and 12 ms. */
@@ -117,8 +117,8 @@ function streamOfThree(): {
     });
     return {};
   });
-  world.runWhileNot(() => world.underWay.length === 3, 1000);
-  return { world, ids: world.underWay.map(({ id }) => id), arrivals };
+  world.runWhileNot(() => world.inFlight.length === 3, 1000);
+  return { world, ids: world.inFlight.map(({ id }) => id), arrivals };
 }
 
 test.each<[Diversion, string[]]>([
@@ -132,8 +132,8 @@ test.each<[Diversion, string[]]>([
   world.divert(ids[1] ?? 0, how);
   world.runFor(300);
   expect(arrivals).toEqual(expected);
-  expect(underWay(world.records)).toEqual([]);
-  expect(world.underWay).toEqual([]);
+  expect(inFlight(world.records)).toEqual([]);
+  expect(world.inFlight).toEqual([]);
 });
 
 test('a trace records what failed, on which nodes and after which step', () => {

@@ -86,7 +86,7 @@ describe('messages', () => {
     say('b', 'a', 2);
     world.runFor(100);
     expect(heard).toEqual(['b>a:2']);
-    world.mend('a', 'b');
+    world.healLink('a', 'b');
     say('a', 'b', 3);
     world.runFor(100);
     expect(heard).toEqual(['b>a:2', 'a>b:3']);

@@ -11,7 +11,7 @@ function deathsByOneUnheard(config: Partial<SwimConfigInput>): number {
   const [unheard = '', ...healthy] = names;
   for (const name of healthy) world.cut(unheard, name);
   world.runFor(20_000);
-  for (const name of healthy) world.mend(unheard, name);
+  for (const name of healthy) world.healLink(unheard, name);
   world.runFor(20_000);
   expect(pool.converged()).toBe(true);
   return pool.seen.filter(

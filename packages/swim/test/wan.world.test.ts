@@ -92,7 +92,7 @@ test('when a partition heals, updates from the other side do not get a local mem
     const pool = poolOf(twoEach, seed);
     cutOff(pool, 'east');
     pool.world.runFor(8000 + 2000 * seed);
-    for (const from of twoEach) for (const to of twoEach) pool.world.mend(from, to);
+    for (const from of twoEach) for (const to of twoEach) pool.world.healLink(from, to);
     pool.world.runFor(15_000);
     const isEast = (name: string): boolean => placeOf(name) === 'east';
     return pool.seen.filter(({ type, on, member }) => type === 'Dead' && isEast(on) === isEast(member.name))

@@ -71,8 +71,8 @@ test.each<[Choice & { type: 'message' }, string[], string]>([
   [{ after: 0, type: 'message', id: 0, do: 'delay', delayMs: 200 }, ['delivered'], 'late'],
 ])('a message in flight can be changed: %j', (choice, fates, expected) => {
   const parent = opened([], 500);
-  while (parent.underWay.length === 0) parent.advance({ steps: 1 });
-  const [message] = parent.underWay;
+  while (parent.inFlight.length === 0) parent.advance({ steps: 1 });
+  const [message] = parent.inFlight;
   if (message === undefined) throw new Error('there is none');
   const fork = opened([{ ...choice, after: latest(parent), id: message.id }], parent.nowMs + 400);
   const found = fork.records.filter(

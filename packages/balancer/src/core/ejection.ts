@@ -35,7 +35,7 @@ export function remainingPool(
   table: EndpointTable,
   leaving: number,
   nowMs: number,
-  { ejection, loadMemoryMs }: BalancerConfig,
+  { ejection, loadDecayMs }: BalancerConfig,
 ): RemainingPool {
   const { failing, mode, weight, utilization, utilizationAtMs } = table.columns;
   let [healthyOthers, ejectedOthers] = [0, 0];
@@ -47,7 +47,7 @@ export function remainingPool(
     if (failing[slot] !== 0) continue;
     weightOthers += weight[slot] as number;
     const value = utilization[slot] as number;
-    const isFresh = nowMs - (utilizationAtMs[slot] as number) <= reportAgeMax * loadMemoryMs;
+    const isFresh = nowMs - (utilizationAtMs[slot] as number) <= reportAgeMax * loadDecayMs;
     if (Number.isNaN(value) || !isFresh) continue;
     weightKnown += weight[slot] as number;
     busy += value * (weight[slot] as number);
@@ -56,7 +56,7 @@ export function remainingPool(
     utilization[leaving] as number,
     utilizationAtMs[leaving] as number,
     0,
-    loadMemoryMs,
+    loadDecayMs,
     nowMs,
   );
   const isKnown = weightKnown > 0 && own >= carriesNothingBelow;

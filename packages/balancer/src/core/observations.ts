@@ -18,7 +18,7 @@ export const latencyMinMs = 0.01;
 const slowTimesMax = 10;
 const errorTimesMax = 5;
 
-/** An average of this age, in `latencyMemoryMs`, is outdated if a response is so many times faster. */
+/** An average of this age, in `latencyDecayMs`, is outdated if a response is so many times faster. */
 const outdatedAge = 0.25;
 const recoveredTimes = 2;
 
@@ -96,7 +96,7 @@ export function observeLateness(
   const isUsual =
     tookMs < 1.2 * (latencyMs[slot] as number) && hangingShare(table, slot, nowMs, config) === 0;
   const sample = isLate && !isUsual ? 1 : 0;
-  const before = faded(lateShare[slot] as number, lateAtMs[slot] as number, 0, config.latencyMemoryMs, nowMs);
+  const before = faded(lateShare[slot] as number, lateAtMs[slot] as number, 0, config.latencyDecayMs, nowMs);
   lateShare[slot] = before + lateAlpha * (sample - before);
   lateAtMs[slot] = nowMs;
 }
@@ -106,11 +106,11 @@ export function hangingShare(
   { columns }: EndpointTable,
   slot: number,
   nowMs: number,
-  { latencyMemoryMs }: BalancerConfig,
+  { latencyDecayMs }: BalancerConfig,
 ): number {
   const lateShare = columns.lateShare[slot] as number;
   if (lateShare <= usualLateShare) return 0;
-  const share = faded(lateShare, columns.lateAtMs[slot] as number, 0, latencyMemoryMs, nowMs);
+  const share = faded(lateShare, columns.lateAtMs[slot] as number, 0, latencyDecayMs, nowMs);
   return share <= usualLateShare ? 0 : share;
 }
 
@@ -120,13 +120,13 @@ export function observeLatency(
   slot: number,
   latencyMs: number,
   nowMs: number,
-  { latencyAlpha, latencyMemoryMs }: BalancerConfig,
+  { latencyAlpha, latencyDecayMs }: BalancerConfig,
   isError: boolean,
 ): void {
   const sample = Math.max(latencyMinMs, latencyMs);
   const before = columns.latencyMs[slot] as number;
   const mostMs = (isError ? errorTimesMax : slowTimesMax) * before;
-  const age = (nowMs - (columns.latencyAtMs[slot] as number)) / latencyMemoryMs;
+  const age = (nowMs - (columns.latencyAtMs[slot] as number)) / latencyDecayMs;
   // A slow endpoint is retried only when its average has decayed. If the average came back in full, it would take minutes of such
   // retries to notice a recovery.
   if (!isError && age >= outdatedAge && sample * recoveredTimes < before)

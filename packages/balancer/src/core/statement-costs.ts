@@ -160,7 +160,7 @@ export class StatementCosts {
     { config, nowMs }: PickView,
     costs: Float64Array,
   ): void {
-    const { loadMemoryMs } = config;
+    const { loadDecayMs } = config;
     const { factor, underWayNews, queueAtMs, queue } = columns;
     const { meanMs, squareMs } = this.#all;
     const statement = this.#statements[number - 1] as Statement;
@@ -183,7 +183,7 @@ export class StatementCosts {
       const freshness = newsMs / (newsMs + nowMs - reportedMs);
       spreadingMs[i] = (meanMs * (costs[i] as number)) / leastFactor;
       runMs[i] = statement.meanMs * times;
-      const waiting = faded(queue[slot] as number, reportedMs, 0, loadMemoryMs, nowMs);
+      const waiting = faded(queue[slot] as number, reportedMs, 0, loadDecayMs, nowMs);
       waitMs[i] = requestMs * (waiting + (underWayNews[slot] as number) * freshness * freshness);
       costs[i] = (spreadingMs[i] as number) + (runMs[i] as number) + (waitMs[i] as number);
     }

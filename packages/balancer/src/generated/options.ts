@@ -35,9 +35,9 @@ export type BalancerConfigInput = {
   /** EWMA smoothing factor for latency. Raise it to react sooner when an endpoint slows down. Default `0.1`. */
   latencyAlpha?: BalancerConfigInputValues['latencyAlpha'];
   /** Decay time constant of reported queue depth and utilisation. At least a few report intervals. Default `1000` ms, 1 to 3600000. */
-  loadMemoryMs?: BalancerConfigInputValues['loadMemoryMs'];
+  loadDecayMs?: BalancerConfigInputValues['loadDecayMs'];
   /** Decay time constant of a latency estimate that gets no new samples. Raise it to retry slow nodes more rarely. Default `10000` ms, 1 to 3600000. */
-  latencyMemoryMs?: BalancerConfigInputValues['latencyMemoryMs'];
+  latencyDecayMs?: BalancerConfigInputValues['latencyDecayMs'];
   /** Latency penalty of an error, capped at five times the usual latency. Use several times the slowest successful response. Default `1000` ms, 0 to 3600000. */
   errorLatencyMs?: BalancerConfigInputValues['errorLatencyMs'];
   /** Subsetting: how many endpoints one balancer uses, near ones first and the rest at random. The subset grows under load. Lower it if connections are expensive. Set it to endpointsMax to disable subsetting. Default `50`, 1 to 10000. */
@@ -87,7 +87,7 @@ export type BalancerConfigInput = {
     /** Minimum request rate of a hot spot: from this balancer, or from all if endpoints report their demand. Use a rate that one endpoint serves easily. Default `1000`, 1 to 1000000000. */
     queriesPerSecond?: NonNullable<BalancerConfigInputValues['hotspots']>['queriesPerSecond'];
     /** Minimum request rate of a hot spot, as a multiple of the median. 1 reports every busy endpoint. Default `2`, 1 to 1000. */
-    timesMedian?: NonNullable<BalancerConfigInputValues['hotspots']>['timesMedian'];
+    medianMultiplier?: NonNullable<BalancerConfigInputValues['hotspots']>['medianMultiplier'];
     /** Reads of a hot key may go to its spare replicas, too. Needs a replica map with `spareReplicasOf`. Default `true`. */
     spread?: NonNullable<BalancerConfigInputValues['hotspots']>['spread'];
     /** Coalesces identical concurrent reads of a hot key. Applies to reads passed to `coalesce`. The manager passes those that may be stale. Default `true`. */
@@ -99,10 +99,10 @@ export type BalancerConfigInput = {
   hedging?: {
     /** Maximum share of requests that are hedged. Raise it if endpoints often hang and there is spare capacity. Default `0.02`, 0 to 1. */
     ratio?: NonNullable<BalancerConfigInputValues['hedging']>['ratio'];
-    /** Quantile of the latencies that `times` refers to. Rarely needs tuning. Default `0.95`, 0.5 to 0.99. */
+    /** Quantile of the latencies that `multiplier` refers to. Rarely needs tuning. Default `0.95`, 0.5 to 0.99. */
     quantile?: NonNullable<BalancerConfigInputValues['hedging']>['quantile'];
     /** Hedging delay, as a multiple of the latency quantile. For an endpoint that often hangs, the multiple is 1. Use 1 if there is spare capacity and all requests cost about the same. Default `4`, 1 to 100. */
-    times?: NonNullable<BalancerConfigInputValues['hedging']>['times'];
+    multiplier?: NonNullable<BalancerConfigInputValues['hedging']>['multiplier'];
     /** Minimum hedging delay. Set it above typical GC pauses. Default `10` ms, 0 to 3600000. */
     delayMinMs?: NonNullable<BalancerConfigInputValues['hedging']>['delayMinMs'];
   } | undefined;

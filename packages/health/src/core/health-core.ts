@@ -289,7 +289,7 @@ export class HealthCore implements ProtocolCore<HealthInput, HealthEffect> {
     const path = this.#paths.get(peer);
     if (path === undefined) return;
     path.failureRatio = failureRatio;
-    const { workRetryMs: retryMs } = this.#config;
+    const { passiveRetryMs: retryMs } = this.#config;
     this.#passiveChecks.send(peer, { type: 'ERROR_RATES_EVALUATED', observers, needed, retryMs }, nowMs, out);
   }
 

@@ -50,7 +50,7 @@ export const passiveCheckMachine = setup({
     },
     failing: {
       description:
-        'A gray failure, confirmed by enough observers. The peer is retried after `workRetryMs`, because only calls can show recovery.',
+        'A gray failure, confirmed by enough observers. The peer is retried after `passiveRetryMs`, because only calls can show recovery.',
       entry: 'reportFailing',
       after: { retry: { target: 'healthy', actions: 'reportHealthy' } },
       // ERROR_RATES_EVALUATED: ignored until the retry time has passed.

@@ -40,7 +40,7 @@ export type HealthConfigInput = {
   /** Number of nodes that must see calls to a peer fail before it is `failing`. Capped at the number of watched peers. Raise it if individual nodes often have bad paths. Default `2`, 1 to 100. */
   observers?: HealthConfigInputValues['observers'];
   /** How long a peer stays `failing` before it is retried. Use the shortest time that a recovery takes. Default `30000` ms, 1 to 86400000. */
-  workRetryMs?: HealthConfigInputValues['workRetryMs'];
+  passiveRetryMs?: HealthConfigInputValues['passiveRetryMs'];
   /** Interval of relay selection. A path that goes down gets a relay immediately. It is also the interval of path reports to other nodes. Default `60000` ms, 1 to 86400000. */
   routesIntervalMs?: HealthConfigInputValues['routesIntervalMs'];
   /** Share of the round trip that a relay must save. Lower it if every millisecond counts. Default `0.15`, 0 to 1. */

@@ -72,10 +72,10 @@ export interface RosterEvent {
 
 export type StorageChange =
   /**
-   * A member has restarted with a wiped or outdated data directory, and is suspended from voting. If `isTakenIn` is
+   * A member has restarted with a wiped or outdated data directory, and is suspended from voting. If `isReadmitted` is
    * true, it is readmitted automatically.
    */
-  | { readonly type: 'StorageReplaced'; readonly nodeId: string; readonly isTakenIn: boolean }
+  | { readonly type: 'StorageReplaced'; readonly nodeId: string; readonly isReadmitted: boolean }
   /** The member has caught up and is a voter again. */
   | { readonly type: 'StorageTakenIn'; readonly nodeId: string }
   /**

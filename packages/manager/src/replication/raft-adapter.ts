@@ -105,7 +105,7 @@ function changeOf(event: RaftEvent): LogChange {
   if (event.type === 'MembersChanged') return membersChanged(event);
   if (event.type === 'StrangerHeard') return { type: event.type, nodeId: event.peer, log: event.log };
   if (event.type === 'StorageReplaced')
-    return { type: event.type, nodeId: event.nodeId, isTakenIn: event.isTakenIn };
+    return { type: event.type, nodeId: event.nodeId, isReadmitted: event.isReadmitted };
   return event.type === 'StorageTakenIn' ? { type: event.type, nodeId: event.nodeId } : event;
 }
 
@@ -134,9 +134,9 @@ function statusOf(
   electionTimeoutMinMs: number,
   changes: { readonly begun: number; readonly ended: number },
 ): CompleteStatus {
-  const { nodeId, leftOut, configuration, majorityHeardMsAgo } = status;
+  const { nodeId, isRemoved, configuration, majorityHeardMsAgo } = status;
   const isCutOff = majorityHeardMsAgo !== null && majorityHeardMsAgo >= electionTimeoutMinMs;
-  const standing = standingOf(nodeId, leftOut, configuration);
+  const standing = standingOf(nodeId, isRemoved, configuration);
   const { learners, outgoing, staging } = configuration;
   const isReconfiguring = outgoing.length > 0 || changes.begun > changes.ended;
   // `status` is a new object, and copying it would cost more than building it did.

@@ -12,7 +12,7 @@ import { WriteAheadLog } from './write-ahead-log.ts';
 /** Truncates the log at its corruption, if it has any, and accepts the loss. @returns the report from before. */
 export function* acceptLoss(disk: Disk, directory: string): Task<WalReport> {
   const report = yield* cutWal(disk, directory);
-  const isCut = report.segments.some(({ damage }) => damage !== null);
+  const isCut = report.segments.some(({ corruption }) => corruption !== null);
   const { hasLostEnd, problem } = isCut ? yield* inspectWal(disk, directory) : report;
   if (!hasLostEnd || problem !== null) return report;
   const log = new WriteAheadLog({ disk, directory, cacheBytes: 0 });

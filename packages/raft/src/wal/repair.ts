@@ -21,10 +21,10 @@ export interface WalSegmentReport {
   /** The number of valid frames from the start of the segment. */
   readonly frames: number;
   /** The offset after the last valid frame. */
-  readonly soundBytes: number;
+  readonly validBytes: number;
   readonly bytes: number;
   /** The corruption after the valid frames; null if there is none, or only a torn tail. */
-  readonly damage: string | null;
+  readonly corruption: string | null;
 }
 
 /** The state of a write-ahead log, and where it is corrupt. */
@@ -32,7 +32,7 @@ export interface WalReport {
   /** Oldest first, up to the first corrupt segment. Later ones cannot be verified. */
   readonly segments: readonly WalSegmentReport[];
   /** The paths of the segments after the corrupt one. */
-  readonly behindDamage: readonly string[];
+  readonly afterCorruption: readonly string[];
   /** An inconsistency between valid segments, e.g. a missing first segment. */
   readonly problem: string | null;
   /** The log has lost durable writes at its end, which no leader has replaced and no operator has accepted. */
@@ -60,7 +60,7 @@ export function* inspectWal(disk: Disk, directory: string): Task<WalReport> {
  */
 export function* cutWal(disk: Disk, directory: string): Task<WalReport> {
   const report = yield* inspectWal(disk, directory);
-  if (report.segments.every(({ damage }) => damage === null)) return report;
+  if (report.segments.every(({ corruption }) => corruption === null)) return report;
   // The operator accepts the configuration in the remaining log.
   yield* HighWaterMark.replace(disk, directory, unknownLoss);
   yield* cut(disk, directory, report, () => undefined);
@@ -89,8 +89,8 @@ export function* discardCorrupt(
 ): Task<void> {
   const { report, missing } = yield* scanWal(disk, directory);
   yield* mark.writeDurably({ ...(mark.value ?? unknownLoss), entries: beyondLog });
-  const paths = [...report.segments.map(({ path }) => path), ...report.behindDamage];
-  const whole = { segments: [], behindDamage: paths, problem: null };
+  const paths = [...report.segments.map(({ path }) => path), ...report.afterCorruption];
+  const whole = { segments: [], afterCorruption: paths, problem: null };
   yield* cut(disk, directory, missing === null ? report : whole, flush);
 }
 
@@ -103,11 +103,11 @@ function* cut(disk: Disk, directory: string, report: Layout, flush: Flush): Task
     return wait<void>((done) => disk.syncDirectory(directory, done));
   };
   // The latest segment is renamed first, so that a crash in between leaves no gap.
-  for (const path of report.behindDamage.toReversed()) {
+  for (const path of report.afterCorruption.toReversed()) {
     yield* setAside(disk, path);
     yield* syncNames();
   }
-  const damaged = report.segments.find(({ damage }) => damage !== null);
+  const damaged = report.segments.find(({ corruption }) => corruption !== null);
   if (damaged === undefined) return;
   if (damaged.frames === 0) yield* setAside(disk, damaged.path);
   else yield* copyAside(disk, damaged, flush);
@@ -147,12 +147,12 @@ function* scanWal(disk: Disk, directory: string, isOutline = true): Task<Scanned
     });
     segments.push(inspected.report);
     sequence = Math.max(sequence, inspected.sequence);
-    if (inspected.report.damage !== null) break;
+    if (inspected.report.corruption !== null) break;
     before = inspected.scanned;
   }
   const missing = groups.missing(first);
-  const problem = segments.some(({ damage }) => damage !== null) ? null : (groups.problem ?? missing);
-  const report = { segments, behindDamage: paths.slice(segments.length), problem };
+  const problem = segments.some(({ corruption }) => corruption !== null) ? null : (groups.problem ?? missing);
+  const report = { segments, afterCorruption: paths.slice(segments.length), problem };
   return { report, groups, sequence, missing, isTruncated };
 }
 
@@ -172,27 +172,27 @@ function* inspectSegment(
 ): Task<Inspected> {
   const file = yield* wait<DiskFile>((done) => disk.open(path, { create: false }, done));
   let frames = 0;
-  let soundBytes = 0;
+  let validBytes = 0;
   let sequence = 0;
   const onFrame = (records: Uint8Array, offset: number, frame: number): void => {
     if (!readRecords(records, groups))
       groups.problem ??= `the frame at offset ${offset} of ${path} holds records of an unknown kind`;
     frames++;
     sequence = frame;
-    soundBytes = offset + records.length + frameOverheadBytes;
+    validBytes = offset + records.length + frameOverheadBytes;
   };
   let scanned: ScannedSegment | null = null;
-  let damage: string | null = null;
+  let corruption: string | null = null;
   try {
     if (numberOf(path) !== options.number) throw logDamaged(path, 0, 'the previous segment is missing');
     scanned = yield* scanSegment({ ...options, file, onFrame });
   } catch (error) {
     if (!ClusterError.is(error) || error.code !== 'RAFT_LOG_DAMAGED') throw error;
-    damage = error.message;
+    corruption = error.message;
   }
   const bytes = yield* wait<number>((done) => file.size(done));
   yield* wait<void>((done) => file.close(done));
-  return { report: { path, frames, soundBytes, bytes, damage }, scanned, sequence };
+  return { report: { path, frames, validBytes, bytes, corruption }, scanned, sequence };
 }
 
 function* setAside(disk: Disk, path: string): Task<void> {
@@ -215,9 +215,9 @@ function* copyAside(disk: Disk, { path, bytes }: WalSegmentReport, flush: Flush)
   yield* wait<void>((done) => from.close(done));
 }
 
-function* truncate(disk: Disk, { path, soundBytes }: WalSegmentReport, flush: Flush): Task<void> {
+function* truncate(disk: Disk, { path, validBytes }: WalSegmentReport, flush: Flush): Task<void> {
   const file = yield* wait<DiskFile>((done) => disk.open(path, { create: false }, done));
-  yield* wait<void>((done) => file.truncate(Math.max(soundBytes, segmentHeaderBytes), done));
+  yield* wait<void>((done) => file.truncate(Math.max(validBytes, segmentHeaderBytes), done));
   flush('recoveredFrame', path);
   yield* wait<void>((done) => file.sync(done));
   yield* wait<void>((done) => file.close(done));

@@ -101,7 +101,7 @@ export class Links {
     this.#cut.add(keyOf(from, to));
   }
 
-  mend(from: Host, to: Host): void {
+  healLink(from: Host, to: Host): void {
     this.#cut.delete(keyOf(from, to));
   }
 

@@ -82,7 +82,7 @@ export function wrongDeaths(
     if (world.nowMs >= endMs) return;
     forLinksOf(one, (from, to) => world.cut(from, to));
     world.after(turnMs, () => {
-      forLinksOf(one, (from, to) => world.mend(from, to));
+      forLinksOf(one, (from, to) => world.healLink(from, to));
       world.after(turnMs, () => cut(one));
     });
   };

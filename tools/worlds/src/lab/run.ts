@@ -101,8 +101,8 @@ export class LabRun implements WatchedRun {
   }
 
   /** Datagrams and messages in flight, which may be dropped, duplicated or delayed. */
-  get underWay(): readonly MessageUnderWay[] {
-    return this.#world.underWay;
+  get inFlight(): readonly MessageUnderWay[] {
+    return this.#world.inFlight;
   }
 
   /**

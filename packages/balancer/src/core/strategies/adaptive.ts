@@ -78,17 +78,17 @@ const queueExponentOf = ({ weights, queueExponent }: BalancerConfig): number =>
 export function derive(table: EndpointTable, slot: number, { config, nowMs, routers }: PickView): void {
   // Called for every response, so it must not create closures.
   const { columns, best } = table;
-  const { weights, loadMemoryMs, latencyMemoryMs } = config;
+  const { weights, loadDecayMs, latencyDecayMs } = config;
   const isGossip = columns.isGossip[slot] === 1;
   const hasAnswered = columns.hasAnswered[slot] === 1;
   let queue = best.queue;
   let utilization = best.utilization;
   if (!isGossip || !hasAnswered) {
     const queueAtMs = columns.queueAtMs[slot] as number;
-    queue = faded(columns.queue[slot] as number, queueAtMs, queue, loadMemoryMs, nowMs);
+    queue = faded(columns.queue[slot] as number, queueAtMs, queue, loadDecayMs, nowMs);
     const utilizationAtMs = columns.utilizationAtMs[slot] as number;
     const reported = columns.utilization[slot] as number;
-    utilization = faded(reported, utilizationAtMs, utilization, loadMemoryMs, nowMs);
+    utilization = faded(reported, utilizationAtMs, utilization, loadDecayMs, nowMs);
   }
   const latencyAtMs = columns.latencyAtMs[slot] as number;
   const bestLog = Math.log(best.latencyMs);
@@ -98,7 +98,7 @@ export function derive(table: EndpointTable, slot: number, { config, nowMs, rout
     ? bestLog + Math.LN2 * (columns.errorStreak[slot] as number)
     : Math.log(knownMs);
   // The logarithm decays, so that an endpoint is retried after seconds, however slow it was.
-  const latencyLog = faded(averageLog, latencyAtMs, bestLog, latencyMemoryMs, nowMs);
+  const latencyLog = faded(averageLog, latencyAtMs, bestLog, latencyDecayMs, nowMs);
   const tier = columns.tier[slot] as number;
   const nearness = tier === 2 ? config.otherDatacenterCost : tier === 1 ? config.otherRackCost : 1;
   const distance = nearness * (columns.pathCost[slot] as number);

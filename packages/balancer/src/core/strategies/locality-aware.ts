@@ -20,7 +20,7 @@ function hasRoom({ columns }: EndpointTable, slot: number, { config, nowMs }: Pi
   const { inFlight, weight, utilization, utilizationAtMs } = columns;
   if ((inFlight[slot] as number) >= config.spillInFlight * (weight[slot] as number)) return false;
   const [value, atMs] = [utilization[slot] as number, utilizationAtMs[slot] as number];
-  return faded(value, atMs, 0, config.loadMemoryMs, nowMs) < config.spillUtilization;
+  return faded(value, atMs, 0, config.loadDecayMs, nowMs) < config.spillUtilization;
 }
 
 export const localityAware: Strategy = {
@@ -33,7 +33,7 @@ export const localityAware: Strategy = {
     for (let i = 0; i < count; i++) {
       const slot = list[i] as number;
       const [value, atMs] = [queue[slot] as number, queueAtMs[slot] as number];
-      const waiting = faded(value, atMs, 0, config.loadMemoryMs, nowMs);
+      const waiting = faded(value, atMs, 0, config.loadDecayMs, nowMs);
       const cost = (1 + (inFlight[slot] as number) * routers + waiting) / (weight[slot] as number);
       costs[i] = cost;
       const at = tier[slot] as number;

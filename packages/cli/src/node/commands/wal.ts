@@ -29,7 +29,7 @@ export const walCommand: MakeCommand = ({ out, err }, done) =>
       const folder = await dataFolderAt(dataDir);
       const work = (truncate ? cutLog : inspectLog)(folder, directory);
       const report = await withElapsedTime('checking', err, work);
-      const isCorrupt = report.segments.some(({ damage }) => damage !== null);
+      const isCorrupt = report.segments.some(({ corruption }) => corruption !== null);
       const isCut = truncate && isCorrupt;
       const ok = report.problem === null && (truncate || !(isCorrupt || report.hasLostEnd));
       (json ? err : out)(`${lines(report, truncate).join('\n')}\n`);
@@ -40,15 +40,15 @@ export const walCommand: MakeCommand = ({ out, err }, done) =>
       done(ok ? 0 : 1);
     });
 
-function lines({ segments, behindDamage, hasLostEnd, problem }: WalReport, truncate: boolean): string[] {
-  const found = segments.map(({ path, frames, soundBytes, bytes, damage }) => {
-    const what = `${path}: ${frames} valid frames in ${soundBytes} of ${bytes} bytes`;
-    return damage === null ? what : `${what}. CORRUPT: ${damage}`;
+function lines({ segments, afterCorruption, hasLostEnd, problem }: WalReport, truncate: boolean): string[] {
+  const found = segments.map(({ path, frames, validBytes, bytes, corruption }) => {
+    const what = `${path}: ${frames} valid frames in ${validBytes} of ${bytes} bytes`;
+    return corruption === null ? what : `${what}. CORRUPT: ${corruption}`;
   });
-  const behind = behindDamage.map((path) => `${path}: after the corrupt frame, not checked`);
+  const behind = afterCorruption.map((path) => `${path}: after the corrupt frame, not checked`);
   const verdict = ((): string => {
     if (problem !== null) return `CORRUPT: ${problem}`;
-    if (segments.some(({ damage }) => damage !== null))
+    if (segments.some(({ corruption }) => corruption !== null))
       return truncate
         ? 'Truncated the WAL at the first corrupt frame; the rest is saved in files that end in .damaged.'
         : 'The WAL is corrupt and cannot be opened. Restore the file from an intact copy if you have one.';

@@ -38,7 +38,7 @@ function describe(event: ClusterEvent): string {
     case 'RosterChanged':
       return `the voters are ${event.voters.join(', ')}`;
     case 'StorageReplaced':
-      return `${event.nodeId} restarted with a wiped or replaced data directory, and is suspended from voting${event.isTakenIn ? ' until it has caught up' : ''}`;
+      return `${event.nodeId} restarted with a wiped or replaced data directory, and is suspended from voting${event.isReadmitted ? ' until it has caught up' : ''}`;
     case 'StorageTakenIn':
       return `${event.nodeId} has caught up and is a voter again`;
     case 'StrangerHeard':

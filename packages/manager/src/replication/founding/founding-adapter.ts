@@ -7,10 +7,10 @@ import type { MainLogView } from './ports.ts';
 export function decideFoundings({ replica }: Raft, foundings: GroupFoundings): void {
   const { core } = replica;
   const view = (): MainLogView | null => {
-    const { commitIndex, configuration, configurationIndex, leaderId, leftOut, log, nodeId, role, term } =
+    const { commitIndex, configuration, configurationIndex, leaderId, isRemoved, log, nodeId, role, term } =
       replica.status();
     const { voters, outgoing, learners } = configuration;
-    if (core.hasFailed || leftOut || ![...voters, ...learners].includes(nodeId)) return null;
+    if (core.hasFailed || isRemoved || ![...voters, ...learners].includes(nodeId)) return null;
     return {
       log,
       term,
