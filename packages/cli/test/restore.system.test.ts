@@ -89,7 +89,7 @@ it('a position of a history whose clock was ahead is not waited for', async () =
 
 it('recover keeps the shards, once() keys and revocations, and names what it loses', async () => {
   const old = await used();
-  const { fence } = await old.locks.acquire('job');
+  const { fencingToken } = await old.locks.acquire('job');
   await old.stop();
   const said = await cluster(
     'recover',
@@ -103,5 +103,5 @@ it('recover keeps the shards, once() keys and revocations, and names what it los
   expect(said).toContain('Not recovered: held or awaited locks (1).');
   const node = await start('new');
   await expectKept(node);
-  expect((await node.locks.acquire('job')).fence).toBeGreaterThan(fence);
+  expect((await node.locks.acquire('job')).fencingToken).toBeGreaterThan(fencingToken);
 });

@@ -28,7 +28,6 @@ export { type Claim, type ClaimListener, Claims, type ClaimsOptions } from './lo
 export { ClaimsCore, type ClaimsEffect, type ClaimsInput } from './locks/claims-core.ts';
 export type { Jobs, OnceKey, OnceOptions, OnceResult, OnceRun } from './locks/jobs.ts';
 export {
-  type FencingToken,
   type HeldLease,
   leaseCalls,
   type LeaseHolder,

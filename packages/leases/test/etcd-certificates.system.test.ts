@@ -92,8 +92,8 @@ describe.skipIf(!hasEtcd && process.env['CI'] === undefined)(
 
     it('grants a lock to a user whose certificate has no Common Name', async () => {
       const locks = locksAs('unnamed', 'app', 'secret');
-      const { fence } = await locks.acquire('job');
-      expect(await locks.holder('job')).toMatchObject({ nodeId: 'a', fence });
+      const { fencingToken } = await locks.acquire('job');
+      expect(await locks.holder('job')).toMatchObject({ nodeId: 'a', fencingToken });
     });
 
     it.each([

@@ -205,7 +205,7 @@ test.skipIf(!hasEtcd && !isCi)(
     expect(runs.filter(({ ran }) => ran)).toEqual([{ ran: true, value: 1 }]);
     const next = two.acquire('a/b', { timeoutMs: 30_000 });
     one.stop();
-    expect((await next).fence).toBeGreaterThan(lease.fence);
+    expect((await next).fencingToken).toBeGreaterThan(lease.fencingToken);
     two.stop();
     await cluster.stop();
   },

@@ -22,7 +22,7 @@ function twoNodes() {
 it('a new control store starts above the floor, whatever the clock says', async () => {
   const { a, b, settle } = twoNodes();
   a.fencing.raiseAbove(floor);
-  expect((await settle(b.leases.acquire('job'))).fence).toBeGreaterThan(floor);
+  expect((await settle(b.leases.acquire('job'))).fencingToken).toBeGreaterThan(floor);
 });
 
 it('a raise keeps the token of the holder, and gives the waiters higher ones in their order', async () => {
@@ -35,13 +35,21 @@ it('a raise keeps the token of the holder, and gives the waiters higher ones in 
   cluster.add('c').fencing.raiseAbove(floor);
   await pass(500);
   expect(first.isHeld()).toBe(true);
-  expect(await settle(b.leases.holder('job'))).toEqual({ nodeId: 'a', fence: first.fence, waiting: 2 });
+  expect(await settle(b.leases.holder('job'))).toEqual({
+    nodeId: 'a',
+    fencingToken: first.fencingToken,
+    waiting: 2,
+  });
   await settle(first.release());
   const second = await waiting;
-  expect(second.fence).toBeGreaterThan(floor);
-  expect(await settle(a.leases.holder('job'))).toEqual({ nodeId: 'b', fence: second.fence, waiting: 1 });
+  expect(second.fencingToken).toBeGreaterThan(floor);
+  expect(await settle(a.leases.holder('job'))).toEqual({
+    nodeId: 'b',
+    fencingToken: second.fencingToken,
+    waiting: 1,
+  });
   await settle(second.release());
-  expect((await last).fence).toBeGreaterThan(second.fence);
+  expect((await last).fencingToken).toBeGreaterThan(second.fencingToken);
 });
 
 it('of concurrent raises the highest wins, also with an unreachable peer', async () => {
@@ -52,7 +60,7 @@ it('of concurrent raises the highest wins, also with an unreachable peer', async
   a.fencing.raiseAbove(2 * floor);
   b.fencing.raiseAbove(floor);
   await pass(2000);
-  expect((await settle(b.leases.acquire('job'))).fence).toBeGreaterThan(2 * floor);
+  expect((await settle(b.leases.acquire('job'))).fencingToken).toBeGreaterThan(2 * floor);
 });
 
 it('a raise waits for the upgrade of an older node, and locks work meanwhile', async () => {
@@ -67,10 +75,10 @@ it('a raise waits for the upgrade of an older node, and locks work meanwhile', a
         : answer(bytes, done),
     );
   b.fencing.raiseAbove(floor);
-  expect((await settle(b.leases.acquire('before'))).fence).toBeLessThan(floor);
+  expect((await settle(b.leases.acquire('before'))).fencingToken).toBeLessThan(floor);
   older.mockRestore();
   await pass(11_000);
-  expect((await settle(a.leases.acquire('after'))).fence).toBeGreaterThan(floor);
+  expect((await settle(a.leases.acquire('after'))).fencingToken).toBeGreaterThan(floor);
 });
 
 it('a timeout does not make a node count as older', async () => {
@@ -84,5 +92,5 @@ it('a timeout does not make a node count as older', async () => {
       : answer(bytes, done),
   );
   b.fencing.raiseAbove(floor);
-  expect((await settle(b.leases.acquire('job'), 2000)).fence).toBeGreaterThan(floor);
+  expect((await settle(b.leases.acquire('job'), 2000)).fencingToken).toBeGreaterThan(floor);
 });

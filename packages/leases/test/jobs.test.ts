@@ -49,7 +49,7 @@ describe('singleton', () => {
       ['c', true, false],
       ['b', false, true],
     ]);
-    expect(runs[2]?.fence).toBeGreaterThan(runs[1]?.fence as number);
+    expect(runs[2]?.fencingToken).toBeGreaterThan(runs[1]?.fencingToken as number);
   });
 
   it('logs an error of the job, and passes the lock on', async () => {

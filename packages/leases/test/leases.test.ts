@@ -116,7 +116,7 @@ describe('distributed locks', () => {
     expect(await within(1000, third)).toBe(pending);
     expect(await within(100, at('a').holder('report'))).toEqual({
       nodeId: 'b',
-      fence: first.fence,
+      fencingToken: first.fencingToken,
       waiting: 2,
     });
     await within(100, first.release());
@@ -125,8 +125,8 @@ describe('distributed locks', () => {
     expect(await within(1000, third)).toBe(pending);
     await within(100, next.release());
     const last = await held(third);
-    expect(next.fence).toBeGreaterThan(first.fence);
-    expect(last.fence).toBeGreaterThan(next.fence);
+    expect(next.fencingToken).toBeGreaterThan(first.fencingToken);
+    expect(last.fencingToken).toBeGreaterThan(next.fencingToken);
     await within(100, last.release());
     expect(claims()).toEqual([]);
   });
@@ -147,7 +147,7 @@ describe('distributed locks', () => {
     expect(await within(100, next)).toBe(pending);
     expect(heldMs).toBeGreaterThan(2000);
     expect((lease.signal.reason as ClusterError).code).toBe('MANAGER_LEASE_LOST');
-    expect((await held(next, 3000)).fence).toBeGreaterThan(lease.fence);
+    expect((await held(next, 3000)).fencingToken).toBeGreaterThan(lease.fencingToken);
     expect(lease.isHeld()).toBe(false);
   });
 
@@ -236,14 +236,18 @@ describe('distributed locks', () => {
     const watch = at('c').watch('report');
     expect(await within(500, watch.next())).toMatchObject({ value: null });
     const first = await held(at('a').acquire('report'));
-    expect(await within(100, watch.next())).toMatchObject({ value: { nodeId: 'a', fence: first.fence } });
+    expect(await within(100, watch.next())).toMatchObject({
+      value: { nodeId: 'a', fencingToken: first.fencingToken },
+    });
     const next = at('b').acquire('report');
     await within(500, first.release());
     const second = await held(next);
     const third = at('a').acquire('report');
     await within(500, second.release());
     const last = await held(third);
-    expect(await within(100, watch.next())).toMatchObject({ value: { nodeId: 'a', fence: last.fence } });
+    expect(await within(100, watch.next())).toMatchObject({
+      value: { nodeId: 'a', fencingToken: last.fencingToken },
+    });
     const end = watch.next();
     at('c').stop();
     await settle();
@@ -278,7 +282,7 @@ describe('distributed locks', () => {
     const next = at('b').acquire('report');
     expect(await within(1000, next)).toBe(pending);
     cluster.store.isUp = true;
-    expect((await held(next, 5000)).fence).toBeGreaterThan(lease.fence);
+    expect((await held(next, 5000)).fencingToken).toBeGreaterThan(lease.fencingToken);
   });
 
   it("a lock is released when its node leaves gracefully, and that node's waiters are notified", async () => {
@@ -350,7 +354,7 @@ describe('distributed locks', () => {
     cluster.away.delete('b');
     expect(await within(5000, waiting)).toBe(pending);
     await within(100, other.release());
-    expect((await held(waiting)).fence).toBeGreaterThan(other.fence);
+    expect((await held(waiting)).fencingToken).toBeGreaterThan(other.fencingToken);
   });
 
   it.each([

@@ -148,7 +148,7 @@ describe('a standalone process', () => {
     expect([await revisionsIn(600_000), keysIn(store, 'failover/')]).toEqual([0, []]);
     const next = await leases.acquire('report');
     await clock.advance(120_000);
-    expect([next.isHeld(), next.fence > first.fence]).toEqual([true, true]);
+    expect([next.isHeld(), next.fencingToken > first.fencingToken]).toEqual([true, true]);
   });
 
   it('acquires a lock that it requests while it ends its idle lease', async () => {

@@ -42,7 +42,7 @@ it('a process keeps its lock by rewriting its lease, and others wait', async () 
   await clock.advance(60_000);
   expect([lease.isHeld(), lease.signal.aborted]).toEqual([true, false]);
   await ended(lease.release());
-  expect((await ended(next)).value.fence).toBeGreaterThan(lease.fence);
+  expect((await ended(next)).value.fencingToken).toBeGreaterThan(lease.fencingToken);
 });
 
 it('a lock passes to the next process between 4 and 6 s after its holder has died', async () => {
@@ -63,7 +63,7 @@ it("a process that is restarted immediately gets its lock when its predecessor's
   expect(lease.isHeld()).toBe(false);
   const { value, tookMs } = await ended(open('one').acquire('report'));
   expect(tookMs).toBeLessThan(6000);
-  expect(value.fence).toBeGreaterThan(lease.fence);
+  expect(value.fencingToken).toBeGreaterThan(lease.fencingToken);
 });
 
 it('a process that would grant a lock twice stops its locks instead, without throwing', async () => {

@@ -1,7 +1,7 @@
 /** The public API of a node. It validates arguments and delegates to the features that `runtime.ts` connects. */
 import type { Address, CallOptions, Clients } from '@cluster/core';
 import { rules, throwIfAborted } from '@cluster/core/support';
-import type { FencingToken, Locks } from '@cluster/leases';
+import type { Locks } from '@cluster/leases';
 import type { Sessions } from '@cluster/sessions';
 import {
   type AppliedEntry,
@@ -92,9 +92,7 @@ export class PortableManager implements AsyncDisposable {
   /** Stateful sessions: each has one owner node and a backup replica on another. */
   readonly sessions: Sessions;
   /** Distributed locks with fencing tokens, and jobs that run on one node. */
-  readonly locks: Locks<FencingToken>;
-  /** @deprecated Use `locks`. */
-  readonly leases: Locks;
+  readonly locks: Locks;
   /** Atomic transactions across several databases. */
   readonly transactions: Transactions;
   /** The Raft leader, as this node sees it. Using it permanently disables quiescence, unless `raft.quiesce` is set. */
@@ -153,7 +151,7 @@ export class PortableManager implements AsyncDisposable {
       (call) => this.#nodeSessions(call).service,
       environment.tracing && ((work) => this.#traced(() => callSpan('session'), work)),
     );
-    this.leases = this.locks = new LeaseAccess(
+    this.locks = new LeaseAccess(
       (call) =>
         (runtime.running(call).components.coordination ?? controlStoreMissing(call)).coordination.leases,
     );

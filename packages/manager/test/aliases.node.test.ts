@@ -8,22 +8,6 @@ const stateMachine: StateMachine = {
 };
 const raft = { snapshotEntries: 4, logTailEntries: 1 };
 
-it('`locks` is `leases`, and its locks, holders and singleton runs have `fencingToken`', async () => {
-  const { locks, leases } = await startNode({});
-  expect(locks).toBe(leases);
-  const lock = await locks.acquire('report');
-  expect(lock.fence).toBeGreaterThan(0);
-  expect(lock.fencingToken).toBe(lock.fence);
-  const holder = await locks.holder('report');
-  expect(holder?.fencingToken).toBe(lock.fence);
-  expect(Object.keys(holder ?? {})).toEqual(['nodeId', 'fence', 'waiting']);
-  await lock.release();
-
-  const stop = new AbortController();
-  await locks.singleton('report', ({ fencingToken }) => stop.abort(fencingToken), { signal: stop.signal });
-  expect(stop.signal.reason).toBeGreaterThan(lock.fence);
-});
-
 it.each(['snapshots', 'images'])('a state machine takes snapshots through `%s`', async (name) => {
   const take = vi.fn<NonNullable<StateMachine['snapshots']>['take']>((done) =>
     done({ ok: true, value: { next: (give) => give({ ok: true, value: null }), close: () => undefined } }),

@@ -221,8 +221,7 @@ describe('a manager', () => {
   test('has no method that is missing from these lists', async () => {
     const { manager } = await inState('created');
     const listed = [...Object.keys({ ...needsRunning, ...always }), ...changesState, ...internal];
-    expect(manager.leases).toBe(manager.locks);
-    expect(namesOf(manager).filter((name) => !name.startsWith('leases.'))).toEqual(listed.sort());
+    expect(namesOf(manager)).toEqual(listed.sort());
   });
 
   test.each<[State, string]>([

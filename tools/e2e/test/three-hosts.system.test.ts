@@ -48,7 +48,7 @@ const repeat = async (work) => {
 node.onMessage('Custom', () => undefined);
 repeat(async () => {
   const lock = await node.locks.acquire('job', { timeoutMs: 2000 });
-  for (let i = 0; i < 3 && lock.isHeld(); i++, await sleep(10)) appendFileSync('../history', lock.fence + ' ' + process.pid + '\\n');
+  for (let i = 0; i < 3 && lock.isHeld(); i++, await sleep(10)) appendFileSync('../history', lock.fencingToken + ' ' + process.pid + '\\n');
   await lock.release();
   done.locks++;
 });

@@ -18,7 +18,7 @@ interface Span {
 
 interface Report {
   readonly responses: readonly { readonly order: number; readonly count?: number; readonly code?: string }[];
-  readonly rows: readonly (readonly [order: number, fence: number])[];
+  readonly rows: readonly (readonly [order: number, fencingToken: number])[];
   readonly spans: readonly Span[];
 }
 
@@ -48,7 +48,7 @@ it(
     expect(rows.map(([order]) => order).toSorted((a, b) => a - b)).toEqual(
       ascending(acknowledged.map(({ order }) => order)),
     );
-    const fences = rows.map(([, fence]) => fence);
+    const fences = rows.map(([, fencingToken]) => fencingToken);
     expect(fences).toEqual(ascending(fences));
     for (const shelf of [0, 1, 2]) {
       const counts = acknowledged.filter(({ order }) => order % 3 === shelf).map(({ count = 0 }) => count);

@@ -70,7 +70,7 @@ export const undecidedInTime = (
 
 /** Callbacks for one claim. */
 export interface ClaimListener {
-  held(fence: number): void;
+  held(fencingToken: number): void;
   /** The lock is lost: another caller may hold it from now on. */
   lost(): void;
   /** The claim will never be held. */
@@ -98,7 +98,7 @@ interface OwnClaim {
   sent: { readonly key: string; readonly by: string } | null;
   /** Revision at which the claim was in the control store. Older queue snapshots do not show it. */
   writtenAt: number;
-  fence: number;
+  fencingToken: number;
   /** The raised era according to the last read of the queue, which may be ahead of the view. */
   fenceEra?: number | undefined;
 }
@@ -199,7 +199,7 @@ export class Claims {
       released: [],
       sent: null,
       writtenAt: Infinity,
-      fence: 0,
+      fencingToken: 0,
     };
     return {
       begin: () => {
@@ -286,12 +286,12 @@ export class Claims {
     }
   }
 
-  #grant(claim: string, { name, fence, listener }: OwnClaim): void {
+  #grant(claim: string, { name, fencingToken, listener }: OwnClaim): void {
     const last = this.#holders.get(name);
     assert(last === undefined || this.#core.stateOf(last) !== 'held', 'a lock has one holder');
     this.#holders.set(name, claim);
-    this.#options.onGranted?.(fence);
-    listener.held(fence);
+    this.#options.onGranted?.(fencingToken);
+    listener.held(fencingToken);
   }
 
   #write(claim: string, own: OwnClaim): void {
@@ -382,7 +382,7 @@ export class Claims {
     if (places.values().next().value !== place) return own.listener.behind?.();
     own.fenceEra = fenceEra;
     if (place.fenceEra !== this.#fenceEra(fenceEra)) return this.#dispatch('ERA_RAISED', claim);
-    own.fence = place.fence;
+    own.fencingToken = place.fencingToken;
     // If the record of a holder on this node was removed manually, that holder learns it first.
     const last = this.#holders.get(own.name);
     if (last !== undefined && !places.has(this.#claims.get(last)?.sent?.key ?? ''))

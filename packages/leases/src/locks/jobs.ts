@@ -24,7 +24,7 @@ export interface OnceRun {
 export type OnceResult<T> = { readonly ran: true; readonly value: T } | { readonly ran: false };
 
 /** Jobs that run on one of several nodes. */
-export interface Jobs<Token = unknown> {
+export interface Jobs {
   /**
    * Runs the job on one node at a time. It waits for the lock `name`, calls the job, aborts the job's signal when the lock is lost, and
    * campaigns again once the job has settled. A job that returns keeps the lock until its signal aborts. If it throws, the error is logged
@@ -34,7 +34,7 @@ export interface Jobs<Token = unknown> {
    */
   singleton(
     name: string,
-    job: (run: SingletonRun & Token) => unknown,
+    job: (run: SingletonRun) => unknown,
     options?: Pick<CallOptions, 'signal'>,
   ): Promise<void>;
   /**

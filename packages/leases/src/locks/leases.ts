@@ -19,19 +19,11 @@ import type { Line } from './lock-queues.ts';
 import { type LeasesOptions, NodeJobs } from './node-jobs.ts';
 import type { SingletonRun } from './singletons.ts';
 
-/** The standard name of `fence`. Held locks, holders and singleton runs have both. */
-export interface FencingToken {
-  /**
-   * Increases with each holder of a lock. Pass it to the protected resource, which must reject a token lower than the highest it has seen.
-   */
-  readonly fencingToken: number;
-}
-
 /** The holder of a lock. */
 export interface LeaseHolder {
   readonly nodeId: string;
   /** The holder's fencing token. */
-  readonly fence: number;
+  readonly fencingToken: number;
   /** Number of callers waiting for the lock. */
   readonly waiting: number;
 }
@@ -43,7 +35,7 @@ export interface HeldLease extends AsyncDisposable {
    * Fencing token: increases with each holder of this lock. Pass it to the protected resource, which must reject a
    * token lower than the highest it has seen. Only this is safe against process pauses.
    */
-  readonly fence: number;
+  readonly fencingToken: number;
   /**
    * Aborts when the lock is lost or this node starts to leave, but not when it is released. After a process pause, it
    * aborts as soon as the process resumes.
@@ -68,30 +60,27 @@ export const leaseCalls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
   },
 });
 
-/** Distributed locks with fencing tokens. `Token` is {@link FencingToken} in `manager.locks`. */
-export interface NamedLeases<Token = unknown> {
+/** Distributed locks with fencing tokens. */
+export interface NamedLeases {
   /**
    * Waits until this caller holds the lock. Callers acquire it in request order, also within one process.
    * @param options `signal` and `timeoutMs` cancel the wait; by default there is no timeout.
    * @throws ClusterError `MANAGER_LEASE_TIMEOUT`, `MANAGER_ABORTED`
    */
-  acquire(name: string, options?: CallOptions): Promise<HeldLease & Token>;
+  acquire(name: string, options?: CallOptions): Promise<HeldLease>;
   /** Acquires the lock without waiting. Null if another caller holds it. */
-  tryAcquire(name: string, options?: Pick<CallOptions, 'signal'>): Promise<(HeldLease & Token) | null>;
+  tryAcquire(name: string, options?: Pick<CallOptions, 'signal'>): Promise<HeldLease | null>;
   /** The current holder. Null if the lock is free. */
-  holder(name: string): Promise<(LeaseHolder & Token) | null>;
+  holder(name: string): Promise<LeaseHolder | null>;
   /** Yields the current holder, then each change. A slow consumer gets only the latest. */
-  watch(
-    name: string,
-    options?: Pick<CallOptions, 'signal'>,
-  ): AsyncIterableIterator<(LeaseHolder & Token) | null>;
+  watch(name: string, options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<LeaseHolder | null>;
 }
 
-/** Distributed locks, and the jobs that they coordinate. `Token` adds `fencingToken` to each lock, holder and singleton run. */
-export interface Locks<Token = unknown> extends NamedLeases<Token>, Jobs<Token> {}
+/** Distributed locks, and the jobs that they coordinate. */
+export interface Locks extends NamedLeases, Jobs {}
 
 /** The distributed locks of one node. */
-export class Leases implements Locks<FencingToken> {
+export class Leases implements Locks {
   readonly #options: ClaimsOptions;
   /** The callback-based layer under these methods. */
   readonly claims: Claims;
@@ -111,7 +100,7 @@ export class Leases implements Locks<FencingToken> {
     this.#jobs = new NodeJobs(options, this.claims, (interrupt) => this.#track(interrupt));
   }
 
-  async acquire(name: string, options: CallOptions = {}): Promise<HeldLease & FencingToken> {
+  async acquire(name: string, options: CallOptions = {}): Promise<HeldLease> {
     leaseCalls.check('locks.acquire', { name }, options);
     const lease = await this.#claim(name, options, true);
     if (lease === null)
@@ -119,10 +108,7 @@ export class Leases implements Locks<FencingToken> {
     return lease;
   }
 
-  async tryAcquire(
-    name: string,
-    options: Pick<CallOptions, 'signal'> = {},
-  ): Promise<(HeldLease & FencingToken) | null> {
+  async tryAcquire(name: string, options: Pick<CallOptions, 'signal'> = {}): Promise<HeldLease | null> {
     leaseCalls.check('locks.tryAcquire', { name }, options);
     // A lock that is held costs a read, and no claim.
     const { signal } = options;
@@ -135,22 +121,19 @@ export class Leases implements Locks<FencingToken> {
     return this.#claim(name, { signal }, false);
   }
 
-  async holder(name: string): Promise<(LeaseHolder & FencingToken) | null> {
+  async holder(name: string): Promise<LeaseHolder | null> {
     leaseCalls.check('locks.holder', { name });
     return holderIn(await toPromise<Line>((done) => this.claims.read(name, done)));
   }
 
-  watch(
-    name: string,
-    options: Pick<CallOptions, 'signal'> = {},
-  ): AsyncIterableIterator<(LeaseHolder & FencingToken) | null> {
+  watch(name: string, options: Pick<CallOptions, 'signal'> = {}): AsyncIterableIterator<LeaseHolder | null> {
     leaseCalls.check('locks.watch', { name }, options);
     return interruptible(options.signal, (signal) => this.#watch(name, signal));
   }
 
   singleton(
     name: string,
-    job: (run: SingletonRun & FencingToken) => unknown,
+    job: (run: SingletonRun) => unknown,
     options?: Pick<CallOptions, 'signal'>,
   ): Promise<void> {
     return this.#jobs.singleton(name, job, options);
@@ -204,11 +187,7 @@ export class Leases implements Locks<FencingToken> {
     };
   }
 
-  #claim(
-    name: string,
-    { signal, timeoutMs }: CallOptions,
-    waits: boolean,
-  ): Promise<(HeldLease & FencingToken) | null> {
+  #claim(name: string, { signal, timeoutMs }: CallOptions, waits: boolean): Promise<HeldLease | null> {
     throwIfAborted(signal);
     const lost = new AbortController();
     return new Promise((resolve, reject) => {
@@ -229,7 +208,7 @@ export class Leases implements Locks<FencingToken> {
         reject(error);
       };
       const claim = this.claims.claim(name, {
-        held: (fence) => {
+        held: (fencingToken) => {
           isAcquired = true;
           end();
           const release = (): Promise<void> =>
@@ -237,8 +216,7 @@ export class Leases implements Locks<FencingToken> {
           const isHeld = (): boolean => claim.isHeld();
           resolve({
             name,
-            fence,
-            fencingToken: fence,
+            fencingToken,
             signal: lost.signal,
             isHeld,
             release,
@@ -276,12 +254,9 @@ export class Leases implements Locks<FencingToken> {
     });
   }
 
-  async *#watch(
-    name: string,
-    signal: AbortSignal | undefined,
-  ): AsyncIterableIterator<(LeaseHolder & FencingToken) | null> {
-    let latest: (LeaseHolder & FencingToken) | null | undefined;
-    let notified: (LeaseHolder & FencingToken) | null | undefined;
+  async *#watch(name: string, signal: AbortSignal | undefined): AsyncIterableIterator<LeaseHolder | null> {
+    let latest: LeaseHolder | null | undefined;
+    let notified: LeaseHolder | null | undefined;
     let wake = (): void => undefined;
     const wakeReader = (): void => wake();
     this.#readers.add(wakeReader);
@@ -293,7 +268,10 @@ export class Leases implements Locks<FencingToken> {
     const isOver = (): boolean => signal?.aborted === true || this.#isStopped;
     try {
       while (!isOver()) {
-        if (latest !== undefined && (notified === undefined || latest?.fence !== notified?.fence)) {
+        if (
+          latest !== undefined &&
+          (notified === undefined || latest?.fencingToken !== notified?.fencingToken)
+        ) {
           notified = latest;
           yield latest;
         } else
@@ -315,10 +293,8 @@ const waitTimedOut = (name: string, timeoutMs: number): ClusterError =>
     `Timed out after ${formatDuration(timeoutMs)} waiting for lock ${name}.`,
   );
 
-function holderIn({ places }: Line): (LeaseHolder & FencingToken) | null {
+function holderIn({ places }: Line): LeaseHolder | null {
   const [first] = places.values();
   if (first === undefined) return null;
-  const holder = { nodeId: nodeOfLease(first.by), fence: first.fence, waiting: places.size - 1 };
-  // Not enumerable, because released programs compare and serialize a holder as a whole.
-  return Object.defineProperty(holder, 'fencingToken', { value: first.fence }) as LeaseHolder & FencingToken;
+  return { nodeId: nodeOfLease(first.by), fencingToken: first.fencingToken, waiting: places.size - 1 };
 }

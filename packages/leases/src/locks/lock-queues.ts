@@ -15,7 +15,7 @@ export interface Place {
   /** The lease of the node that has made the claim. */
   readonly by: string;
   /** Fencing token: increases with each claim on this lock. */
-  readonly fence: number;
+  readonly fencingToken: number;
   readonly fenceEra?: number | undefined;
 }
 
@@ -235,7 +235,7 @@ function queueIn({ revision, entries }: Snapshot): Queue {
     } else if (entry.key === formatRecord.key()) format = formatRecord.tryDecode(entry);
     else {
       const { by, fenceEra } = claimRecord.tryDecode(entry) ?? {};
-      if (by !== undefined) claims.push({ key: entry.key, by, fenceEra, fence: entry.revision });
+      if (by !== undefined) claims.push({ key: entry.key, by, fenceEra, fencingToken: entry.revision });
     }
   }
   // A claim was written while its node's lease was active. So if these later records do not name that lease, it has ended.
@@ -250,10 +250,15 @@ function queueIn({ revision, entries }: Snapshot): Queue {
     places: new Map(
       claims
         .filter(stands)
-        .sort((a, b) => a.fence - b.fence)
-        .map(({ key, by, fence, fenceEra }) => [
+        .sort((a, b) => a.fencingToken - b.fencingToken)
+        .map(({ key, by, fencingToken, fenceEra }) => [
           key,
-          { by, fenceEra, fence: tokenOf(fenceEra ?? format?.era ?? 0, fence), revision: fence },
+          {
+            by,
+            fenceEra,
+            fencingToken: tokenOf(fenceEra ?? format?.era ?? 0, fencingToken),
+            revision: fencingToken,
+          },
         ]),
     ),
     ended: claims.filter((claim) => !stands(claim)).map(({ key }) => key),

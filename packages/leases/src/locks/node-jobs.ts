@@ -59,7 +59,7 @@ export class NodeJobs implements Jobs {
 
   async singleton(
     name: string,
-    job: (run: SingletonRun & { readonly fencingToken: number }) => unknown,
+    job: (run: SingletonRun) => unknown,
     options: Pick<CallOptions, 'signal'> = {},
   ): Promise<void> {
     jobCalls.check('locks.singleton', { name, job }, options);
@@ -77,7 +77,7 @@ export class NodeJobs implements Jobs {
         run: (run, settled) =>
           void Promise.resolve()
             // The signal may have aborted meanwhile, and a listener that the job adds would never be called.
-            .then(() => run.signal.aborted || job({ ...run, fencingToken: run.fence }))
+            .then(() => run.signal.aborted || job(run))
             .then(
               () => settled(),
               (error: unknown) => settled({ error }),

@@ -8,7 +8,7 @@ import { singletonMachine } from './singleton.machine.ts';
 /** One run of a singleton job. */
 export interface SingletonRun {
   /** The fencing token of this run, as of a held lock. */
-  readonly fence: number;
+  readonly fencingToken: number;
   /** Aborts when the job must stop: the lock is lost, this node is leaving, the caller's signal aborted, or the job threw. */
   readonly signal: AbortSignal;
   /** Whether the lock is held now, by this node's clock. Check it immediately before each protected action. */
@@ -48,14 +48,14 @@ export class Singletons {
     const { claims, lease, logger } = this.#options;
     const machine = this.#machines.create(name);
     let claim: Claim;
-    let fence = 0;
+    let fencingToken = 0;
     let controller: AbortController;
     let reason: unknown;
     machine.start({
       claim() {
         const own = claims.claim(name, {
           held(token) {
-            fence = token;
+            fencingToken = token;
             machine.send('ACQUIRED');
           },
           lost() {
@@ -78,7 +78,7 @@ export class Singletons {
       run() {
         const own = claim;
         const { signal } = (controller = new AbortController());
-        job.run({ fence, signal, isHeld: () => own.isHeld() }, (failure) => {
+        job.run({ fencingToken, signal, isHeld: () => own.isHeld() }, (failure) => {
           if (failure === undefined) return machine.send('RETURNED');
           reason = failure.error;
           if (!signal.aborted || !isAbortError(failure.error, signal))

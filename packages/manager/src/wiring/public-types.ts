@@ -1,7 +1,6 @@
 /** The types that both `@cluster/manager` and `@cluster/manager/node` export. */
 export type { Address, BrokenConstraint, CallOptions, Clients } from '@cluster/core';
 export type {
-  FencingToken,
   HeldLease,
   Jobs,
   LeaseHolder,

@@ -37,7 +37,7 @@ describe('with a broken link to the leader of the control store', () => {
     const again = cluster.at(holder).locks.acquire('job', { timeoutMs });
     await world.pass(500);
     await world.settle(taken.release());
-    expect((await world.settle(again)).fence).toBeGreaterThan(taken.fence);
+    expect((await world.settle(again)).fencingToken).toBeGreaterThan(taken.fencingToken);
   });
 });
 

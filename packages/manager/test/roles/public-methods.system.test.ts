@@ -387,7 +387,7 @@ it('covers every public method and property', () => {
   ]);
   // A new field may hold further methods.
   const fields = Object.keys(classes).flatMap((prefix) => prefix.slice(0, -1) || []);
-  expect(Object.keys(cluster.at('n1')).toSorted()).toEqual([...fields, 'database', 'leases'].toSorted());
+  expect(Object.keys(cluster.at('n1')).toSorted()).toEqual([...fields, 'database'].toSorted());
 });
 
 /** Methods that share a check are called together. */

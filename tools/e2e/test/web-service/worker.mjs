@@ -36,7 +36,7 @@ node.sessions.serve((_id, state) => {
 });
 process.send({ seed: `${node.gossipAddress.host}:${node.gossipAddress.port}` });
 while (!(await node.healthCheck()).ready) await sleep(50);
-await node.query('CREATE TABLE IF NOT EXISTS orders (id, fence)', { timeoutMs });
+await node.query('CREATE TABLE IF NOT EXISTS orders (id, fencingToken)', { timeoutMs });
 
 async function take(order) {
   const count = decode(await node.sessions.call(`shelf-${order % 3}`, encode(order), { timeoutMs }));
@@ -45,7 +45,7 @@ async function take(order) {
     // It fails with EEXIST if another holder is at work.
     mkdirSync('ledger');
     await node
-      .query('INSERT INTO orders VALUES (?, ?)', { params: [order, lock.fence], timeoutMs })
+      .query('INSERT INTO orders VALUES (?, ?)', { params: [order, lock.fencingToken], timeoutMs })
       .finally(() => rmdirSync('ledger'));
   } finally {
     await lock.release();
@@ -56,7 +56,7 @@ async function take(order) {
 async function respond(path) {
   if (path === 'orders')
     return (
-      await node.query('SELECT id, fence FROM orders ORDER BY rowid', {
+      await node.query('SELECT id, fencingToken FROM orders ORDER BY rowid', {
         consistency: 'linearizable',
         timeoutMs,
       })

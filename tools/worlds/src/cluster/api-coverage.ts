@@ -2,7 +2,7 @@
 import type { World } from '@cluster/sim';
 
 /** The properties of the manager and the client that have methods of their own. */
-export const apiParts: readonly string[] = ['leadership', 'leases', 'metadata', 'sessions', 'transactions'];
+export const apiParts: readonly string[] = ['leadership', 'locks', 'metadata', 'sessions', 'transactions'];
 
 const of = (owner: string, methods: string): string[] =>
   methods.split(' ').map((method) => `${owner}.${method}`);
@@ -14,7 +14,7 @@ export const calledMethods: readonly string[] = [
   ),
   of('manager', 'query read rows propose barrier openSession changes'),
   of('manager', 'healthCheck status survives getAliveMembers onEvent leadership.status'),
-  of('manager.leases', 'acquire tryAcquire holder watch once singleton'),
+  of('manager.locks', 'acquire tryAcquire holder watch once singleton'),
   of('manager.metadata', 'set delete get entries'),
   of('manager.sessions', 'serve call listen end get list migrate'),
   of('manager.transactions', 'begin run inDoubt'),
@@ -26,10 +26,6 @@ export const uncalledMethods: Readonly<Record<string, readonly string[]>> = {
   'It carries Raft groups of the application, which raft-moves simulates without a manager.': [
     'manager.raftChannel',
   ],
-  'It is the same object as manager.leases.': of(
-    'manager.locks',
-    'acquire tryAcquire holder watch once singleton',
-  ),
   'It only reports measurements.': [
     ...of('manager', 'getAllMetrics prometheus paths measureBandwidth dumpTrace'),
     ...of('client', 'getAllMetrics prometheus paths'),
@@ -71,7 +67,7 @@ export const uncalledMethods: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** Counts each call of a method under its name, such as `manager.leases.once`. */
+/** Counts each call of a method under its name, such as `manager.locks.once`. */
 export function countingCalls<Api extends object>(api: Api, name: string, counters: World['counters']): Api {
   return new Proxy(api, {
     get: (target, key) => {

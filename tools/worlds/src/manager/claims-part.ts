@@ -101,10 +101,10 @@ class ClaimsPart implements Part {
         claim.release(pause);
       };
       const claim = claims.claim(name, {
-        held: (fence) => {
+        held: (fencingToken) => {
           patience.cancel();
           this.#holders.add(holder);
-          this.#judge(name, fence, node.name);
+          this.#judge(name, fencingToken, node.name);
           clock.setTimer(prng.exponential(holdMs), () => {
             if (this.#holders.has(holder)) leave('namesHeld');
           });
@@ -121,21 +121,21 @@ class ClaimsPart implements Part {
   }
 
   /** The holder must be first in the committed control store, and its fencing token the highest so far. */
-  #judge(name: string, fence: number, holder: string): void {
+  #judge(name: string, fencingToken: number, holder: string): void {
     const { truth, world } = this.#frame;
     const last = this.#fences.get(name) ?? 0;
-    if (fence <= last)
-      world.fail('fences only rise', `${name} had ${last}, and has ${fence} at ${holder}`, {
+    if (fencingToken <= last)
+      world.fail('fences only rise', `${name} had ${last}, and has ${fencingToken} at ${holder}`, {
         kind: 'lock',
         id: name,
       });
-    this.#fences.set(name, fence);
+    this.#fences.set(name, fencingToken);
     readLine(
       { read: (spans, done) => done({ ok: true, value: truth.records.read(spans) }) },
       name,
       (outcome) => {
         const [first] = outcome.ok ? (outcome.value satisfies Line).places.values() : [];
-        if (first !== undefined && first.fence < fence)
+        if (first !== undefined && first.fencingToken < fencingToken)
           world.fail('callers get a name in their order', `${holder} has ${name} before ${first.by}`, {
             kind: 'lock',
             id: name,

@@ -60,7 +60,7 @@ class JobsPart implements Part {
   readonly #runs = new Map<ManagerNode, SingletonRun>();
   /** Stops the campaign of each node. */
   readonly #campaigns = new Map<string, () => void>();
-  #fence = 0;
+  #fencingToken = 0;
   #isStopping = false;
 
   constructor(frame: Frame, mutant: JobsMutant) {
@@ -118,8 +118,9 @@ class JobsPart implements Part {
     const stop = new Singletons({ ...ports, ...this.#mutant.singleton?.(ports) }).start('singleton', {
       run: (run, settled) => {
         if (isUnsettled) world.fail(jobInvariants.oneRunner, `two runs overlap at ${node.name}`);
-        if (run.fence <= this.#fence) world.fail('fences only rise', `${run.fence} follows ${this.#fence}`);
-        this.#fence = run.fence;
+        if (run.fencingToken <= this.#fencingToken)
+          world.fail('fences only rise', `${run.fencingToken} follows ${this.#fencingToken}`);
+        this.#fencingToken = run.fencingToken;
         this.#runs.set(node, run);
         world.counters.add('singletonRuns');
         this.#watch(node.name, clock, run, 0);

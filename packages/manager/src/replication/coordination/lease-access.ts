@@ -1,7 +1,6 @@
 /** `manager.locks`: available from construction, and rejects calls while the manager is not running. */
 import type { CallOptions } from '@cluster/core';
 import {
-  type FencingToken,
   type HeldLease,
   jobCalls,
   leaseCalls,
@@ -15,39 +14,33 @@ import {
   type SingletonRun,
 } from '@cluster/leases';
 
-export class LeaseAccess implements Locks<FencingToken> {
-  readonly #running: (what: string) => Locks<FencingToken>;
+export class LeaseAccess implements Locks {
+  readonly #running: (what: string) => Locks;
 
   /** @param running throws if locks cannot be used now. */
-  constructor(running: (what: string) => Locks<FencingToken>) {
+  constructor(running: (what: string) => Locks) {
     this.#running = running;
   }
 
-  async acquire(name: string, options?: CallOptions): Promise<HeldLease & FencingToken> {
+  async acquire(name: string, options?: CallOptions): Promise<HeldLease> {
     return this.#leases('locks.acquire', name, options).acquire(name, options);
   }
 
-  async tryAcquire(
-    name: string,
-    options?: Pick<CallOptions, 'signal'>,
-  ): Promise<(HeldLease & FencingToken) | null> {
+  async tryAcquire(name: string, options?: Pick<CallOptions, 'signal'>): Promise<HeldLease | null> {
     return this.#leases('locks.tryAcquire', name, options).tryAcquire(name, options);
   }
 
-  async holder(name: string): Promise<(LeaseHolder & FencingToken) | null> {
+  async holder(name: string): Promise<LeaseHolder | null> {
     return this.#leases('locks.holder', name).holder(name);
   }
 
-  watch(
-    name: string,
-    options?: Pick<CallOptions, 'signal'>,
-  ): AsyncIterableIterator<(LeaseHolder & FencingToken) | null> {
+  watch(name: string, options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<LeaseHolder | null> {
     return this.#leases('locks.watch', name, options).watch(name, options);
   }
 
   async singleton(
     name: string,
-    job: (run: SingletonRun & FencingToken) => unknown,
+    job: (run: SingletonRun) => unknown,
     options?: Pick<CallOptions, 'signal'>,
   ): Promise<void> {
     jobCalls.check('locks.singleton', { name, job }, options);
@@ -65,7 +58,7 @@ export class LeaseAccess implements Locks<FencingToken> {
   }
 
   /** An invalid argument is reported first. */
-  #leases(what: string, name: string, options?: CallOptions): NamedLeases<FencingToken> {
+  #leases(what: string, name: string, options?: CallOptions): NamedLeases {
     leaseCalls.check(what, { name }, options);
     return this.#running(what);
   }

@@ -184,7 +184,9 @@ it('without a quorum, release() ends when the lease lapses, and tryAcquire when 
   await world.settle(lock.release());
   expect(world.nowMs - startMs).toBeLessThan(5000);
   for (const name of ['n2', 'n3']) world.resume(name);
-  expect((await world.settle(node('n3').locks.acquire('job'))).fence).toBeGreaterThan(lock.fence);
+  expect((await world.settle(node('n3').locks.acquire('job'))).fencingToken).toBeGreaterThan(
+    lock.fencingToken,
+  );
 });
 
 it('a leave waits for the async close() of its sessions', async () => {

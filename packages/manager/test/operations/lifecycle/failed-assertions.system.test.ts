@@ -58,6 +58,6 @@ it.each([
   await world.pass(100);
   expect([held.isHeld(), held.signal.aborted, n2.state]).toEqual([false, true, 'failed']);
   expect((await n2.healthCheck()).reasons.join()).toContain('planted');
-  expect((await world.settle(next)).fence).toBeGreaterThan(held.fence);
+  expect((await world.settle(next)).fencingToken).toBeGreaterThan(held.fencingToken);
   expect(await world.settle(n1.sessions.call('cart', new Uint8Array()))).toEqual(encode('1'));
 });

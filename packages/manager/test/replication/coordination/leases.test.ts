@@ -27,7 +27,7 @@ test('a lock passes to the next manager within the failover time when its holder
   await cluster.crash('b');
   const { lease, tookMs } = await held(next);
   expect(tookMs).toBeLessThan(5500);
-  expect(lease.fence).toBeGreaterThan(first.lease.fence);
+  expect(lease.fencingToken).toBeGreaterThan(first.lease.fencingToken);
 });
 
 test.each([

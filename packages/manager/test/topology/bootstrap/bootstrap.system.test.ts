@@ -134,7 +134,7 @@ it.each(['the old node', 'the new node'])(
     const old = await start('old', withShard());
     await old.query('SET key 1');
     await old.transactions.run((transaction) => transaction.query('SET order 1', { participant: 'orders' }));
-    const { fence } = await old.locks.acquire('job');
+    const { fencingToken } = await old.locks.acquire('job');
     const next = await start('next', { voters: [], ...withShard() });
     await next.joinCluster(at(old));
     await old.addNode({ id: 'next' });
@@ -143,7 +143,9 @@ it.each(['the old node', 'the new node'])(
     expect(await read(next, 'key')).toBe(1);
     expect((await next.read('GET order', { group: 3 })).rows).toEqual([[1]]);
     // The control store has moved as well: the new fencing token is higher than the old one.
-    expect((await next.locks.acquire('other', { timeoutMs: 20_000 })).fence).toBeGreaterThan(fence);
+    expect((await next.locks.acquire('other', { timeoutMs: 20_000 })).fencingToken).toBeGreaterThan(
+      fencingToken,
+    );
   },
 );
 

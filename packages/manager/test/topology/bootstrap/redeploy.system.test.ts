@@ -70,13 +70,15 @@ describe('an unused cluster whose majority restarts', () => {
   it('starts over with higher fencing tokens than those that only the restarted nodes have seen', async () => {
     const cluster = await formed();
     cluster.world.partition([['a'], ['b', 'c']]);
-    const { fence } = await cluster.world.settle(cluster.at('b').locks.acquire('job'));
+    const { fencingToken } = await cluster.world.settle(cluster.at('b').locks.acquire('job'));
     for (const name of ['b', 'c']) cluster.world.crash(name);
     cluster.world.heal();
     await restart(cluster, 'b', 'c');
     await cluster.until('a starts over', () => startedOver(cluster).includes('a'));
     await untilWhole(cluster);
-    expect((await cluster.world.settle(cluster.at('a').locks.acquire('job'))).fence).toBeGreaterThan(fence);
+    expect((await cluster.world.settle(cluster.at('a').locks.acquire('job'))).fencingToken).toBeGreaterThan(
+      fencingToken,
+    );
   });
 
   it('starts over with a database, whose node leases are no use', async () => {
@@ -246,10 +248,10 @@ describe('a redeployed seed without seeds of its own', () => {
     await cluster.world.pass(3000);
     cluster.world.partition([['a'], ['b', 'c']]);
     await cluster.start('a');
-    const { fence } = await acquire('a');
+    const { fencingToken } = await acquire('a');
     cluster.world.heal();
     await untilWhole(cluster);
-    expect((await acquire('b')).fence).toBeGreaterThan(fence);
+    expect((await acquire('b')).fencingToken).toBeGreaterThan(fencingToken);
   });
 
   it('is back after a spare has replaced it', async () => {

@@ -52,7 +52,7 @@ it('spares replace two voters in turn, in the main group, the shard and the cont
   await world.settle(
     cluster.at('n2').transactions.run((tx) => tx.query('SET bolts 7', { participant: 'stock' })),
   );
-  const { fence } = await world.settle(cluster.at('n1').locks.acquire('job'));
+  const { fencingToken } = await world.settle(cluster.at('n1').locks.acquire('job'));
   expect(await world.settle(cluster.at('n5').leadership.waitForLeader())).toBe('n1');
   for (const [victim, after] of [
     ['n1', 'n2,n3,n4'],
@@ -65,7 +65,9 @@ it('spares replace two voters in turn, in the main group, the shard and the cont
   world.crash('n3');
   expect(await cluster.query('n5', 'GET key')).toBe(1);
   expect((await world.settle(cluster.at('n5').read('GET bolts', { group: 3 }))).rows).toEqual([[7]]);
-  expect((await world.settle(cluster.at('n5').locks.acquire('job'))).fence).toBeGreaterThan(fence);
+  expect((await world.settle(cluster.at('n5').locks.acquire('job'))).fencingToken).toBeGreaterThan(
+    fencingToken,
+  );
 
   // A replaced voter returns as a spare, although no voter that it knows is left to tell it.
   await cluster.start('n1');

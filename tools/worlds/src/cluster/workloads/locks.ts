@@ -6,7 +6,7 @@ import type { NodeProcess } from '../node-process.ts';
 import type { Process } from '../process.ts';
 import { nextOf, type NodeOperation } from './operation.ts';
 
-type Grant = Pick<HeldLease, 'fence' | 'isHeld'>;
+type Grant = Pick<HeldLease, 'fencingToken' | 'isHeld'>;
 
 /** The period of the scheduled job. */
 const tickMs = 1500;
@@ -88,15 +88,15 @@ export class Locks {
   #granted(name: string, grant: Grant, process: Process<unknown>): void {
     // After a pause, the lock may be lost before the caller sees it.
     if (!grant.isHeld()) return;
-    const [holder, fence] = [this.holderOf(name), this.#tokens.get(name) ?? 0];
+    const [holder, fencingToken] = [this.holderOf(name), this.#tokens.get(name) ?? 0];
     if (holder !== undefined)
       void this.#deployment.fail(invariants.oneHolder, `${holder} and ${process.name} hold the lock ${name}`);
-    if (grant.fence <= fence)
+    if (grant.fencingToken <= fencingToken)
       void this.#deployment.fail(
         invariants.oneHolder,
-        `${process.name} got token ${grant.fence} of ${name} after ${fence}`,
+        `${process.name} got token ${grant.fencingToken} of ${name} after ${fencingToken}`,
       );
     this.#latest.set(name, { grant, process });
-    this.#tokens.set(name, grant.fence);
+    this.#tokens.set(name, grant.fencingToken);
   }
 }
