@@ -21,7 +21,6 @@ export function backupTransactions(
   // Unlike a counter from zero, it does not repeat the ID of a lock that an earlier process has left behind.
   let number = Math.floor(Math.abs(wallClock.nowMs())) % 1e9;
   return {
-    mayLock: () => true,
     lockId: () =>
       turnOf(formatTransactionId({ era: 0, lease: backupLeaseOf(nodeId), number: ++number })) as string,
     outcomeOf: async (id) => {

@@ -25,8 +25,6 @@ import type { Shard } from '../../replication/shard.ts';
 
 /** What a backup needs from distributed transactions. */
 export interface BackupTransactions {
-  /** Whether every replica of this database can apply the entries of transactions. */
-  mayLock(database: string): boolean;
   /** A new ID for the write locks, which nodes release without a decision. */
   lockId(): string;
   /** The decision as of now: `aborted` if there is none. Null if another control store decides the transaction. */
@@ -78,8 +76,8 @@ export async function tryCut(options: CutOptions, attempt: number): Promise<bool
   const { clock, databases, isStale, logs, setGates, signal, sources, timeMs, transactions } = options;
   // A shard on its own may be on another node, where only its lock waits for a prepared transaction.
   const isSeveral = logs > 1 || databases.some(({ group }) => group !== mainGroup);
-  const mayLock = ({ database, name }: Shard): boolean =>
-    database.transactions !== undefined && transactions?.mayLock(name) === true;
+  const mayLock = ({ database }: Shard): boolean =>
+    database.transactions !== undefined && Boolean(transactions);
   const groups = isStale || !isSeveral ? [] : databases.filter(mayLock).map(({ group }) => group);
   const isContended = ({ group }: Finding): boolean => groups.includes(group);
   const lockId = transactions?.lockId() ?? '';

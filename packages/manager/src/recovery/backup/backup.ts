@@ -205,9 +205,7 @@ export class Backups {
     ids: readonly number[],
     { only, signal, stale: isStale = false }: BackupRequest,
   ): Promise<CutPart> {
-    const { catalogue, context, replicas, transactions: given } = this.#options;
-    // Every host of placed shards supports locks. One that has just started may not have read that from the control store yet.
-    const transactions = given && catalogue.replicas !== null ? { ...given, mayLock: () => true } : given;
+    const { context, replicas, transactions } = this.#options;
     const { clock, nodeId, wallClock } = context;
     const open = (at: string): CutPart =>
       at === nodeId ? new LocalPart(this.#options, signal) : this.#parts.open(at, signal);

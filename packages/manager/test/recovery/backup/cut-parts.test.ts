@@ -83,7 +83,7 @@ async function cutWith(holderAt: (step: CutStep) => string): Promise<readonly st
     databases: [3, 4].map((group) => ({ group, database: { transactions: {} } })),
     setGates: async () => undefined,
     sources: { perform, close: async () => undefined },
-    transactions: { mayLock: () => true, lockId: () => 'backup', outcomeOf },
+    transactions: { lockId: () => 'backup', outcomeOf },
   };
   const isCut = tryCut(options as unknown as CutOptions, 0);
   await clock.advance(200);
