@@ -291,9 +291,9 @@ const notableStates: Readonly<Record<string, Labels>> = {
   },
   'swim.conflict': { '*': ['failure', 'member name conflict'] },
   'leases.nodeLease': { lapsed: ['change', 'node lease lapsed'], '*': ['change', 'node lease changed'] },
-  suspicion: { ending: ['suspicion', 'node lease revoked'] },
-  office: { '*': ['change', 'lease controller changed'] },
-  failover: { '*': ['change', 'failover'] },
+  'leases.suspicion': { expiring: ['suspicion', 'node lease revoked'] },
+  'leases.election': { '*': ['change', 'lease controller changed'] },
+  'leases.failover': { '*': ['change', 'failover'] },
   'leases.singleton': { '*': ['change', 'singleton job changed'] },
 };
 
