@@ -205,7 +205,7 @@ export class Backups {
     ids: readonly number[],
     { only, signal, stale: isStale = false }: BackupRequest,
   ): Promise<CutPart> {
-    const { context, replicas, transactions } = this.#options;
+    const { catalogue, context, replicas, transactions } = this.#options;
     const { clock, nodeId, wallClock } = context;
     const open = (at: string): CutPart =>
       at === nodeId ? new LocalPart(this.#options, signal) : this.#parts.open(at, signal);
