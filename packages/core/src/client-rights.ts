@@ -16,7 +16,7 @@ export const clientRulesSchema = z.strictObject({
       'The databases that it may use: `main`, and the names in `shards`. Without `main`, its queries use the first. Default: all.',
     ),
   sessions: z.boolean().default(false).describe('Whether it may call sessions.'),
-  changes: z.boolean().default(false).describe('Whether it may read the change feed of all data.'),
+  changes: z.boolean().default(false).describe('Whether it may read the change feeds of its databases.'),
   metadata: z.boolean().default(false).describe('Whether it may read the status of nodes and network paths.'),
 });
 
@@ -28,14 +28,14 @@ export type Clients = z.output<typeof clientsSchema>;
 
 /** An operation that a client requests. */
 export type ClientWish =
-  | { readonly to: 'read' | 'write'; readonly database: string }
-  | { readonly to: 'sessions' | 'changes' | 'metadata' };
+  | { readonly to: 'read' | 'write' | 'changes'; readonly database: string }
+  | { readonly to: 'sessions' | 'metadata' };
 
 const verbs = {
   read: 'read from',
   write: 'write to',
   sessions: 'call sessions',
-  changes: 'read the change feed',
+  changes: 'read the change feed of',
   metadata: 'read the status of nodes',
 };
 
@@ -45,16 +45,14 @@ const verbs = {
  * @returns a sentence that names the missing permission and its setting; null if the operation is allowed.
  */
 export function missingRight(clients: Clients | undefined, name: string, wish: ClientWish): string | null {
-  // Before there were rules, only nodes could read the change feed.
+  const what = 'database' in wish ? `${verbs[wish.to]} the database ${wish.database}` : verbs[wish.to];
   if (clients === undefined)
     return wish.to === 'changes'
-      ? `The client ${name} may not ${verbs.changes}: \`clients\` does not grant that permission.`
+      ? `The client ${name} may not ${what}: \`clients\` does not grant that permission.`
       : null;
   const named = Object.hasOwn(clients, name) ? name : '*';
   const why = reasonAgainst(clients[named], `clients['${named}']`, wish);
-  if (why === null) return null;
-  const what = 'database' in wish ? `${verbs[wish.to]} the database ${wish.database}` : verbs[wish.to];
-  return `The client ${name} may not ${what}: ${why}.`;
+  return why === null ? null : `The client ${name} may not ${what}: ${why}.`;
 }
 
 /** A client's default database: `main`, or else the first that it may use. */
@@ -81,9 +79,12 @@ export function refusalFor(...asked: Parameters<typeof missingRight>): ClusterEr
 
 function reasonAgainst(rules: Clients[string] | undefined, where: string, wish: ClientWish): string | null {
   if (rules === undefined) return '`clients` has no entry for its name or for `*`';
-  if (!('database' in wish)) return rules[wish.to] ? null : `\`${where}.${wish.to}\` is not true`;
   const { may, databases } = rules;
-  if (may === 'nothing' || (may === 'read' && wish.to === 'write')) return `\`${where}.may\` is '${may}'`;
+  const { to } = wish;
+  if (to === 'read' || to === 'write') {
+    if (may === 'nothing' || (may === 'read' && to === 'write')) return `\`${where}.may\` is '${may}'`;
+  } else if (!rules[to]) return `\`${where}.${to}\` is not true`;
+  if (!('database' in wish)) return null;
   if (databases === undefined || databases.includes(wish.database)) return null;
   return `\`${where}.databases\` lists only ${databases.join(', ') || 'nothing'}`;
 }

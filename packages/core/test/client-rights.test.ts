@@ -28,6 +28,8 @@ it.each<[string, ClientWish, string]>([
 
 it('without rules every client may do everything, and with rules only the listed clients', () => {
   expect(missingRight(undefined, 'any', { to: 'write', ...inMain })).toBeNull();
-  expect(missingRight(undefined, 'any', { to: 'changes' })).toContain('does not grant that permission');
+  expect(missingRight(undefined, 'any', { to: 'changes', database: 'main' })).toContain(
+    'does not grant that permission',
+  );
   expect(missingRight({}, 'any', { to: 'read', ...inMain })).toContain('no entry for its name or for `*`');
 });

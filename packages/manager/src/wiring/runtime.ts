@@ -178,6 +178,10 @@ export class Runtime {
     this.#guard = new ClientGuard(
       config.clients,
       (name) => shards.find((shard) => shard.name === name)?.database ?? database,
+      (group) =>
+        [...shards, ...(this.node?.components.catalogue.known?.shards ?? [])].find(
+          (shard) => shard.group === group,
+        )?.name,
     );
     this.callers = new Callers(nodeId, this.#guard, environment.asyncContext?.());
     const onRefused = (): void => this.metrics.add('messages_refused');

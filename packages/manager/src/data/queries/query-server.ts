@@ -473,6 +473,9 @@ export class QueryServer {
       context: { clock, config },
       metrics,
     } = this.#options;
+    // Each session takes a log entry, and may evict another. The permission for a requested group has been checked.
+    const refusal = requested === undefined ? this.#options.guard.refusalOfSession({ role, from }) : null;
+    if (refusal !== null) throw refusal;
     const sender = identityOf(role, from);
     // A node may open a client session on behalf of a client that it serves; a client only for itself.
     const owner = role === 'node' ? (named ?? sender) : sender;

@@ -93,3 +93,32 @@ test("a handler does not run the statement of a shard's client in the main datab
     expect((await cluster.world.settle(client.query('GET open'))).rows).toEqual([[group]]);
   }
 });
+
+test.each([
+  ['n1', true],
+  ['gateway', true],
+  ['gateway', false],
+])('a feed through %s (with shards: %s) needs its database in `databases`', async (entry, hasShard) => {
+  const cluster = await setUp({ clients: { web: { may: 'nothing', databases: ['stock'], changes: true } } });
+  cluster.hasShard = hasShard;
+  await cluster.start('gateway');
+  await cluster.untilReady('gateway');
+  const client = await simulatedClient(cluster, 'web', [entry]);
+  const codes: string[] = [];
+  for (const group of [4, 3, 0, 9])
+    codes.push((await cluster.outcome(client.changes({ group, fromIndex: 1 }).next())).code);
+  expect(codes).toEqual(['MANAGER_RIGHT_MISSING', 'ok', 'MANAGER_RIGHT_MISSING', 'MANAGER_SHARD_UNKNOWN']);
+});
+
+test.each(['n1', 'gateway'])('a client without any permission appends nothing through %s', async (entry) => {
+  const cluster = await setUp({ clients: { web: { may: 'nothing' } } });
+  const client = await simulatedClient(cluster, 'web', [entry]);
+  const lastIndex = (): number => cluster.at('n1').leadership.status().lastIndex;
+  await cluster.world.pass(15_000);
+  const before = lastIndex();
+  for (const call of [client.openSession(), client.query('SET a 1')].map((one) =>
+    one.catch((error: unknown) => error),
+  ))
+    expect(await cluster.world.settle(call)).toMatchObject({ code: 'MANAGER_RIGHT_MISSING' });
+  expect(lastIndex()).toBe(before);
+});

@@ -12,6 +12,7 @@ test('an idempotency key does not let a read-only client write', () => {
   const guard = new ClientGuard(
     { web: { may: 'read', sessions: false, changes: false, metadata: false } },
     () => ({ classify }) as unknown as Database,
+    () => undefined,
   );
   const refusalOf = (statement: string): string | undefined => {
     const sql = joinIdempotencyKey(statement, 'k');

@@ -8,7 +8,7 @@ import { type Clock, ClusterError, describeError } from '@cluster/core';
 import { ticketOf } from '@cluster/core/support';
 import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
 import type { Deadline } from '../../../base/deadline.ts';
-import { managerError } from '../../../base/errors.ts';
+import { managerError, remotePermissionError } from '../../../base/errors.ts';
 import type { MessageOf } from '../../../network/messaging/messages.ts';
 import { type BoundMark, type BoundSession, plainMark } from '../../../network/messaging/session-owner.ts';
 import type { Priority } from '../../../base/types.ts';
@@ -153,7 +153,7 @@ export class RemoteQueries {
       request(to, { signal, timeoutMs }).catch((error: unknown) => {
         const isBlocked = remoteCodeOf(error) === 'MANAGER_WRITES_BLOCKED';
         this.#openBlocker = isBlocked ? managerError('MANAGER_WRITES_BLOCKED', describeError(error)) : null;
-        throw this.#openBlocker ?? error;
+        throw this.#openBlocker ?? remotePermissionError(error) ?? error;
       }),
     );
   }
