@@ -7,6 +7,9 @@
  * responds with the old one, preferring its configured addresses. Silence proves nothing, so it returns once the former cluster has a
  * leader again, and leaves a cluster that was only announced for one at a configured address.
  *
+ * A gateway may turn to another cluster while its connection lasts, so it is asked again while it is in use. It forwards queries only to the
+ * cluster that it has reported, for longer than the client trusts that report.
+ *
  * A node that reports no log ID is fenced, or has not found its cluster yet, and may forward calls to the copy. It is used only while the
  * client has no connection to a node of its own cluster. A node before 0.10 does not know the request, and is refused.
  */
@@ -41,7 +44,8 @@ interface Identity {
   readonly nodeId: string;
   readonly logId: string | null;
   readonly hasLeader: boolean;
-  /** When the node is asked again, if it is used without a pinned log ID. */
+  readonly isGateway?: boolean | undefined;
+  /** When the node is asked again, if it is a gateway or is used without a pinned log ID. */
   readonly expiresMs: number;
 }
 
@@ -162,8 +166,13 @@ export class ClusterPin {
     }
     // Until a cluster has shown a leader, the configured nodes are trusted.
     const isTentative = known.logId === null || (this.#pinned === null && directory.isConfigured(nodeId));
-    if (!isTentative) return known.logId === this.#pinned;
-    if (clock.nowMs() < known.expiresMs) return this.#nodesOf(this.#pinned).length === 0;
+    const overdueMs = clock.nowMs() - known.expiresMs;
+    if (!isTentative && (known.isGateway !== true || overdueMs < freshMs)) {
+      if (known.isGateway === true && overdueMs >= 0 && !this.#inFlight.has(nodeId))
+        void this.#tryAsk(nodeId);
+      return known.logId === this.#pinned;
+    }
+    if (overdueMs < 0) return this.#nodesOf(this.#pinned).length === 0;
     this.#identities.delete(nodeId);
     return false;
   }

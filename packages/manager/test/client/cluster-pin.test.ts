@@ -18,10 +18,11 @@ function directoryOf(configured: readonly string[], announced: readonly string[]
 }
 
 /** A production cluster with a gateway and a client, and the cluster `copy`, which has served a write. */
-async function twoClusters(configured: readonly string[]) {
+async function twoClusters(configured: readonly string[], listed = voters) {
   const cluster = new SimulatedCluster(...voters, 'gateway', 'copy');
   cluster.hasShard = false;
-  await cluster.startAll([...voters, 'gateway'], { voters });
+  await cluster.startAll(voters, { voters });
+  await cluster.start('gateway', { voters: listed, join: cluster.seeds(...voters) });
   await cluster.start('copy', { voters: ['copy'] });
   for (const id of ['n1', 'copy']) expect(await cluster.query(id, 'SET a 0')).toBe('ok');
   await cluster.untilReady('gateway');
@@ -63,6 +64,34 @@ test('a client does not write to a copy that its gateway announces, while its ow
 
   for (const id of ['n1', 'n2']) await cluster.start(id);
   expect(await add(cluster, client)).toBe('ok');
+});
+
+test('a gateway that turns to a copy does not take its client there, while the own cluster responds', async () => {
+  const { cluster, client } = await twoClusters(['gateway', 'n3'], []);
+  const { world } = cluster;
+  await readForSeconds(cluster, client);
+  // The client still reaches n3, which has no quorum, and the gateway reaches only the copy.
+  for (const id of ['n1', 'n2']) world.crash(id);
+  world.partition([['n3'], ['gateway', 'copy']]);
+  await world.pass(5000);
+  await cluster.start('copy', { voters: ['copy'], join: cluster.seeds('gateway') });
+  for (let write = 0; write < 3; write++) expect(await add(cluster, client)).toBe('MANAGER_QUERY_TIMEOUT');
+  expect([await cluster.query('copy', 'GET a'), await cluster.query('gateway', 'GET a')]).toEqual([0, 0]);
+});
+
+test('a gateway sends no query to a copy that has the name of one of its voters', async () => {
+  const { cluster, client } = await twoClusters(['gateway']);
+  const { world } = cluster;
+  world.crash('n1');
+  cluster.wipe('n1');
+  world.partition([['n1'], ['n2', 'n3']]);
+  await cluster.start('n1', { voters: ['n1'] });
+  expect(await cluster.query('n1', 'SET a 100')).toBe('ok');
+  for (let count = 2; count < 30; count++, await world.pass(300)) {
+    const caller = count % 2 === 0 ? client : cluster.at('gateway');
+    await world.settle(caller.query('ADD a 1'));
+    expect((await world.settle(caller.query('GET a'))).rows).toEqual([[count]]);
+  }
 });
 
 test.each([

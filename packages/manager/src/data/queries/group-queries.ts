@@ -37,6 +37,8 @@ export interface GroupQueriesOptions
   readonly maxPending: number;
   /** Called for every query, also when no node could take it. */
   readonly onRouted?: () => void;
+  /** As in `KnownVoters`. */
+  readonly logId?: () => string | undefined;
 }
 
 /** Where a query comes from. It is separate from the options, because copying them takes longer than a short query. */

@@ -112,7 +112,7 @@ export class QueryPaths {
 
   /** Sends a query without a group, so it runs on the default database of its actor. */
   readonly send: RemotePort['query'] = (to, message, call) =>
-    forwardQuery(this.#options.messenger, mainGroup, to, message, call, () =>
+    forwardQuery(this.#options.messenger, mainGroup, to, message, call, this.#options.knownVoters.logId, () =>
       this.#dispatch(to, message, call),
     );
 
@@ -153,7 +153,9 @@ export class QueryPaths {
     const send: RemotePort['query'] = isMain
       ? this.send
       : (to, message, call) =>
-          forwardQuery(messenger, group, to, message, call, () => requestQuery(requester, to, message, call));
+          forwardQuery(messenger, group, to, message, call, knownVoters.logId, () =>
+            requestQuery(requester, to, message, call),
+          );
     const hosts = (): readonly string[] => (isMain ? knownVoters.hosts() : replicas.hostsOf(group));
     const standsInForHost = (): boolean => replicas.route(group, 'addressed').mayForward;
     const remote = new RemoteQueries({
@@ -211,6 +213,7 @@ export class QueryPaths {
       assertUnfenced: () => replicas.assertUnfenced(),
       waitsForReplica: standsInForHost,
       isStopped: () => replicas.isStopped,
+      logId: () => knownVoters.logId,
       onRouted: () => this.heartbeats.routed(),
       replicas: hosts,
       replicasOf: (key) => balancer.replicasOf(key),

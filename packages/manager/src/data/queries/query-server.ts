@@ -82,6 +82,18 @@ export async function serveQuery(
 ): Promise<ClusterMessageInput> {
   const { clock, load, nodeId } = queries.options;
   const actor = actorOf(message, peer);
+  const logId = peer.role === 'client' ? queries.options.logId?.() : undefined;
+  // A gateway retries a query for as long as its client waits. The response of another cluster must not count there.
+  const assertSameCluster = (): void => {
+    if (logId !== undefined && logId !== (queries.options.logId?.() ?? logId))
+      throw managerError(
+        'MANAGER_NO_ENDPOINT',
+        `${nodeId} has turned to a different cluster during the query.`,
+        {
+          retry: 'unsafe',
+        },
+      );
+  };
   let isApplied = false;
   try {
     const ticket = ticketFor(peer, clock, client ?? actor);
@@ -101,10 +113,12 @@ export async function serveQuery(
         new Deadline(clock, message.timeoutMs, ticket),
       );
     } catch (error) {
+      assertSameCluster();
       throw queries.errorOf(ticket, error);
     } finally {
       queries.leave(ticket, pending);
     }
+    assertSameCluster();
     isApplied = message.session !== null;
     return {
       kind: 'QueryResult',
@@ -221,8 +235,8 @@ export class QueryServer {
     handleControl(
       messenger,
       controlMessages.forwardedQuery,
-      async ({ group, payload, ...forwarding }, peer) => {
-        const refusal = this.#refusalOfGroup(peer, group);
+      async ({ group, logId, payload, ...forwarding }, peer) => {
+        const refusal = this.#refusalOfCluster(logId) ?? this.#refusalOfGroup(peer, group);
         if (refusal !== null) return { failure: failureOf(refusal) };
         const serve = (message: Query): Response =>
           group === mainGroup
@@ -340,6 +354,18 @@ export class QueryServer {
   #isElsewhere(group: number): boolean {
     const { mayForward, replica } = this.#options.replicas.route(group, 'addressed');
     return mayForward && replica === null;
+  }
+
+  /** A gateway finds the voters by their names and by gossip, which may lead it to a restored copy of its cluster. */
+  #refusalOfCluster(meant: string | undefined): ClusterError | null {
+    const { context, replicas } = this.#options;
+    const logId = meant === undefined ? null : (replicas.mainLog?.status().log ?? null);
+    if (logId === null || logId === meant) return null;
+    return managerError(
+      'MANAGER_NO_ENDPOINT',
+      `${context.nodeId} belongs to a different cluster: its log ID is ${logId}, and the query is for ${meant}.`,
+      { advice: 'After a restore or recovery, stop the nodes of the former cluster.', retry: 'safe' },
+    );
   }
 
   /** Null: the sender may read the group's database through this node. */

@@ -2,13 +2,16 @@
  * The voters of the main group, as far as this node knows. A replica reads them from its Raft log. Any other node follows gossip, or else
  * the `voters` setting, so there they are only routing hints.
  */
-import { plainEqual } from '@cluster/core';
+import { type Clock, plainEqual } from '@cluster/core';
 import type { NodeContext } from '../../base/context.ts';
 
 /** The Raft log of the main group. */
 interface MainLog {
   position(): { readonly voters: readonly string[] };
 }
+
+/** How long a gateway stays with the log ID that it has reported to a client. The client trusts it for less: see `client/cluster-pin.ts`. */
+const reportedForMs = 3000;
 
 export class KnownVoters {
   /** Set by replication. `gateway`: the node has no Raft log, or is outside its configuration. */
@@ -21,17 +24,24 @@ export class KnownVoters {
   #followed: readonly string[] | null = null;
   /** The log ID that the listed or followed voters have announced. */
   #followedLogId: string | null = null;
+  #advertisedLogId: string | null = null;
+  #reported = { logId: '', untilMs: -Infinity };
+  readonly #clock: Clock;
   readonly #listeners: (() => void)[] = [];
 
   /** @param log undefined on a node that is configured as a gateway. */
-  constructor({ config, nodeId }: Pick<NodeContext, 'config' | 'nodeId'>, log: MainLog | undefined) {
+  constructor(
+    { clock, config, nodeId }: Pick<NodeContext, 'clock' | 'config' | 'nodeId'>,
+    log: MainLog | undefined,
+  ) {
+    this.#clock = clock;
     this.#nodeId = nodeId;
     this.#listed = config.voters ?? [];
     this.#log = log;
   }
 
   all(): readonly string[] {
-    if (this.#log === undefined && this.#listed.length > 0) return this.#followed ?? this.#listed;
+    if (this.#followsList) return this.#followed ?? this.#listed;
     const stored = this.#log?.position().voters ?? [];
     if (stored.length > 0 && this.role !== 'gateway') return stored;
     // A removed replica no longer learns of configuration changes, and the list of a node that joined a grown cluster is outdated.
@@ -41,6 +51,24 @@ export class KnownVoters {
   /** The nodes that can serve data: the voters, without this node unless it has a working replica. */
   hosts(): readonly string[] {
     return this.role === 'replica' ? this.all() : this.all().filter((id) => id !== this.#nodeId);
+  }
+
+  /** On a gateway: the log ID of the cluster to which it forwards queries. Undefined on a replica, and while it is unknown. */
+  get logId(): string | undefined {
+    if (this.role === 'replica') return undefined;
+    if (this.#clock.nowMs() < this.#reported.untilMs) return this.#reported.logId;
+    return (this.#followsList ? this.#followedLogId : this.#advertisedLogId) ?? undefined;
+  }
+
+  /** Records the log ID that a gateway has told a client. Its queries must not reach another cluster before it has asked again. */
+  reported(logId: string): void {
+    const nowMs = this.#clock.nowMs();
+    if (logId === this.#reported.logId || nowMs >= this.#reported.untilMs)
+      this.#reported = { logId, untilMs: nowMs + reportedForMs };
+  }
+
+  get #followsList(): boolean {
+    return this.#log === undefined && this.#listed.length > 0;
   }
 
   /** The voters of this node's cluster, according to gossip. */
@@ -55,6 +83,7 @@ export class KnownVoters {
   surveyed(advertised: readonly string[], logId: string | null): void {
     const isNew = !plainEqual(advertised, this.#advertised);
     this.#advertised = advertised;
+    this.#advertisedLogId = logId;
     const known = this.#followed ?? this.#listed;
     const kept = advertised.filter((id) => known.includes(id)).length;
     if (kept > 0) this.#followedLogId = logId;

@@ -587,12 +587,15 @@ export const controlMessages = {
     request: json('floor of a shard', floorRequestSchema),
     response: empty,
   },
-  /** The log ID of the node's cluster: `client/cluster-pin.ts`. Null: it knows none, or its cluster is fenced. */
+  /** The log ID of the node's cluster: `client/cluster-pin.ts`. Null: it knows none, or its cluster is fenced. A gateway's may change. */
   clusterIdentity: {
     id: extended(230),
     from: clients,
     request: empty,
-    response: json('cluster identity', z.object({ logId: identity.nullable(), hasLeader: z.boolean() })),
+    response: json(
+      'cluster identity',
+      z.object({ logId: identity.nullable(), hasLeader: z.boolean(), isGateway: z.boolean().optional() }),
+    ),
   },
   /** The cluster's shards; null if the node cannot confirm them now. */
   catalogue: {
@@ -626,12 +629,16 @@ export const controlMessages = {
    * A `Query` without its size limits, and its response: `forwarded-calls.ts`. Group 0 is the default database of its actor.
    * `client`: the sender's application writes for this client, in a session of either.
    * `isShortened`: the timeout is that of an attempt, and the caller waits longer.
+   * `logId`: a node of another cluster must refuse it. A node of 0.10 ignores this field.
    */
   forwardedQuery: {
     id: extended(130),
     from: nodes,
     request: withPayload(
-      json('forwarded query', ofGroup.extend({ client: identity.nullable(), isShortened: z.boolean() })),
+      json(
+        'forwarded query',
+        ofGroup.extend({ client: identity.nullable(), isShortened: z.boolean(), logId: identity.optional() }),
+      ),
     ),
     response: result(raw),
   },

@@ -1,6 +1,6 @@
 /**
  * A node forwards a call in a `forwarded…` message if the plain one would lose something: the client for which it acts, a
- * statement beyond the limits of a `Query`, or that the caller waits longer than this attempt.
+ * statement beyond the limits of a `Query`, that the caller waits longer than this attempt, or the cluster that a gateway means.
  */
 import { codeOf } from '../../base/errors.ts';
 import { unwrap } from './control.ts';
@@ -24,19 +24,23 @@ export function unlessTooLarge<Response>(reply: Reply<Response>): Response | nul
   throw reply.error;
 }
 
-/** @param plain sends the query as a `Query`. */
+/**
+ * @param logId of the only cluster that may run it.
+ * @param plain sends the query as a `Query`.
+ */
 export function forwardQuery(
   messenger: Pick<MessengerComponent, 'request'>,
   group: number,
   to: string,
   message: MessageOf<'Query'>,
   call: Call,
+  logId: string | undefined,
   plain: () => Result,
 ): Result {
   const { client = null, isShortened = false, priority, signal, timeoutMs } = call;
-  if (client === null && !isShortened && !needsWideCodec(message)) return plain();
+  if (client === null && logId === undefined && !isShortened && !needsWideCodec(message)) return plain();
   const forward = async (): Result => {
-    const body = { group, client, isShortened, payload: wideCodec.pack(message) };
+    const body = { group, client, isShortened, logId, payload: wideCodec.pack(message) };
     const options = { failFast: true, priority, signal, timeoutMs };
     const reply = await tryControl(messenger, to, controlMessages.forwardedQuery, body, options);
     const response = unlessTooLarge(reply);

@@ -9,7 +9,7 @@ import type { Bootstrap } from './node-bootstrap.ts';
 
 export interface IdentifiedNode {
   readonly bootstrap: Pick<Bootstrap, 'isFenced' | 'logId'>;
-  readonly knownVoters: Pick<KnownVoters, 'all'>;
+  readonly knownVoters: Pick<KnownVoters, 'all' | 'reported'>;
   readonly replicas: Pick<Replicas, 'mainLog'>;
   readonly reports: Pick<VoterReports, 'all'>;
 }
@@ -24,10 +24,10 @@ export function serveClusterIdentity(
   };
   handleControl(messenger, controlMessages.clusterIdentity, () => {
     const status = replicas.mainLog?.status();
-    return {
-      // The clients of a fenced cluster must find the one that has won.
-      logId: bootstrap.isFenced ? null : (status?.log ?? bootstrap.logId),
-      hasLeader: status === undefined ? knownVoters.all().some(reportsLeader) : status.leaderId !== null,
-    };
+    // The clients of a fenced cluster must find the one that has won.
+    const logId = bootstrap.isFenced ? null : (status?.log ?? bootstrap.logId);
+    if (status !== undefined) return { logId, hasLeader: status.leaderId !== null };
+    if (logId !== null) knownVoters.reported(logId);
+    return { logId, hasLeader: knownVoters.all().some(reportsLeader), isGateway: true };
   });
 }
