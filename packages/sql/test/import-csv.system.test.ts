@@ -196,6 +196,12 @@ const layouts: [name: string, csv: string, table: string, options?: CsvImportOpt
   ['a TSV file with one column', 'a\nx,y\nv,w\n', 'a / x,y / v,w', { expectedDelimiter: '\t' }],
   ['spaces around text', 'a,b\r\n x ,\t\r\n" y ", z\r\n', 'a|b /  x |\t /  y | z'],
   ['spaces around quotes', 'a,b\nx, "y, z"\n "u" ,v \n', 'a|b / x|y, z / u|v '],
+  [
+    'an export with rows like units and totals',
+    'a,b\n"",kg\nTotal,1\n',
+    'a|b / |kg / Total|1',
+    { nullText: '' },
+  ],
   ['a padded header', 'a, b\n x , " y "\n', 'a|b / x| y '],
   ['a space at the end of each line', 'a,b \nx ,y \n', 'a|b / x |y'],
   ['spaces where NULL is empty', 'a,b\n, \n x,\n', 'a|b / null|  /  x|null', { nullText: '' }],

@@ -117,7 +117,7 @@ function conversionOfType(type: string, format: ValueFormat): Conversion {
 
 const toUntyped: Conversion = (field, _, note) => {
   if (plainNumber.test(field) || /^-?Infinity$/.test(field) || blobOf(field) !== null)
-    note('was stored as text, because neither CSV nor the column has a type', 'Declare one.');
+    note('may have changed its type, because neither CSV nor the column has one', 'Declare the type.');
   return field;
 };
 

@@ -80,8 +80,6 @@ export async function importCsv(
 const releases = ['current', '0.5 to 0.10', '0.4'] as const;
 type Release = (typeof releases)[number];
 
-const notData = 'Remove it, unless it is data.';
-
 /** Divides the rows of a file. */
 class CsvParts {
   readonly release: Release;
@@ -111,7 +109,7 @@ class CsvParts {
   end(): ImportPart[] {
     const [last, { warnings }] = [this.#last, this];
     if (last !== null && /^(?:grand )?totals?:?$/i.test(last.fields.find(isFilled) ?? ''))
-      this.#doubt({ line: last.line, problem: 'the row looks like totals', advice: notData });
+      this.#doubtRow(last, 'totals');
     if (this.#nullRows > 0) warnings.push(`${this.#nullRows} blank rows were imported as rows of NULLs.`);
     if (this.release !== 'current')
       warnings.push(
@@ -135,8 +133,7 @@ class CsvParts {
       if (this.release === '0.4' ? !row.fields.some(isFilled) : isBlank && !this.#inserts.takesNullRow)
         continue;
       this.#nullRows += Number(isBlank);
-      if (this.#last === null && looksLikeUnits(row))
-        this.#doubt({ line: row.line, problem: 'the row looks like units', advice: notData });
+      if (this.#last === null && looksLikeUnits(row)) this.#doubtRow(row, 'units');
       statements.push({ sql: this.#inserts.of(row), line: row.line });
       this.#last = row;
     }
@@ -159,6 +156,12 @@ class CsvParts {
       doubt: (doubt) => this.#doubt(doubt),
       warn: (warning) => this.warnings.push(warning),
     };
+  }
+
+  /** Spreadsheets have such rows. A database's export, in which an empty field is NULL, does not. */
+  #doubtRow({ line }: CsvRow, kind: string): void {
+    if (this.#options.nullText !== '')
+      this.#doubt({ line, problem: `the row looks like ${kind}`, advice: 'Remove it, unless it is data.' });
   }
 
   #doubt({ line, problem, advice }: LayoutDoubt): void {
