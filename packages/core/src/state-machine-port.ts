@@ -76,8 +76,6 @@ export interface StateMachinePort<Meta = InstallMeta> {
   readonly sharedCommands?: boolean | undefined;
   /** Takes and installs snapshots. Without it, the log is never compacted. */
   readonly snapshots?: SnapshotPort<Meta> | undefined;
-  /** The former name of `snapshots`. If both are set, this one is used. */
-  readonly images?: SnapshotPort<Meta> | undefined;
   /**
    * Registers the listener that the state machine calls when it finds its stored state corrupt. The replica calls this
    * once, before `restore`. The state machine may report at any time, also before it completes `restore` or fails a
@@ -108,7 +106,7 @@ export interface InstallMeta {
   readonly sessions: readonly SessionRecord[];
 }
 
-/** Takes snapshots ("images") of a state machine, and installs them. */
+/** Takes snapshots of a state machine, and installs them. */
 export interface SnapshotPort<Meta = InstallMeta> {
   /**
    * Captures the state after the last batch. Call `done` as soon as further batches cannot change the snapshot; none is

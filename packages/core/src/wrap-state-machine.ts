@@ -1,7 +1,6 @@
 /** The one place that rebuilds a state machine, so that no wrapper can drop a member of the port. */
-import { snapshotsOf } from './aliases.ts';
+import { snapshotsOf } from './snapshots-of.ts';
 import { callRestore } from './call-restore.ts';
-import { refuseRemoved } from './removed-names.ts';
 import type { SnapshotPort, StateMachinePort } from './state-machine-port.ts';
 
 /** Replaces a method. `next` calls the wrapped one; return its result, so that Raft sees the rejection of an `async` method. */
@@ -28,12 +27,11 @@ function overridden<Args extends unknown[]>(
   return override === undefined ? next : (...args) => override(...args, next);
 }
 
-/** Forwards every member to `inner`, which may be a class instance, and offers its snapshots under both names. */
+/** Forwards every member to `inner`, which may be a class instance. */
 export function wrapStateMachine<Meta>(
   inner: StateMachinePort<Meta>,
   overrides: StateMachineOverrides<Meta>,
 ): StateMachinePort<Meta> {
-  refuseRemoved('stateMachine', inner, 'RAFT_ARGUMENT_INVALID');
   const given = snapshotsOf(inner);
   const snapshots: EveryMember<SnapshotPort<Meta>> | undefined = given && {
     take: (done) => given.take(done),
@@ -47,7 +45,6 @@ export function wrapStateMachine<Meta>(
     apply: overridden((batch, done) => inner.apply(batch, done), overrides.apply),
     sharedCommands: inner.sharedCommands,
     snapshots,
-    images: snapshots,
     onCorruption: overridden((listener) => inner.onCorruption?.(listener), overrides.onCorruption),
     abortInstall: () => inner.abortInstall?.(),
   };

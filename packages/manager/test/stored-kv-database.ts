@@ -74,7 +74,7 @@ export class StoredKvDatabase extends KvDatabase {
       this.#store();
       done({ ok: true, value });
     },
-    images: {
+    snapshots: {
       take: (done) => {
         const chunks = [this.#encode()];
         const next: ByteSource['next'] = (read) => read({ ok: true, value: chunks.shift() ?? null });

@@ -78,7 +78,7 @@ export type { ApplyBatch, ByteSource };
  */
 export type StateMachine = StateMachinePort<SnapshotMeta>;
 
-/** Takes snapshots ("images") of a state machine, and installs them: `SnapshotPort` of `@cluster/core`. */
+/** Takes snapshots of a state machine, and installs them: `SnapshotPort` of `@cluster/core`. */
 export type StateImages = SnapshotPort<SnapshotMeta>;
 
 /**

@@ -581,15 +581,15 @@ export class RaftReplica {
   }
 
   #makeSnapshots(): SnapshotExecutor | null {
-    const { images } = this.#stateMachine;
+    const { snapshots } = this.#stateMachine;
     const storage = this.#ports.snapshots;
-    if (images === undefined || storage === undefined) return null;
+    if (snapshots === undefined || storage === undefined) return null;
     const { snapshotBytesPerSecondTotalMax: rate } = this.config;
     const limiter = this.#ports.snapshotLimiter ?? new SnapshotRateLimiter(this.#ports.clock);
     return new SnapshotExecutor({
       throttle: rate === undefined ? undefined : (bytes, send) => limiter.schedule(bytes, rate, send),
       groupId: this.config.groupId,
-      images,
+      snapshots,
       storage: guardedSnapshots(storage),
       onTaking: () => {
         for (const pinned of this.#pinListeners) pinned(this.core.appliedIndex);
@@ -883,9 +883,9 @@ export class RaftReplica {
   }
 
   #dryRunCompaction(flushes: boolean): void {
-    const { images } = this.#stateMachine;
-    if (images === undefined) return;
-    runTask(dryRunCompaction(images, flushes), (outcome) => {
+    const { snapshots } = this.#stateMachine;
+    if (snapshots === undefined) return;
+    runTask(dryRunCompaction(snapshots, flushes), (outcome) => {
       if (this.#phase !== 'running') return;
       if (outcome.ok) return this.#dispatch({ type: 'DRY_RUN_PASSED' });
       this.#dispatch({ type: 'SNAPSHOT_FAILED', reason: outcome.error.message, code: outcome.error.code });

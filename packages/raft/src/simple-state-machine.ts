@@ -5,7 +5,7 @@
  * the client sessions, and replays the Raft log after it. So the application stores neither an index nor sessions.
  */
 import { runTask, type Task, wait } from '@cluster/core';
-import { complete, isPromise, refuseRemoved, rules, snapshotsOf } from '@cluster/core/support';
+import { complete, isPromise, refuseRemoved, rules } from '@cluster/core/support';
 import { stateMachineFailed } from './errors.ts';
 import type { ApplyBatch, ByteSource, SimpleStateMachine, StateImages, StateMachine } from './ports.ts';
 
@@ -13,8 +13,7 @@ import type { ApplyBatch, ByteSource, SimpleStateMachine, StateImages, StateMach
 export const isSimple = (given: StateMachine | SimpleStateMachine): given is SimpleStateMachine =>
   typeof (given as SimpleStateMachine).snapshot === 'function' &&
   given.apply.length < 2 &&
-  !('images' in given) &&
-  snapshotsOf(given as StateMachine) === undefined;
+  (given as StateMachine).snapshots?.take === undefined;
 
 /** Converts `{ apply, snapshot, restore }` to the port, for one start of a replica. A port is returned unchanged. */
 export function toStateMachine(given: StateMachine | SimpleStateMachine, groupId = 0): StateMachine {
@@ -40,7 +39,7 @@ export class SimpleStateMachineAdapter implements StateMachine {
 
   readonly apply: StateMachine['apply'] = (batch, done) => runTask(this.#apply(batch), done);
 
-  readonly images: StateImages = {
+  readonly snapshots: StateImages = {
     take: (done) => runTask(this.#take(), done),
     install: (_meta, image, done) => runTask(this.#install(image), done),
   };

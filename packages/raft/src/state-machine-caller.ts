@@ -51,7 +51,7 @@ export interface StateMachineCallerOptions {
 const longMs = 2000;
 
 export class StateMachineCaller implements StateMachine {
-  readonly images: StateImages | undefined;
+  readonly snapshots: StateImages | undefined;
   readonly #options: StateMachineCallerOptions;
   readonly #stateMachine: StateMachine;
   readonly #stalls: StallWatch;
@@ -68,12 +68,12 @@ export class StateMachineCaller implements StateMachine {
     const { stateMachine: given, groupId } = options;
     this.#stateMachine = toStateMachine(given, groupId);
     this.#stalls = new StallWatch(options.clock, options.log);
-    const images = snapshotsOf(this.#stateMachine);
-    this.images = images && {
+    const snapshots = snapshotsOf(this.#stateMachine);
+    this.snapshots = snapshots && {
       take: (done) =>
         this.#call<ByteSource>(
           'snapshots.take()',
-          (answer) => images.take(answer),
+          (answer) => snapshots.take(answer),
           isAny,
           this.#stalls.watch('snapshots.take()', (taken) =>
             done(taken.ok ? { ok: true, value: this.#guarded(taken.value) } : taken),
@@ -82,14 +82,16 @@ export class StateMachineCaller implements StateMachine {
       install: (meta, image, done) => {
         this.loaded(meta.sessions);
         const visible = { ...meta, sessions: withoutResults(meta.sessions, this.#hidden) };
-        this.#call('snapshots.install()', (answer) => images.install(visible, image, answer), isAny, done);
+        this.#call('snapshots.install()', (answer) => snapshots.install(visible, image, answer), isAny, done);
       },
       // It runs beside the batches, so it is not the call in flight.
       flush: (done) =>
         this.#guard<void>(
           'snapshots.flush()',
           (answer) =>
-            images.flush ? images.flush(answer) : answer(this.#failure('snapshots.flush()', 'it is missing')),
+            snapshots.flush
+              ? snapshots.flush(answer)
+              : answer(this.#failure('snapshots.flush()', 'it is missing')),
           isAny,
           this.#stalls.watch('snapshots.flush()', done),
         ),
@@ -98,7 +100,7 @@ export class StateMachineCaller implements StateMachine {
 
   /** Whether the state machine offers `snapshots.flush` at the moment. */
   get flushes(): boolean {
-    return snapshotsOf(this.#stateMachine)?.flush !== undefined;
+    return this.#stateMachine.snapshots?.flush !== undefined;
   }
 
   get snapshotStall(): RaftStatus['snapshotStall'] {

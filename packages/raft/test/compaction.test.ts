@@ -95,7 +95,7 @@ describe('a state machine that flushes', () => {
     const group = new StoredGroup(['a'], {}, false);
     group.write(15);
     expect(group.snapshotFiles('a')).toHaveLength(1);
-    Object.assign(group.ledger('a').images, {
+    Object.assign(group.ledger('a').snapshots, {
       flush: (done: (outcome: object) => void) => done({ ok: true }),
     });
     group.write(1);
@@ -161,8 +161,8 @@ describe('a snapshot of a state machine that flushes', () => {
     { link: 'a slow one', delayMs: 60, largest: 1 << 18 },
   ])('is sent in chunks of up to $largest bytes on $link', ({ delayMs, largest }) => {
     const { group, leader, lagging } = withLaggingFollower({ snapshotChunkBytes: undefined });
-    const { images } = group.ledger(leader);
-    images.take = (done) => done({ ok: true, value: piecesOf(new Uint8Array(3 << 20), 1 << 20) });
+    const { snapshots } = group.ledger(leader);
+    snapshots.take = (done) => done({ ok: true, value: piecesOf(new Uint8Array(3 << 20), 1 << 20) });
     const sizes: number[] = [];
     group.network.tamper((_from, _to, message) => {
       if (message.type === 'snapshotPiece') sizes.push(message.bytes.length);

@@ -184,7 +184,7 @@ describe('a replica with a log cache', () => {
   it('ignores a read that a compaction has overtaken, and sends a snapshot', () => {
     const ledger = (): Ledger => {
       const made = new Ledger();
-      return Object.assign(made, { snapshots: made.images });
+      return Object.assign(made, { snapshots: made.snapshots });
     };
     const { group, leader, lagging, reads, lag, linesOf } = setUp({ ledger, config: { logTailEntries: 0 } });
     lag();

@@ -179,7 +179,7 @@ describe('a group store', () => {
     const stateMachine = new Ledger();
     const next = vi.fn<ByteSource['next']>();
     const close = vi.fn<() => void>();
-    stateMachine.images.take = (done) => done({ ok: true, value: { next, close } });
+    stateMachine.snapshots.take = (done) => done({ ok: true, value: { next, close } });
     const raft = await store.start(
       { nodeId: 'a', groupId: 1, voters: ['a'] },
       { channel: noPeers, stateMachine },

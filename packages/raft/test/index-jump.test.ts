@@ -38,7 +38,7 @@ describe.each(['take', 'next', 'flush'] as const)('a restored log whose %s() thr
       },
       ledger: () => {
         const ledger = new StoredLedger(call === 'flush');
-        const inner: StateImages = { ...ledger.images };
+        const inner: StateImages = { ...ledger.snapshots };
         let attempts = 0;
         // Only the restored state makes it fail.
         const isFailing = (): boolean =>
@@ -49,7 +49,7 @@ describe.each(['take', 'next', 'flush'] as const)('a restored log whose %s() thr
           next: { take: (done) => (isFailing() ? done({ ok: true, value: broken }) : inner.take(done)) },
           flush: { flush: (done) => (isFailing() ? fail() : inner.flush?.(done)) },
         };
-        Object.assign(ledger.images, faulty[call]);
+        Object.assign(ledger.snapshots, faulty[call]);
         return ledger;
       },
     });

@@ -141,8 +141,11 @@ describe('a state machine', () => {
 
 it('passes on the size of a snapshot, by which its disk space is checked', () => {
   const image = { sizeBytes: 7, next: fail, close: fail };
-  const images: StateMachine['images'] = { take: (done) => done({ ok: true, value: image }), install: fail };
-  const stateMachine: StateMachine = { restore: fail, apply: fail, images };
+  const snapshots: StateMachine['snapshots'] = {
+    take: (done) => done({ ok: true, value: image }),
+    install: fail,
+  };
+  const stateMachine: StateMachine = { restore: fail, apply: fail, snapshots };
   const caller = new StateMachineCaller({
     stateMachine,
     groupId: 0,
@@ -150,7 +153,7 @@ it('passes on the size of a snapshot, by which its disk space is checked', () =>
     log: () => undefined,
   });
   const taken: unknown[] = [];
-  caller.images?.take((outcome) => taken.push(outcome));
+  caller.snapshots?.take((outcome) => taken.push(outcome));
   expect(taken).toMatchObject([{ ok: true, value: { sizeBytes: 7 } }]);
 });
 

@@ -79,7 +79,7 @@ describe.each([
 
   it('fails only the snapshot if it saves or reads one', async () => {
     const stateMachine = new Ledger();
-    stateMachine.images.take = (done) => done({ ok: true, value: { next: fail, close: fail } });
+    stateMachine.snapshots.take = (done) => done({ ok: true, value: { next: fail, close: fail } });
     const snapshots = Object.assign(new SnapshotFiles({ disk: memoryDisk() }), { save: fail });
     for (const ports of [{ stateMachine }, { snapshots }]) {
       const raft = await setUp().start(ports);

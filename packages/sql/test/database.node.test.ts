@@ -35,8 +35,8 @@ class Node {
     return this.database.decodeResult(result as Uint8Array);
   }
 
-  get images(): StateImages {
-    return this.database.stateMachine.images as StateImages;
+  get snapshots(): StateImages {
+    return this.database.stateMachine.snapshots as StateImages;
   }
 }
 
@@ -49,12 +49,12 @@ it('a snapshot carries everything to another node, and later writes are not in i
   await from.write('DELETE FROM t WHERE a % 2 = 0');
   const numbers = 'SELECT count(*), sum(a), sum(rowid) FROM t';
   const before = (await from.database.read(numbers)).rows;
-  const image = await toPromise<Parameters<StateImages['install']>[1]>((done) => from.images.take(done));
+  const image = await toPromise<Parameters<StateImages['install']>[1]>((done) => from.snapshots.take(done));
   await from.write('DELETE FROM t');
   await to.write('CREATE TABLE old (a)');
   // The log may continue with entries that have nothing for the database, and the snapshot covers them, too.
   const meta = { index: 7, sessions: [] };
-  await toPromise<void>((done) => to.images.install(meta, image, done));
+  await toPromise<void>((done) => to.snapshots.install(meta, image, done));
   expect((await to.database.read(numbers)).rows).toEqual(before);
   await expect(to.database.read('SELECT * FROM old')).rejects.toMatchObject({ code: 'SQL_REJECTED' });
   const restored = await toPromise<{ readonly appliedIndex: number }>((done) =>
@@ -151,7 +151,7 @@ it('unconsumed result streams block neither queries nor snapshots, and a queued 
   await Promise.all(results);
   expect((await database.read('SELECT 1')).rows).toEqual([[1]]);
   const image = await toPromise<Parameters<StateImages['install']>[1]>((done) =>
-    database.stateMachine.images?.take(done),
+    database.stateMachine.snapshots?.take(done),
   );
   expect(await toPromise((done) => image.next(done))).toBeInstanceOf(Uint8Array);
   image.close();

@@ -59,9 +59,9 @@ it('the Raft log keeps a snapshot for as long as the node can be downgraded', as
   const replica = replicaIn('replica');
   await replica.write('CREATE TABLE t (a)');
   replica.database.rules.raise(replica.database.rules.newest);
-  expect(replica.images.flush).toBeUndefined();
+  expect(replica.snapshots.flush).toBeUndefined();
   await replica.write('INSERT INTO t VALUES (1)');
-  expect(replica.images.flush).toBeDefined();
+  expect(replica.snapshots.flush).toBeDefined();
 });
 
 it('a snapshot contains no deleted rows', async () => {

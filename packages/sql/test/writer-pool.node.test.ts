@@ -258,7 +258,7 @@ describe('without a long write', () => {
     const endMs = performance.now() + 5000;
     const busy = new Set<FakeThread>();
     const load = async (shard: StoredReplica): Promise<void> => {
-      while (performance.now() < endMs) await toPromise(shard.images.flush as never);
+      while (performance.now() < endMs) await toPromise(shard.snapshots.flush as never);
     };
     const loaded = Promise.all(all.map(load));
     await pass(4500);

@@ -11,7 +11,7 @@ export const secret = 'hush-hush-hush';
 const echo: StateMachine = {
   restore: (done) => done({ ok: true, value: { appliedIndex: 0, sessions: [] } }),
   apply: ({ entries }, done) => done({ ok: true, value: entries.map(({ command }) => command.slice()) }),
-  images: {
+  snapshots: {
     take: (done) =>
       done({ ok: true, value: { next: (then) => then({ ok: true, value: null }), close: () => undefined } }),
     install: (_meta, _image, done) => done({ ok: true, value: undefined }),

@@ -16,7 +16,7 @@ async function start(config: ManagerConfigInput) {
       ...inner,
       apply: (batch, done) =>
         void cluster.world.after(faults.applyMs.get(name) ?? 0, () => inner.apply(batch, done)),
-      images: {
+      snapshots: {
         take: () => undefined,
         install: () => undefined,
         flush: (done) => {

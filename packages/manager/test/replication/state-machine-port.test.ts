@@ -8,7 +8,7 @@ import { SimulatedCluster } from '../simulated-cluster.ts';
 const succeed = (done: Done<void>): void => done({ ok: true, value: undefined });
 
 /** A class with private state, whose methods fail without their receiver. A new member of the port does not compile until it is here. */
-class Recorder implements Record<Exclude<keyof StateMachinePort, 'images'>, unknown> {
+class Recorder implements Record<Exclude<keyof StateMachinePort, 'snapshots'>, unknown> {
   readonly sharedCommands = true;
   readonly commands: Uint8Array[] = [];
   readonly #calls = new Set<string>();

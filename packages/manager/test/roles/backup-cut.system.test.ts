@@ -124,7 +124,7 @@ it('warns when a stale backup has several shards', async () => {
 /** A database whose snapshots have its values. @param delay decides when a snapshot is taken. */
 function withSnapshots(delay: (finish: () => void) => unknown = (finish) => finish()): KvDatabase {
   const database = new KvDatabase();
-  const images: StateImages = {
+  const snapshots: StateImages = {
     take: (done) => void delay(() => done({ ok: true, value: piecesOf(packPlain(database.values)) })),
     install: (_meta, image, done) =>
       runTask(readImage(image), (outcome) => {
@@ -132,7 +132,7 @@ function withSnapshots(delay: (finish: () => void) => unknown = (finish) => fini
         done(outcome.ok ? { ok: true, value: undefined } : outcome);
       }),
   };
-  Object.assign(database.stateMachine, { images });
+  Object.assign(database.stateMachine, { snapshots });
   return database;
 }
 

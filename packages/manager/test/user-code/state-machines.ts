@@ -16,7 +16,7 @@ async function counters(names = ['a']) {
   const bugs = {
     simple: (_plain: SimpleStateMachine): Partial<SimpleStateMachine> => ({}),
     port: (_plain: StateMachine): Partial<StateMachine> => ({}),
-    images: (_plain: StateImages): Partial<StateImages> => ({}),
+    snapshots: (_plain: StateImages): Partial<StateImages> => ({}),
   };
   const nodes = new Nodes(names, (name) => {
     sums.set(name, 0);
@@ -26,11 +26,11 @@ async function counters(names = ['a']) {
       restore: ([sum = 0]) => sums.set(name, sum),
     };
     const adapter = toStateMachine(overridable(simple, () => bugs.simple(simple)));
-    const plainImages = adapter.images as StateImages;
+    const plainImages = adapter.snapshots as StateImages;
     const port = {
       apply: adapter.apply.bind(adapter),
       restore: adapter.restore.bind(adapter),
-      images: overridable(plainImages, () => bugs.images(plainImages)),
+      snapshots: overridable(plainImages, () => bugs.snapshots(plainImages)),
     };
     return { stateMachine: overridable<StateMachine>(port, () => bugs.port(port)) };
   });
@@ -164,7 +164,7 @@ const startupRow = (call: string, inject: Inject): Omit<Row, 'returnsTooMuch'> =
 };
 
 const withSource =
-  (change: (source: ByteSource) => Partial<ByteSource>): Counters['bugs']['images'] =>
+  (change: (source: ByteSource) => Partial<ByteSource>): Counters['bugs']['snapshots'] =>
   (plain) => ({
     take: (done) =>
       plain.take((taken) => done(taken.ok ? ok({ ...taken.value, ...change(taken.value) }) : taken)),
@@ -260,20 +260,20 @@ export const stateMachineRows: readonly Row[] = [
   },
   {
     ...compactionRow('snapshots.take()', ({ bugs }, before) => {
-      bugs.images = (plain) => ({ take: (done) => then(before, () => plain.take(done)) as never });
+      bugs.snapshots = (plain) => ({ take: (done) => then(before, () => plain.take(done)) as never });
     }),
     returnsTooMuch: { impossible: 'its result is a stream: see next()' },
   },
   {
     ...compactionRow('next() of a snapshot', ({ bugs }, before) => {
-      bugs.images = withSource((source) => ({
+      bugs.snapshots = withSource((source) => ({
         next: (done) => then(before, () => source.next(done)) as never,
       }));
     }),
     returnsTooMuch: outcome('a chunk above the message limit is stored and installed whole', async () => {
       const { nodes, bugs, add } = await counters();
       let installedBytes = 0;
-      bugs.images = () => ({
+      bugs.snapshots = () => ({
         take: (done) => done(ok(chunkSource([new Uint8Array(tooManyBytes)]))),
         install: (_meta, source, done) =>
           void complete(async () => {
@@ -288,16 +288,16 @@ export const stateMachineRows: readonly Row[] = [
   },
   {
     ...compactionRow('snapshots.flush()', ({ bugs }, before) => {
-      bugs.images = () => ({ flush: (done) => then(before, () => done(ok(undefined))) as never });
+      bugs.snapshots = () => ({ flush: (done) => then(before, () => done(ok(undefined))) as never });
     }),
     // The counters are volatile, so unlike a real state machine with `flush` they cannot restart.
     returnsLate: outcome('writes continue meanwhile, and the `snapshots` check recovers', async () => {
       const { nodes, bugs, add, problem, sums } = await counters();
-      bugs.images = () => ({ flush: (done) => void nodes.after(70_000, () => done(ok(undefined))) });
+      bugs.snapshots = () => ({ flush: (done) => void nodes.after(70_000, () => done(ok(undefined))) });
       await add(6);
       await nodes.world.pass(65_000);
       expect([await problem(), sums.get('a')]).toEqual([expect.stringContaining('snapshots.flush()'), 6]);
-      bugs.images = () => ({ flush: (done) => done(ok(undefined)) });
+      bugs.snapshots = () => ({ flush: (done) => done(ok(undefined)) });
       await nodes.world.pass(10_000);
       expect(await problem()).toBeUndefined();
     }),
@@ -321,7 +321,7 @@ export const stateMachineRows: readonly Row[] = [
     call: 'close() of a snapshot',
     throws: outcome('it is logged, and the snapshot counts', async () => {
       const { nodes, bugs, add, problem } = await counters();
-      bugs.images = withSource(() => ({ close: fail }));
+      bugs.snapshots = withSource(() => ({ close: fail }));
       await add(12);
       expect(nodes.log).toContain('close() of a snapshot threw');
       expect(await problem()).toBeUndefined();
@@ -331,7 +331,7 @@ export const stateMachineRows: readonly Row[] = [
   },
   {
     ...startupRow('snapshots.install()', ({ bugs }, before) => {
-      bugs.images = (plain) => ({
+      bugs.snapshots = (plain) => ({
         install: (...args) => then(before, () => plain.install(...args)) as never,
       });
     }),

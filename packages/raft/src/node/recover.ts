@@ -132,8 +132,8 @@ async function copyStateMachine(
   const opened = await openStateMachine(survivor.dataDir, place, join(target, 'scratch'));
   try {
     const { stateMachine } = opened;
-    const images = snapshotsOf(stateMachine);
-    if (images === undefined) throw refusal('its state machine has no `snapshots`');
+    const snapshots = snapshotsOf(stateMachine);
+    if (snapshots === undefined) throw refusal('its state machine has no `snapshots`');
     const corruption: string[] = [];
     stateMachine.onCorruption?.((reason) => void corruption.push(reason));
     const { appliedIndex, sessions } = await toPromise<AppliedState>((done) => stateMachine.restore(done));
@@ -144,7 +144,7 @@ async function copyStateMachine(
       throw refusal(
         `its state machine has applied index ${appliedIndex}, but its log covers ${base.index} to ${survivor.lastIndex}`,
       );
-    const image = await toPromise<ByteSource>((done) => images.take(done));
+    const image = await toPromise<ByteSource>((done) => snapshots.take(done));
     const complete = restorePlaceholders({ appliedIndex: index, sessions }, meta, entries);
     await log.beginWith({ meta: { ...meta, index, term: last.term, sessions: complete } }, image);
     return index;

@@ -2,9 +2,9 @@ import { type Task, wait } from '@cluster/core';
 import type { ByteSource, StateImages } from '../ports.ts';
 
 /** Makes the calls to the state machine that a log compaction needs, and stores nothing. */
-export function* dryRunCompaction(images: StateImages, flushes: boolean): Task<void> {
-  if (flushes) return yield* wait<void>((done) => images.flush?.(done));
-  const image = yield* wait<ByteSource>((done) => images.take(done));
+export function* dryRunCompaction(snapshots: StateImages, flushes: boolean): Task<void> {
+  if (flushes) return yield* wait<void>((done) => snapshots.flush?.(done));
+  const image = yield* wait<ByteSource>((done) => snapshots.take(done));
   try {
     while ((yield* wait<Uint8Array | null>((done) => image.next(done))) !== null);
   } finally {

@@ -22,7 +22,7 @@ import type {
 
 export interface SnapshotExecutorOptions {
   readonly groupId: number;
-  readonly images: StateImages;
+  readonly snapshots: StateImages;
   readonly storage: SnapshotStorage;
   /** Calls `send` when the total rate limit allows a chunk of this size. Absent: there is no such limit. */
   readonly throttle?: ((bytes: number, send: () => void) => TimerHandle) | undefined;
@@ -116,7 +116,7 @@ export class SnapshotExecutor {
   }
 
   execute(effect: SnapshotEffect): void {
-    const { groupId, images, storage, dispatch, throttle } = this.#options;
+    const { groupId, snapshots, storage, dispatch, throttle } = this.#options;
     switch (effect.type) {
       case 'takeSnapshot':
         return runTask(this.#take(effect.meta), (outcome) => {
@@ -184,7 +184,7 @@ export class SnapshotExecutor {
       }
       case 'flushState':
         this.#flushedIndex = this.#stateIndex;
-        return images.flush?.(this.#step({ type: 'STATE_FLUSHED' }));
+        return snapshots.flush?.(this.#step({ type: 'STATE_FLUSHED' }));
       case 'saveMeta': {
         const meta = { ...effect.meta, stateIndex: this.#flushedIndex };
         return storage.saveMeta?.(groupId, meta, this.#step({ type: 'META_SAVED' }));
@@ -242,9 +242,9 @@ export class SnapshotExecutor {
   }
 
   *#take(meta: SnapshotMeta): Task<StoredSnapshot> {
-    const { groupId, images, storage, dispatch } = this.#options;
+    const { groupId, snapshots, storage, dispatch } = this.#options;
     this.#options.onTaking();
-    const image = yield* wait<ByteSource>((done) => images.take(done));
+    const image = yield* wait<ByteSource>((done) => snapshots.take(done));
     dispatch({ type: 'SNAPSHOT_TAKEN' });
     return yield* wait<StoredSnapshot>((done) => storage.save(groupId, meta, image, done));
   }
@@ -261,7 +261,7 @@ export class SnapshotExecutor {
 
   /** @throws ClusterError `RAFT_SNAPSHOT_DAMAGED` if the file is corrupt, whatever the state machine makes of that. */
   *install(id: SnapshotId, meta: SnapshotMeta): Task<void> {
-    const { groupId, images, storage } = this.#options;
+    const { groupId, snapshots, storage } = this.#options;
     let image: ByteSource | undefined;
     let damage: ClusterError | undefined;
     try {
@@ -276,7 +276,7 @@ export class SnapshotExecutor {
           }),
         close: () => opened.close(),
       };
-      yield* wait<void>((done) => images.install(meta, watched, done));
+      yield* wait<void>((done) => snapshots.install(meta, watched, done));
       this.#stateIndex = meta.index;
     } catch (error) {
       throw damage ?? errors.snapshotError(groupId, error);

@@ -52,7 +52,7 @@ export class Ledger implements StateMachine {
 
   /** Images taken and installed, in order. */
   readonly imageIndexes: number[] = [];
-  readonly images: StateImages = {
+  readonly snapshots: StateImages = {
     take: (done) => done({ ok: true, value: piecesOf(text(this.lines.join('\n')), 50) }),
     install: (meta, image, done) => runTask(this.#install(meta, image), done),
   };

@@ -15,8 +15,8 @@ export class StoredLedger extends Ledger {
 
   constructor(flushes = true) {
     super();
-    const inner = { ...this.images };
-    const images: StateImages = {
+    const inner = { ...this.snapshots };
+    const snapshots: StateImages = {
       take: (done) => {
         this.snapshotsTaken++;
         if (!this.isCorrupt) return inner.take(done);
@@ -33,7 +33,7 @@ export class StoredLedger extends Ledger {
         }),
       flush: flushes ? (done) => this.#flush(done) : undefined,
     };
-    Object.assign(this.images, images);
+    Object.assign(this.snapshots, snapshots);
   }
 
   onCorruption(listener: (reason: string) => void): void {

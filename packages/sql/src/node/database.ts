@@ -484,7 +484,7 @@ export class SqliteDatabase implements Database {
           done({ ok: true, value: outcome.value.results });
         },
       ),
-    images: {
+    snapshots: {
       take: (done) => this.#snapshots.take(done),
       install: (meta, image, done) => this.#snapshots.install(meta, image, done),
       flush: (done) => this.#writer.callNow('flush', [], done),

@@ -25,8 +25,8 @@ export class StoredReplica {
     this.database.stateMachine.onCorruption?.((reason) => this.reasons.push(reason));
   }
 
-  get images(): StateImages {
-    return this.database.stateMachine.images as StateImages;
+  get snapshots(): StateImages {
+    return this.database.stateMachine.snapshots as StateImages;
   }
 
   async restore(): Promise<number> {
@@ -54,15 +54,15 @@ export class StoredReplica {
   }
 
   flush(): Promise<void> {
-    return toPromise(this.images.flush as NonNullable<StateImages['flush']>);
+    return toPromise(this.snapshots.flush as NonNullable<StateImages['flush']>);
   }
 
   take(): Promise<Image> {
-    return toPromise((done) => this.images.take(done));
+    return toPromise((done) => this.snapshots.take(done));
   }
 
   async install(index: number, image: Image): Promise<void> {
-    await toPromise<void>((done) => this.images.install({ index, sessions: [] }, image, done));
+    await toPromise<void>((done) => this.snapshots.install({ index, sessions: [] }, image, done));
     this.index = index;
   }
 }

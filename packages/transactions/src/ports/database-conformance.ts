@@ -209,12 +209,12 @@ const scenarios: Readonly<Record<string, (scenario: Scenario) => Promise<void>>>
     open,
     setUp,
   }) => {
-    const images = snapshotsOf(first.database.stateMachine);
-    if (images === undefined) return;
+    const snapshots = snapshotsOf(first.database.stateMachine);
+    if (snapshots === undefined) return;
     await first.apply([encode()]);
     const session = await first.applyInNewSession(encode());
     const [index, rows] = [first.index, await first.rows()];
-    const snapshot = await toPromise<ByteSource>((done) => images.take(done));
+    const snapshot = await toPromise<ByteSource>((done) => snapshots.take(done));
     await first.apply([encode()]);
     const stored = chunkSource(rechunk(await readChunks(snapshot)));
     const second = await open('second');

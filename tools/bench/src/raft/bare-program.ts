@@ -18,7 +18,7 @@ export interface BareOptions {
 }
 
 const preallocatedBytes = 256 * 1024 * 1024;
-const values = new KeyValues({ images: false });
+const values = new KeyValues({ snapshots: false });
 
 /** Appends; calls back with how many batches are on the disk. */
 class GroupFile {

@@ -1,6 +1,6 @@
 /** A key-value store in memory as a Raft state machine, and its commands as bytes: key length, key, value. */
 import type { StateMachine } from '@cluster/raft';
-import { KeyValueImages } from './key-value-images.ts';
+import { KeyValueImages } from './key-value-snapshots.ts';
 
 /** For the baseline, a command is prefixed with the put's number and the command's length. */
 export const bareHeadBytes = 8;
@@ -20,10 +20,10 @@ export class KeyValues implements StateMachine {
   readonly sharedCommands = true;
   readonly #values = new Map<string, Uint8Array>();
   /** Without snapshots, the log is never compacted. */
-  readonly images: KeyValueImages | undefined;
+  readonly snapshots: KeyValueImages | undefined;
 
-  constructor({ images = true }: { readonly images?: boolean } = {}) {
-    this.images = images ? new KeyValueImages(this.#values) : undefined;
+  constructor({ snapshots = true }: { readonly snapshots?: boolean } = {}) {
+    this.snapshots = snapshots ? new KeyValueImages(this.#values) : undefined;
   }
 
   get(key: string): Uint8Array {
@@ -33,7 +33,7 @@ export class KeyValues implements StateMachine {
   put(command: Uint8Array): void {
     const valueAt = 1 + (command[0] ?? 0);
     const key = Buffer.from(command.buffer, command.byteOffset + 1, valueAt - 1).toString('latin1');
-    this.images?.puts(key);
+    this.snapshots?.puts(key);
     this.#values.set(key, command.subarray(valueAt));
   }
 

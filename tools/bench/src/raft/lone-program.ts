@@ -30,7 +30,7 @@ const start = (dataDir: string): Promise<Raft> =>
     {
       channel: { send: () => undefined, onMessage: () => undefined },
       // No snapshots, so every entry stays in the log that it restarts from.
-      stateMachine: new KeyValues({ images: false }),
+      stateMachine: new KeyValues({ snapshots: false }),
     },
   );
 

@@ -21,9 +21,9 @@ function installed() {
 
 function openSqlite({ dir }) {
   const database = sqlite({ dir });
-  const { images } = database.stateMachine;
-  const install = images.install.bind(images);
-  images.install = (meta, image, done) =>
+  const { snapshots } = database.stateMachine;
+  const install = snapshots.install.bind(snapshots);
+  snapshots.install = (meta, image, done) =>
     install(meta, image, (outcome) => {
       installed();
       done(outcome);

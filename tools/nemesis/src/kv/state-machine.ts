@@ -24,7 +24,7 @@ export class KeyValueStore implements StateMachine {
   }
 
   /** A snapshot is the two maps; later writes are not in it. */
-  readonly images: StateImages = {
+  readonly snapshots: StateImages = {
     take: (done) => done({ ok: true, value: piecesOf(this.#image()) }),
     install: (_meta, image, done) => runTask(this.#install(image), done),
   };

@@ -58,14 +58,14 @@ async function writeSql(release: Release, nodes: readonly fixture.Node[]): Promi
   return facts;
 }
 
-/** Uses the form that every release accepts: a channel, and a state machine with callbacks whose snapshots are called `images`. */
+/** Uses the form that every release accepts: a channel, and a state machine with callbacks whose snapshots are called `snapshots`. */
 async function writeCounter({ startRaft }: Packages): Promise<void> {
   const { config, stateMachine: simple } = fixture.counterIn('.');
   const port = toStateMachine(simple);
   const stateMachine = {
     restore: port.restore.bind(port),
     apply: port.apply.bind(port),
-    images: port.images,
+    snapshots: port.snapshots,
   };
   const channel = { send: () => undefined, onMessage: () => undefined };
   const raft = await startRaft(config, { channel, stateMachine });

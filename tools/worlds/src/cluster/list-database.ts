@@ -89,7 +89,7 @@ export class ListDatabase implements Database {
     this.stateMachine = {
       restore: this.#restore,
       apply: this.#apply,
-      images: { take: this.#take, install: this.#install, ...(options.flushes && { flush }) },
+      snapshots: { take: this.#take, install: this.#install, ...(options.flushes && { flush }) },
     };
   }
 
@@ -164,7 +164,7 @@ export class ListDatabase implements Database {
     done({ ok: true, value: { next, close: () => undefined } });
   };
 
-  readonly #install: NonNullable<StateMachine['images']>['install'] = (meta, source, done) => {
+  readonly #install: NonNullable<StateMachine['snapshots']>['install'] = (meta, source, done) => {
     const sessions: State['sessions'] = {};
     for (const { results, ...session } of meta.sessions)
       sessions[session.clientId] = {

@@ -137,10 +137,10 @@ export class NodeProcess extends Process<Manager> {
     if (survives !== undefined && group !== 0)
       database.stateMachine.apply = (batch, done) =>
         survives(batch.entries) ? apply(batch, done) : undefined;
-    const { images } = database.stateMachine;
-    if (group !== 0 || images === undefined) return database;
-    const take = images.take.bind(images);
-    images.take = (done) =>
+    const { snapshots } = database.stateMachine;
+    if (group !== 0 || snapshots === undefined) return database;
+    const take = snapshots.take.bind(snapshots);
+    snapshots.take = (done) =>
       this.snapshotDelayMs === 0
         ? take(done)
         : void this.clock.setTimer(this.snapshotDelayMs, () => take(done));

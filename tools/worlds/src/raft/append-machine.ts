@@ -80,7 +80,7 @@ export class AppendMachine implements StateMachine {
   }
 
   /** The state as a snapshot, in chunks. Sessions are stored separately with it, because they belong to the log. */
-  readonly images: StateImages = {
+  readonly snapshots: StateImages = {
     take: (done) => {
       const { operations, registers } = this.#state;
       const image: Image = [operations, [...registers]];

@@ -111,13 +111,13 @@ export class Database {
           this.#world.fail(repairInvariants.notServed, `${this.#node} applies entry ${batch.lastIndex}`);
         return touches() ? done(failure('cannot apply the batch')) : inner.apply(batch, done);
       },
-      images: {
+      snapshots: {
         take: (done) => {
           if (live.isDamaged) return done({ ok: true, value: this.#damagedSnapshot(clock, verifies) });
-          inner.images.take((taken) => done(taken.ok ? { ok: true, value: padded(taken.value) } : taken));
+          inner.snapshots.take((taken) => done(taken.ok ? { ok: true, value: padded(taken.value) } : taken));
         },
         install: (meta, image, done) =>
-          inner.images.install(meta, image, (outcome) => {
+          inner.snapshots.install(meta, image, (outcome) => {
             if (outcome.ok) live.isDamaged = this.isReported = false;
             done(outcome);
           }),

@@ -7,12 +7,12 @@ import type { RepairMutant } from './repair-world.ts';
 
 export const compactedBeforeFlush: RepairMutant = {
   name: 'the log is compacted before the flush has completed',
-  stateMachine: ({ images, ...rest }) => ({
+  stateMachine: ({ snapshots, ...rest }) => ({
     ...rest,
-    images: images && {
-      ...images,
+    snapshots: snapshots && {
+      ...snapshots,
       flush: (done) => {
-        images.flush?.(() => undefined);
+        snapshots.flush?.(() => undefined);
         done({ ok: true, value: undefined });
       },
     },
@@ -32,7 +32,7 @@ export const corruptStateUsed: RepairMutant = {
 /** After it has taken a snapshot, the database stops applying when it is corrupt, but does not tell the replica. */
 export const corruptLeaderSends: RepairMutant = {
   name: 'a corrupt leader continues to send a snapshot',
-  stateMachine: ({ images, ...inner }) => {
+  stateMachine: ({ snapshots, ...inner }) => {
     let [hasTaken, isCorrupt] = [false, false];
     return {
       ...inner,
@@ -42,11 +42,11 @@ export const corruptLeaderSends: RepairMutant = {
           if (!hasTaken) listener(reason);
         }),
       apply: (batch, done) => (isCorrupt ? undefined : inner.apply(batch, done)),
-      images: images && {
-        ...images,
+      snapshots: snapshots && {
+        ...snapshots,
         take: (done) => {
           hasTaken = true;
-          images.take(done);
+          snapshots.take(done);
         },
       },
     };

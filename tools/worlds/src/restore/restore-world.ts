@@ -206,7 +206,7 @@ class RestoreRun {
     const { clock, disk, seed, tracer } = ports;
     const world = this.#world;
     const prng = Prng.fromSeed(seed, 'machine');
-    const { images, ...inner } = database.open(clock, prng, true);
+    const { snapshots, ...inner } = database.open(clock, prng, true);
     const skewMs = prng.between(0, 3_600_000);
     const replica = new RaftReplica(
       { nodeId: name, voters: [...this.#names], ...this.#config },
@@ -218,7 +218,7 @@ class RestoreRun {
         snapshots: new SnapshotFiles({ disk }),
         stateMachine: {
           ...inner,
-          images: images && this.#snapshots(name, images),
+          snapshots: snapshots && this.#snapshots(name, snapshots),
           apply: (batch, done) => {
             const early = [...batch.entries, ...batch.sessions].find(
               ({ index }) => index >= restored.length && index < 2 ** 20,
@@ -255,7 +255,7 @@ class RestoreRun {
     return { stop: () => replica.stop() };
   }
 
-  #snapshots(name: string, images: StateImages): StateImages {
+  #snapshots(name: string, snapshots: StateImages): StateImages {
     const orFail = <T>(done: Done<T>, work: () => void): void => {
       if (!this.#failing.includes(name) || this.#world.nowMs >= faultsMs) return work();
       const error = new ClusterError({
@@ -267,9 +267,9 @@ class RestoreRun {
       done({ ok: false, error });
     };
     return {
-      ...images,
-      take: (done) => orFail(done, () => images.take(done)),
-      flush: this.#flushes ? (done) => orFail(done, () => images.flush?.(done)) : undefined,
+      ...snapshots,
+      take: (done) => orFail(done, () => snapshots.take(done)),
+      flush: this.#flushes ? (done) => orFail(done, () => snapshots.flush?.(done)) : undefined,
     };
   }
 

@@ -53,7 +53,7 @@ export class ObservedReplica {
     this.stateMachine = overriding(this.#port, {
       restore: (done) => void complete(() => this.restore(), done),
       apply: (batch, done) => void complete(() => this.apply(batch), done),
-      images: this.hasSnapshots ? this.#observedSnapshots() : undefined,
+      snapshots: this.hasSnapshots ? this.#observedSnapshots() : undefined,
       onCorruption: () => undefined,
     });
     // A node would repair the replica from a snapshot, and so hide the bug.

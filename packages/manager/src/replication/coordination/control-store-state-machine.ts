@@ -16,7 +16,7 @@ export function controlStoreStateMachine(replica: RecordsReplica): StateMachine 
       done({ ok: true, value: answers });
       replica.applied();
     },
-    images: {
+    snapshots: {
       take: (done) => done({ ok: true, value: piecesOf(replica.image()) }),
       install: (_meta, image, done) =>
         runTask(install(replica, image), (outcome) => {

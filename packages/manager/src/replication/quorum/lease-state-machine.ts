@@ -17,7 +17,7 @@ export function leaseMachine(replica: LeaseReplica, onApplied: (index: number) =
       onApplied(lastIndex);
       done({ ok: true, value: answers });
     },
-    images: {
+    snapshots: {
       take: (done) => done({ ok: true, value: piecesOf(replica.image()) }),
       install: ({ index }, image, done) =>
         runTask(install(replica, image), (outcome) => {

@@ -144,7 +144,7 @@ it('takes another replica if a host dies during its snapshot', async () => {
   const cluster = await started();
   const { groupId, nodeId } = await remoteSource(cluster);
   await cluster.queryShard('n1', groupId, 'ADD sent 7');
-  Object.assign(cluster.databaseOf(nodeId, groupId).stateMachine.images ?? {}, {
+  Object.assign(cluster.databaseOf(nodeId, groupId).stateMachine.snapshots ?? {}, {
     take: () => cluster.world.after(1, () => cluster.world.crash(nodeId)),
   });
   await cluster.world.settle(cluster.at('n1').backup('file'));

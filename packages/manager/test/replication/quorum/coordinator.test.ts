@@ -78,17 +78,17 @@ describe('the lease as a Raft state machine', () => {
       { granted: true, epoch: 1 },
     ]);
     let image: ByteSource | undefined;
-    machine.images?.take((outcome) => {
+    machine.snapshots?.take((outcome) => {
       if (outcome.ok) image = outcome.value;
     });
     const replica = new LeaseReplica();
     const other = leaseMachine(replica, (index) => applied.push(index));
     const outcomes: boolean[] = [];
-    other.images?.install({ index: 5, sessions: [] }, image as ByteSource, ({ ok }) => outcomes.push(ok));
+    other.snapshots?.install({ index: 5, sessions: [] }, image as ByteSource, ({ ok }) => outcomes.push(ok));
     expect(outcomes).toEqual([true]);
     expect(applied).toEqual([5, 5]);
     let again: ByteSource | undefined;
-    machine.images?.take((outcome) => {
+    machine.snapshots?.take((outcome) => {
       if (outcome.ok) again = outcome.value;
     });
     again?.next((outcome) => expect(outcome).toEqual({ ok: true, value: replica.image() }));
@@ -105,7 +105,7 @@ describe('the lease as a Raft state machine', () => {
       },
     };
     const outcomes: unknown[] = [];
-    machine.images?.install({ index: 5, sessions: [] }, source, (outcome) => outcomes.push(outcome));
+    machine.snapshots?.install({ index: 5, sessions: [] }, source, (outcome) => outcomes.push(outcome));
     expect(outcomes).toMatchObject([{ ok: false, error: { code: 'MANAGER_INTERNAL' } }]);
     expect(closed).toBe(1);
   });

@@ -91,8 +91,8 @@ describe('the placement planner', () => {
       const shards = options.shards as CountedShards;
       const open: CountedShards['open'] = (shard) => {
         const database = shards.open(shard);
-        const { images = {} } = cluster.databaseOf(name, shard.group).stateMachine;
-        if (name === 'n4') Object.assign(images, { install: () => void (isInstalling = true) });
+        const { snapshots = {} } = cluster.databaseOf(name, shard.group).stateMachine;
+        if (name === 'n4') Object.assign(snapshots, { install: () => void (isInstalling = true) });
         return database;
       };
       return { ...options, shards: { ...shards, open } };
