@@ -22,12 +22,12 @@ export { NodeReplacement } from './data/sessions/node-replacement.ts';
 export { LeaderContact } from './replication/leader-contact.ts';
 export { PortableManager } from './manager.ts';
 export { MessageCodec, messageCodecHash, type MessageCodecOptions } from './network/messaging/codec.ts';
-export type { BalancerComponent, Endpoint, PickRequest } from './data/queries/ports.ts';
+export type { BalancerPort, Endpoint, PickRequest } from './data/queries/ports.ts';
 export type { ByteHandler, MessengerComponent, PeerContext, SendOptions } from './network/messaging/ports.ts';
 export type {
   Committed,
   LogChange,
-  LogComponent,
+  LogPort,
   LogStatus,
   MemberChange,
   RosterCall,
@@ -35,8 +35,8 @@ export type {
   RosterComponent,
 } from './replication/ports.ts';
 export type { Components, OnComponentFailed } from './wiring/components.ts';
-export type { MembershipChange, MembershipComponent, MemberView } from './network/membership/ports.ts';
-export type { PathsComponent, PathView } from './operations/health/ports.ts';
+export type { MembershipChange, MembershipPort, MemberView } from './network/membership/ports.ts';
+export type { PathsPort, PathView } from './operations/health/ports.ts';
 export type { QuorumComponent } from './replication/quorum/ports.ts';
 export type { Environment } from './wiring/environment.ts';
 export { SimulatedStreams } from './network/messaging/simulated-streams.ts';

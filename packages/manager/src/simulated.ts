@@ -121,6 +121,8 @@ export function simulatedManager(
   return new PortableManager({
     ...composeNode({ ...parts, shardCount, placement, logger, metrics, tracer }, nodePorts(ports, inMemory)),
     utilization: () => 0,
+    readinessHolds: () => [],
+    onReadinessHolds: () => undefined,
     ...(options.asyncContext && { asyncContext: options.asyncContext }),
     ...(writeBackup && { writeBackup }),
   });

@@ -3,7 +3,7 @@ import { type Clock, type ClusterError, type Done, silentLogger } from '@cluster
 import { complete } from '@cluster/core/support';
 import { decode, encode, failure } from '@cluster/sim/testing';
 import type { Database, SessionMark, SqlValue, StateMachine } from '@cluster/transactions';
-import type { BalancerComponent, PickRequest } from '../src/data/queries/ports.ts';
+import type { BalancerPort, PickRequest } from '../src/data/queries/ports.ts';
 import type { ByteHandler, MessengerComponent } from '../src/network/messaging/ports.ts';
 import type {
   Committed,
@@ -15,13 +15,13 @@ import type {
 } from '../src/replication/ports.ts';
 import type {
   MembershipChange,
-  MembershipComponent,
+  MembershipPort,
   MemberView,
   MetadataComponent,
   MetadataView,
 } from '../src/network/membership/ports.ts';
-import { completeStatus } from '../src/replication/complete-status.ts';
-import type { PathsComponent } from '../src/operations/health/ports.ts';
+import { noStatus } from '../src/topology/bootstrap/replaceable-log.ts';
+import type { PathsPort } from '../src/operations/health/ports.ts';
 import {
   LeadershipTransfers,
   type LeadershipTransfersOptions,
@@ -35,14 +35,14 @@ type Plan = (
 
 /** A log whose proposals end as the plan says; each command is remembered as applied once per mark. */
 export class FakeLog implements CompleteLog {
-  readonly isComplete = true;
   releaseResults = async (): Promise<void> => undefined;
   readonly proposed: { readonly text: string; readonly session: SessionMark | undefined }[] = [];
   readonly #listeners: ((change: LogChange) => void)[] = [];
   sessionsOpened = 0;
   barriers = 0;
   plan: Plan = async (command) => ({ index: 1, term: 1, result: command });
-  state = completeStatus({
+  state: CompleteStatus = {
+    ...noStatus,
     role: 'leader',
     term: 1,
     leaderId: 'n1',
@@ -53,7 +53,7 @@ export class FakeLog implements CompleteLog {
     learners: [],
     membersIndex: 0,
     standing: 'voter',
-  });
+  };
 
   propose(
     command: Uint8Array,
@@ -185,7 +185,7 @@ export class FakeDatabase implements Database {
 }
 
 /** Picks the first candidate that is not excluded, and remembers how routes ended. */
-export class FakeBalancer implements BalancerComponent {
+export class FakeBalancer implements BalancerPort {
   nodes: string[];
   readonly outcomes: { readonly nodeId: string; readonly ok: boolean | null }[] = [];
 
@@ -197,9 +197,25 @@ export class FakeBalancer implements BalancerComponent {
     this.nodes = endpoints.map(({ nodeId }) => nodeId);
   }
 
+  readonly isStrict = false;
+  /** With this strategy, the balancer is asked for every read. */
+  readonly strategy = 'round-robin';
   setStrategy(): void {}
+  setUnready(): void {}
+  report(): void {}
+  replicasOf = (): undefined => undefined;
+  isHotKey = (): boolean => false;
+  countServed(): void {}
+  demand: BalancerPort['demand'] = () => ({ queriesPerSecond: 0, keys: [] });
+  reportDemand(): void {}
+  coalesce: BalancerPort['coalesce'] = (_key, _question, ask) => ask();
+  hedge: BalancerPort['hedge'] = (ask) => ask(new AbortController().signal);
+  onEvent(): void {}
+  drain(): void {}
+  resume(): void {}
+  failure = (): null => null;
 
-  pick(request: PickRequest): ReturnType<BalancerComponent['pick']> {
+  pick(request: PickRequest): ReturnType<BalancerPort['pick']> {
     const { candidates = this.nodes, exclude = [], preferred = [] } = request;
     const able = this.nodes.filter((node) => candidates.includes(node) && !exclude.includes(node));
     const nodeId = able.find((node) => preferred.includes(node)) ?? able[0];
@@ -301,7 +317,7 @@ class FakeMetadata implements MetadataComponent {
   }
 }
 
-export class FakeMembership implements MembershipComponent {
+export class FakeMembership implements MembershipPort {
   readonly metadata = new FakeMetadata();
   readonly address = { host: '127.0.0.1', port: 1 };
   known: MemberView[] = [member('n1')];
@@ -317,6 +333,14 @@ export class FakeMembership implements MembershipComponent {
   members(): readonly MemberView[] {
     return this.known;
   }
+  member(nodeId: string): MemberView | undefined {
+    return this.members().find(({ id }) => id === nodeId);
+  }
+  forget(): void {}
+  hide(): void {}
+  setTag(): void {}
+  ping: MembershipPort['ping'] = async () => ({ sent: 0, roundTripsMs: [] });
+  heardMsAgo = (): null => null;
   join(seeds: readonly string[]): Promise<number> {
     return this.joinPlan(seeds);
   }
@@ -348,7 +372,7 @@ export class FakeMembership implements MembershipComponent {
   }
 }
 
-export class FakePaths implements PathsComponent {
+export class FakePaths implements PathsPort {
   readonly watched = new Set<string>();
   watch(peer: string): void {
     this.watched.add(peer);
@@ -356,6 +380,11 @@ export class FakePaths implements PathsComponent {
   unwatch(peer: string): void {
     this.watched.delete(peer);
   }
+  beginCall: PathsPort['beginCall'] = () => () => undefined;
+  ask = async (): Promise<[]> => [];
+  measured = (): [] => [];
+  measureBandwidth = async (): Promise<number> => 0;
+  failure = (): null => null;
   paths(): [] {
     return [];
   }

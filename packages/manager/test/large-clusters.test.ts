@@ -4,7 +4,6 @@ import { failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import type { MessengerComponent } from '../src/network/messaging/ports.ts';
 import { BurstLimiter } from '../src/base/burst-limiter.ts';
-import { completeMembership } from '../src/wiring/complete-components.ts';
 import { ConnectPacer } from '../src/operations/health/connect-pacer.ts';
 import { Growth } from '../src/operations/health/growth.ts';
 import { connectDelayMs, datagramsAmong, nodesToMeasure } from '../src/operations/health/measured-peers.ts';
@@ -35,8 +34,7 @@ describe('a node that joins a hundred others', () => {
       membership,
       messenger,
       pinged,
-      joined: () =>
-        join({ ...options, membership: completeMembership(membership), replicas, signal: undefined }),
+      joined: () => join({ ...options, membership, replicas, signal: undefined }),
     };
   }
 

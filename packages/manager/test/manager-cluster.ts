@@ -3,11 +3,10 @@
  * other components are fakes.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { MetricsRegistry, noRecording, RingRecorder, silentLogger, Tracer } from '@cluster/core';
+import { noRecording, RingRecorder, silentLogger, Tracer } from '@cluster/core';
 import { type ControlStore, type EtcdStore, MemoryStore, type News } from '@cluster/leases';
 import { CountingClock, failure } from '@cluster/sim/testing';
 import type { Participant } from '@cluster/transactions';
-import { completeMembership } from '../src/wiring/complete-components.ts';
 import {
   openCoordination,
   type OpenCoordinationInput,
@@ -21,6 +20,7 @@ import type { ManagerConfigInput } from '../src/generated/options.ts';
 import { PortableManager } from '../src/manager.ts';
 import type { ClusterEvent } from '../src/base/types.ts';
 import { FakeBalancer, FakeMembership, FakeMessenger, FakePaths, member } from './fakes.ts';
+import { fakeEnvironment } from './fake-environment.ts';
 
 interface Message {
   readonly from: string;
@@ -142,16 +142,15 @@ export class ManagerCluster {
     // Later than any time that a node may have seen.
     const wallClock = { nowMs: () => 1_700_000_000_000 + clock.nowMs() };
     const shared = { nodeId, config, clock, wallClock, logger: silentLogger, tracer: undefined };
-    const manager = new Manager({
+    const given = {
       ...shared,
-      database: null,
       participants,
-      metrics: new MetricsRegistry(),
       recording: { ...noRecording, tracer: new Tracer({ sink: new RingRecorder(16) }), dump: async () => '' },
-      utilization: () => 0,
-      afterTurn: (run) => void clock.setTimer(0, run),
-      asyncContext: () => new AsyncLocalStorage(),
-      open: async () => {
+      afterTurn: (run: () => void) => void clock.setTimer(0, run),
+      asyncContext: <V>() => new AsyncLocalStorage<V>(),
+    };
+    const manager = new Manager(
+      fakeEnvironment(given, async () => {
         await opening;
         const opened = await openCoordination({
           commandVersion: () => 0,
@@ -162,15 +161,15 @@ export class ManagerCluster {
           openEtcd: async () => this.#coordinatorOf(nodeId) as unknown as EtcdStore,
           data: log,
           messenger,
-          membership: completeMembership(membership),
+          membership,
           onError: (error) => {
             throw error;
           },
         });
         const [paths, balancer] = [new FakePaths(), new FakeBalancer([])];
-        return { membership, messenger, log, quorum: null, paths, balancer, coordination: opened };
-      },
-    });
+        return { membership, messenger, log, paths, balancer, coordination: opened };
+      }),
+    );
     const events: ClusterEvent[] = [];
     manager.onEvent((event) => events.push(event));
     this.nodes.set(nodeId, { manager, membership, messenger, events });

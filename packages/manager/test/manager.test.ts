@@ -1,9 +1,8 @@
-import { type ClusterError, describeConfig, MetricsRegistry, silentLogger } from '@cluster/core';
+import { type ClusterError, describeConfig } from '@cluster/core';
 import { decode, encode, failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import { afterEach, describe, expect, it } from 'vitest';
 import { PortableClient } from '../src/client/client.ts';
 import type { ByteHandler } from '../src/network/messaging/ports.ts';
-import type { Components } from '../src/wiring/components.ts';
 import type { Demand, PickRequest } from '../src/data/queries/ports.ts';
 import type { MemberView } from '../src/network/membership/ports.ts';
 import { managerConfigSchema, parseManagerConfig } from '../src/base/config.ts';
@@ -23,6 +22,7 @@ import {
   FakePaths,
   member,
 } from './fakes.ts';
+import { fakeEnvironment } from './fake-environment.ts';
 
 type Read = (sql: string, options: object) => Promise<unknown>;
 const readerOf = (manager: Record<'query' | 'read', Read>) => manager;
@@ -41,19 +41,17 @@ function setUp(
     new FakePaths(),
   ];
   const [balancer, database] = [new FakeBalancer([]), new FakeDatabase()];
-  const components: Components = { membership, messenger, log, quorum: null, paths, balancer };
-  const manager = new PortableManager({
-    nodeId: 'n1',
+  const given = {
     config: parseManagerConfig({ voters: ['n1', 'n2', 'n3'], ...config }),
     database: hasDatabase ? database : null,
     clock,
-    wallClock: { nowMs: () => 1_000_000 },
-    logger: silentLogger,
-    metrics: new MetricsRegistry(),
-    tracer: undefined,
-    utilization: () => 0,
-    open: () => (openError === undefined ? opening.then(() => components) : Promise.reject(openError)),
-  });
+  };
+  const fakes = { membership, messenger, log, paths, balancer, coordination: null };
+  const manager = new PortableManager(
+    fakeEnvironment(given, () =>
+      openError === undefined ? opening.then(() => fakes) : Promise.reject(openError),
+    ),
+  );
   return { manager, clock, membership, messenger, log, paths, balancer, database };
 }
 

@@ -28,10 +28,10 @@ export interface NodeContext {
   readonly config: ManagerConfig;
   /** The main database. */
   readonly database: Database | null;
-  /** Whether a state machine other than a database applies the Raft log. Default false. */
-  readonly hasStateMachine?: boolean;
+  /** Whether a state machine other than a database applies the Raft log. */
+  readonly hasStateMachine: boolean;
   /** Databases that other software replicates, by name. */
-  readonly participants?: Readonly<Record<string, Participant>> | undefined;
+  readonly participants: Readonly<Record<string, Participant>>;
   /** Undefined unless the shards are counted. */
   readonly shardCount?: number | undefined;
   readonly placement?: PlacementSettings | undefined;
@@ -45,14 +45,12 @@ export interface NodeContext {
   /** Recent event loop utilization, 0 … 1. */
   readonly utilization: () => number;
   /** What waits for disk space or file descriptors. */
-  readonly diskProblems?:
-    | { readonly current: readonly DiskProblem[]; onChange(listener: () => void): void }
-    | undefined;
+  readonly diskProblems: { readonly current: readonly DiskProblem[]; onChange(listener: () => void): void };
   /** Why the application holds readiness back. */
-  readonly readinessHolds?: (() => readonly string[]) | undefined;
+  readonly readinessHolds: () => readonly string[];
   /** Sets the listener for changes of `readinessHolds`. */
-  readonly onReadinessHolds?: ((listener: () => void) => void) | undefined;
-  readonly eventLoop?: EventLoopWatch | undefined;
+  readonly onReadinessHolds: (listener: () => void) => void;
+  readonly eventLoop: EventLoopWatch;
   readonly latency?: LatencyWatch | undefined;
   /** Defers a function to the end of this event loop iteration. Absent: it runs immediately. */
   readonly afterTurn?: ((run: () => void) => void) | undefined;
@@ -68,12 +66,7 @@ export interface NodeContext {
   readonly seedsOf?: ((join: readonly string[]) => Promise<readonly string[]>) | undefined;
 }
 
-type WithFallback = 'diskProblems' | 'eventLoop' | 'onReadinessHolds' | 'participants' | 'readinessHolds';
-
-/** What the features use: `complete-components.ts` fills in the optional members. Those that a host may lack can be undefined. */
-export type CompleteContext = Required<NodeContext> & {
-  [K in WithFallback]: NonNullable<NodeContext[K]>;
-};
+export type CompleteContext = NodeContext;
 
 /** The deadline of a call, `queryTimeoutMs` by default. @throws ClusterError if it has expired or was aborted already. */
 export function queryDeadline(

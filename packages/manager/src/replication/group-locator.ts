@@ -13,7 +13,7 @@ import { controlMessages } from '../network/messaging/control-messages.ts';
 import type { GroupLeader } from '../network/messaging/control-schemas.ts';
 import { orThrow, tryControl } from '../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
-import type { LogComponent, LogStatus } from './ports.ts';
+import type { LogPort, LogStatus } from './ports.ts';
 
 /** How long a response is cached while there are calls. It is also longer than an ordinary leader election. */
 const refreshMs = 1000;
@@ -27,7 +27,7 @@ export interface GroupLocatorOptions {
   readonly clock: Clock;
   readonly messenger: Pick<MessengerComponent, 'isConnected' | 'request'>;
   /** The local replica; null while this node is not a member. */
-  readonly log: () => LogComponent | null;
+  readonly log: () => LogPort | null;
   /** The voters according to other sources than the local replica. */
   readonly dataVoters: () => readonly string[];
   /** Called when the local replica becomes detached. */

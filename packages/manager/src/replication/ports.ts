@@ -11,39 +11,39 @@ export interface LogStatus {
   readonly leaderId: string | null;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  readonly firstIndex?: number;
+  readonly firstIndex: number;
   readonly lastIndex: number;
   /** The log was restored, and has not jumped to its new indexes yet. */
-  readonly awaitsJump?: boolean;
+  readonly awaitsJump: boolean;
   /** The voters in effect here, committed or not. */
   readonly voters: readonly string[];
   readonly learners: readonly string[];
   /** In a joint configuration: the former voters, of which a majority is needed too. */
-  readonly outgoing?: readonly string[];
+  readonly outgoing: readonly string[];
   /** The learners that become voters once they have caught up. */
-  readonly staging?: readonly string[];
+  readonly staging: readonly string[];
   /** Whether the configuration is joint, or a call of `changeMembers` is in flight at this node. */
-  readonly isReconfiguring?: boolean;
+  readonly isReconfiguring: boolean;
   /** How many calls of `changeMembers` have ended at this node. A failed one may have sent entries to a node that never became a member. */
-  readonly reconfigurations?: number;
+  readonly reconfigurations: number;
   /** Index of the log entry with this configuration, which may not be committed yet. 0 = the members come from the settings. */
   readonly membersIndex: number;
   /** The role of this node among the members, as far as it knows. */
   readonly standing: 'voter' | 'learner' | 'none';
   /** The log ID; null until the first leader has assigned it. */
-  readonly log?: string | null | undefined;
+  readonly log: string | null | undefined;
   /** The log ID of a recovered shard's first replica, until it is committed. That needs all its entries to be applied. */
-  readonly assignedLog?: string | undefined;
+  readonly assignedLog: string | undefined;
   /** This node is the leader, but no majority has responded for an election timeout: the other voters may have elected a new leader. */
-  readonly isCutOff?: boolean;
+  readonly isCutOff: boolean;
   /** `waiting`: the other members know this node by a storage identity that it has lost, and have yet to readmit it. */
-  readonly admission?: 'member' | 'waiting';
+  readonly admission: 'member' | 'waiting';
   /** Members from a different cluster, which are ignored. The log ID is null for an older release, which has no log IDs. */
-  readonly strangers?: readonly { readonly nodeId: string; readonly log: string | null }[];
+  readonly strangers: readonly { readonly nodeId: string; readonly log: string | null }[];
   /** At the leader: members that returned with a wiped or replaced data directory, and have no vote yet. */
-  readonly returning?: readonly string[];
+  readonly returning: readonly string[];
   /** At the leader: the progress of each other member. */
-  readonly followers?: readonly {
+  readonly followers: readonly {
     readonly nodeId: string;
     readonly matchIndex: number;
     readonly heardMsAgo: number | null;
@@ -55,18 +55,18 @@ export interface LogStatus {
     } | null;
   }[];
   /** The recent consecutive failures of snapshots or flushes, and the latest reason. */
-  readonly snapshotFailures?: { readonly count: number; readonly reason: string } | undefined;
+  readonly snapshotFailures: { readonly count: number; readonly reason: string } | undefined;
   /** A call for a snapshot or flush that has made no progress for at least a minute. */
-  readonly snapshotStall?: { readonly call: string; readonly idleMs: number } | undefined;
+  readonly snapshotStall: { readonly call: string; readonly idleMs: number } | undefined;
   /** Set while the state machine is corrupt, and waits for a snapshot. */
-  readonly repair?: { readonly reason: string } | null;
+  readonly repair: { readonly reason: string } | null;
   /** The local Raft log may have lost acknowledged entries, and has not caught up yet. */
-  readonly isLogIncomplete?: boolean;
+  readonly isLogIncomplete: boolean;
   /** The size of the entries that have not been compacted. */
-  readonly logBytes?: number;
+  readonly logBytes: number;
 }
 
-export type CompleteStatus = Required<LogStatus>;
+export type CompleteStatus = LogStatus;
 
 export type LogPosition = Pick<LogStatus, 'appliedIndex' | 'commitIndex' | 'standing' | 'voters'>;
 
@@ -126,8 +126,8 @@ export interface RosterCall {
   readonly signal: AbortSignal | undefined;
 }
 
-/** A Raft group, as the manager uses it. */
-export interface LogComponent {
+/** A Raft group, as the manager uses it. Only some kinds of group have the optional members. */
+export interface LogPort {
   propose(
     command: Uint8Array,
     options: {
@@ -137,7 +137,7 @@ export interface LogComponent {
     },
   ): Promise<Committed>;
   /** `propose` with a callback, which is faster. */
-  submit?(
+  submit(
     command: Uint8Array,
     options: { readonly session: SessionMark; readonly timeoutMs: number },
     done: Done<Committed>,
@@ -150,7 +150,7 @@ export interface LogComponent {
     readonly timeoutMs?: number;
   }): Promise<number>;
   /** Drops the cached results of a session up to this sequence number, if the session has this owner. */
-  releaseResults?(
+  releaseResults(
     upTo: SessionMark,
     options: { readonly owner: string; readonly timeoutMs: number },
   ): Promise<void>;
@@ -165,38 +165,38 @@ export interface LogComponent {
   }): Promise<number>;
   status(): LogStatus;
   /** The cheap part of the status, which every read needs. */
-  position?(): LogPosition;
+  position(): LogPosition;
   /** Signals that a caller is waiting for `appliedIndex` to rise. */
-  applyAtOnce?(): void;
+  applyAtOnce(): void;
   /**
    * Calls the listener when `appliedIndex` has risen, and when the log stops. @returns a function that removes the listener; null if
    * notifications are unavailable now.
    */
-  onProgress?(listener: () => void): (() => void) | null;
+  onProgress(listener: () => void): (() => void) | null;
   /** Rejects the proposals and barriers that are waiting. A proposal may still be committed. */
-  failCalls?(error: ClusterError): void;
+  failCalls(error: ClusterError): void;
   /** Whether the log has stopped with an error. Its status no longer changes. */
-  hasFailed?(): boolean;
+  hasFailed(): boolean;
   /**
    * Whether the log has commands after `appliedIndex`. A leader on another node may have acknowledged them.
    * @param options `exceptOwn`: ignores those that this node appended in its last term as the leader.
    */
-  hasUnappliedCommands?(options?: { readonly exceptOwn: boolean }): boolean;
+  hasUnappliedCommands(options?: { readonly exceptOwn: boolean }): boolean;
   /** Disables quiescence, so that a leader change is detected as early as possible. */
-  stayAwake?(): void;
+  stayAwake(): void;
   /** How much later this node may notice a partition because the group is quiesced. */
-  restMs?(): number;
+  restMs(): number;
   /**
    * The commands that were applied from this index on, as many as are available and fit into a response. `nextIndex`: where to
    * continue.
    * @throws ClusterError `RAFT_CHANGES_GONE` when the log starts after this index.
    */
-  applied?(fromIndex: number): { readonly commands: readonly AppliedEntry[]; readonly nextIndex: number };
+  applied(fromIndex: number): { readonly commands: readonly AppliedEntry[]; readonly nextIndex: number };
   /**
    * A consistent snapshot of the applied state and the client sessions at the time of the call.
    * @param options `folder`: the path of this Raft log within the data directory. The others as for `Raft.backup`.
    */
-  backup?(options: {
+  backup(options: {
     readonly folder: string;
     readonly timeMs?: number;
     readonly logs?: number;
@@ -211,26 +211,17 @@ export interface LogComponent {
     options: { readonly timeoutMs: number; readonly signal?: AbortSignal | undefined },
   ): Promise<void>;
   /** Works only on the leader. Resolves when the other voter is the leader. */
-  transferLeadership?(
+  transferLeadership(
     to: string,
     options: { readonly timeoutMs: number; readonly signal?: AbortSignal | undefined },
   ): Promise<void>;
   onEvent(listener: (change: LogChange) => void): void;
   stop(): Promise<void>;
-}
-
-/** A Raft group with every method. */
-export type LogPort = Required<LogComponent> & {
   /**
    * Waits until bootstrap has confirmed that this log is the cluster's; null if it has. Until then, a read barrier proves nothing.
    * @throws ClusterError `MANAGER_SPLIT_BRAIN`, `MANAGER_NO_LEADER`
    */
-  admitRead?(options: Parameters<LogComponent['barrier']>[0]): Promise<void> | null;
-};
-
-/** What the features use: `complete-components.ts` fills in the optional members, and those of the status. */
-export interface CompleteLog extends LogPort {
-  readonly isComplete: true;
+  admitRead?(options: Parameters<LogPort['barrier']>[0]): Promise<void> | null;
   /** The time since the last contact with the leader or, on the leader, with a majority: `leader-contact.ts`. */
   silenceMs?(): number;
   /** The monotonic time at which the last suspension of the machine was noticed. */
@@ -249,8 +240,9 @@ export interface CompleteLog extends LogPort {
   isFenced?(): boolean;
   /** Whether this replica of a placed shard is known to lack committed entries, as a fork does: `lineage/replica-lineage.ts`. */
   isSuperseded?(): boolean;
-  status(): CompleteStatus;
 }
+
+export type CompleteLog = LogPort;
 
 /** Changes the members of a Raft group, whichever node is its leader. */
 export interface RosterComponent {

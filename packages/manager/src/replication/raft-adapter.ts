@@ -38,7 +38,6 @@ export function logComponent(
     onError,
   );
   return {
-    isComplete: true,
     propose: (command, options) => raft.propose(command, options),
     submit: (command, options, done) => void raft.replica.propose(command, options, done),
     openSession: ({ align, ...options }) => {

@@ -46,7 +46,7 @@ function boundTo(manager: Manager, shard: Shard): DatabaseManager {
 export function attachDatabases(
   manager: Manager,
   runtime: Runtime,
-  { database, logger, metrics, shards = [], tracer }: Environment,
+  { database, logger, metrics, shards, tracer }: Environment,
   spans: CallSpans | undefined,
 ): ReadonlyMap<string, DatabaseManager> {
   const node = { shardCount: shards.filter(({ group }) => group !== mainGroup).length };

@@ -27,7 +27,7 @@ export interface TraceSaverPort {
 /** Everything that a manager needs from outside. */
 export interface Environment extends NodeContext {
   /** All replicated databases, the main one first. Each is the state machine of one Raft group. */
-  readonly shards?: readonly Shard[] | undefined;
+  readonly shards: readonly Shard[];
   /** Absent: no steps are kept for `dumpTrace()` or `inspectUrl`. */
   readonly recording?: Recording | undefined;
   /** Absent: a failure leaves no trace file. */
@@ -36,8 +36,8 @@ export interface Environment extends NodeContext {
   readonly admin?: AdminServerPort | undefined;
   /** Absent: no spans are recorded. */
   readonly tracing?: Tracing | undefined;
-  /** Filled in by `open`, as each part opens. Absent: the components are closed by their own methods. @internal */
-  readonly closers?: Closers | undefined;
+  /** Filled in by `open`, as each part opens. */
+  readonly closers: Closers;
   /** Opens all components. Before it rejects, it closes those that it has opened and not put into `closers`. */
   readonly open: (signal: AbortSignal, onFailed: OnComponentFailed) => Promise<Components>;
   /** Replaces the file atomically. */

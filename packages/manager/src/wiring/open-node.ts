@@ -98,7 +98,8 @@ const senderBounds = [
 ];
 
 /** What a node is made of, apart from its ports. */
-export interface NodeParts extends Pick<Environment, 'participants' | 'placement' | 'tracing'> {
+export interface NodeParts extends Pick<Environment, 'placement' | 'tracing'> {
+  readonly participants?: Environment['participants'] | undefined;
   readonly nodeId: string;
   readonly config: ManagerConfig;
   readonly database: Database | undefined;
@@ -116,7 +117,7 @@ export interface NodeParts extends Pick<Environment, 'participants' | 'placement
 
 /** The part of a manager's environment that is the same everywhere. Its type is inferred, so that `create()` can check that nothing is missing. */
 export function composeNode(parts: NodeParts, ports: NodePorts) {
-  const { nodeId, config, database = null, shards, participants, logger, metrics, tracer } = parts;
+  const { nodeId, config, database = null, shards, participants = {}, logger, metrics, tracer } = parts;
   const tracing = parts.tracing && guardedTracing(parts.tracing, logger);
   const { wallClock } = ports;
   const sleepers = new CallbackList();
@@ -197,7 +198,7 @@ async function openNode(
   ports: NodePorts,
   signal: AbortSignal,
   onFailed: OnComponentFailed,
-): Promise<Required<Omit<Components, 'release'>>> {
+): Promise<Components> {
   const { closers, config, logger, metrics, nodeId, shards: databases, tracer } = parts;
   const machines =
     parts.database === undefined
@@ -474,12 +475,12 @@ async function openNode(
   return {
     membership,
     messenger,
-    log,
-    shards,
+    logs: new Map([...(log === null ? [] : [[mainGroup, log] as const]), ...shards]),
     shardHost,
     targets,
     localLogs,
     quorum,
+    quorumLog: () => quorum?.log,
     coordination,
     revocations,
     tombstones,

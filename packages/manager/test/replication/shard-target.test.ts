@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { handleControl } from '../../src/network/messaging/control.ts';
 import { controlMessages } from '../../src/network/messaging/control-messages.ts';
 import type { TargetRequest } from '../../src/network/messaging/target-schemas.ts';
-import { emptyCatalogue } from '../../src/replication/catalogue/ports.ts';
+import { emptyCatalogue } from '../fake-environment.ts';
 import { followMembers } from '../../src/replication/follow-members.ts';
 import type { CompleteStatus } from '../../src/replication/ports.ts';
 import { sendTarget } from '../../src/replication/targets/shard-target.ts';

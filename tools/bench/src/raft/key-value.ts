@@ -1,6 +1,6 @@
 /** A key-value store in memory as a Raft state machine, and its commands as bytes: key length, key, value. */
 import type { StateMachine } from '@cluster/raft';
-import { KeyValueImages } from './key-value-snapshots.ts';
+import { KeyValueSnapshots } from './key-value-snapshots.ts';
 
 /** For the baseline, a command is prefixed with the put's number and the command's length. */
 export const bareHeadBytes = 8;
@@ -20,10 +20,10 @@ export class KeyValues implements StateMachine {
   readonly sharedCommands = true;
   readonly #values = new Map<string, Uint8Array>();
   /** Without snapshots, the log is never compacted. */
-  readonly snapshots: KeyValueImages | undefined;
+  readonly snapshots: KeyValueSnapshots | undefined;
 
   constructor({ snapshots = true }: { readonly snapshots?: boolean } = {}) {
-    this.snapshots = snapshots ? new KeyValueImages(this.#values) : undefined;
+    this.snapshots = snapshots ? new KeyValueSnapshots(this.#values) : undefined;
   }
 
   get(key: string): Uint8Array {

@@ -58,14 +58,15 @@ async function writeSql(release: Release, nodes: readonly fixture.Node[]): Promi
   return facts;
 }
 
-/** Uses the form that every release accepts: a channel, and a state machine with callbacks whose snapshots are called `snapshots`. */
-async function writeCounter({ startRaft }: Packages): Promise<void> {
+/** Uses the form that every release accepts: a channel, and a state machine with callbacks. */
+async function writeCounter({ startRaft }: Packages, { version }: Release): Promise<void> {
   const { config, stateMachine: simple } = fixture.counterIn('.');
   const port = toStateMachine(simple);
   const stateMachine = {
     restore: port.restore.bind(port),
     apply: port.apply.bind(port),
-    snapshots: port.snapshots,
+    // Releases before 0.5 know the port only as `images`.
+    [/^0\.[1-4]\b/.test(version) ? 'images' : 'snapshots']: port.snapshots,
   };
   const channel = { send: () => undefined, onMessage: () => undefined };
   const raft = await startRaft(config, { channel, stateMachine });
@@ -77,7 +78,7 @@ async function writeAndDie(release: Release, directory: string): Promise<void> {
   mkdirSync(join(directory, 'fixture'));
   // Traces and some files name their directory, so all paths are relative.
   process.chdir(join(directory, 'fixture'));
-  await writeCounter(packages);
+  await writeCounter(packages, release);
 
   const nodes = await fixture.startNodes(packages, release, '.');
   await fixture.joinNodes(nodes);

@@ -173,6 +173,7 @@ export class LeavesPart implements Part {
       term: this.#term,
       leaderId: this.#leader,
       voters: log.memberNames,
+      isCutOff: false,
       commitIndex: 0,
       followers: Array.from(this.#heardMs, ([nodeId, atMs]) => ({
         nodeId,

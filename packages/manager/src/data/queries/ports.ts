@@ -51,53 +51,50 @@ export interface PickRequest {
 }
 
 /** The balancer, as the manager uses it. */
-export interface BalancerComponent {
+export interface BalancerPort {
   /** Whether the queries of a session go to its node even while that node does not respond. */
-  readonly isStrict?: boolean;
+  readonly isStrict: boolean;
   setEndpoints(endpoints: readonly Endpoint[]): void;
   /** These nodes get only the queries that no other node can take. */
-  setUnready?(nodeIds: readonly string[]): void;
-  readonly strategy?: RoutingStrategy;
+  setUnready(nodeIds: readonly string[]): void;
+  readonly strategy: RoutingStrategy;
   setStrategy(name: RoutingStrategy): void;
   /** Records a load that a node has reported outside a query. */
-  report?(nodeId: string, load: LoadReport): void;
+  report(nodeId: string, load: LoadReport): void;
   pick(request: PickRequest): Route | null;
   /** What `pick` would choose now, and why, in one line. */
-  explain?(request: PickRequest): string | null;
+  explain(request: PickRequest): string | null;
   /** The nodes that the replica map names for the key; undefined: unknown. */
-  replicasOf?(key: string): readonly string[] | undefined;
-  isHotKey?(key: string): boolean;
+  replicasOf(key: string): readonly string[] | undefined;
+  isHotKey(key: string): boolean;
   /** Counts a query that this node has served, from any router. */
-  countServed?(key: string | undefined): void;
+  countServed(key: string | undefined): void;
   /** The queries that this node serves. */
-  demand?(): Demand;
-  reportDemand?(nodeId: string, demand: Demand): void;
+  demand(): Demand;
+  reportDemand(nodeId: string, demand: Demand): void;
   /** Sends the request, or shares the pending response to an identical request for this hot key. */
-  coalesce?<T>(key: string, question: string, ask: () => Promise<T>): Promise<T>;
+  coalesce<T>(key: string, question: string, ask: () => Promise<T>): Promise<T>;
   /**
    * Hedged request: sends it to `nodeId` and, if the response is late, to another node (null: there is none). The first response
    * wins, and the other request's signal aborts.
    */
-  hedge?<T>(
+  hedge<T>(
     ask: (signal: AbortSignal) => Promise<T>,
     askAnother: () => ((signal: AbortSignal) => Promise<T>) | null,
     nodeId: string,
     statement?: string,
     options?: { readonly stuckMs: number; readonly lazySignals?: boolean },
   ): Promise<T>;
-  onEvent?(listener: (change: RoutingChange) => void): void;
+  onEvent(listener: (change: RoutingChange) => void): void;
   /** No new queries for this node, until `resume`. */
-  drain?(nodeId: string): void;
-  resume?(nodeId: string): void;
+  drain(nodeId: string): void;
+  resume(nodeId: string): void;
   endpoints(): readonly { readonly nodeId: string; readonly state: string; readonly inFlight: number }[];
   /** The error that stopped it; null while it is running. */
-  failure?(): ClusterError | null;
+  failure(): ClusterError | null;
   stop(): void;
   metrics(): Readonly<Record<string, number>>;
 }
-
-/** What the features use: `complete-components.ts` fills in the optional members. */
-export type BalancerPort = Required<BalancerComponent>;
 
 /** What routing needs to know about the path to a peer. */
 export interface PathQuality {

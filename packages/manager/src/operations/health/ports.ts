@@ -26,22 +26,19 @@ export interface PathView {
 }
 
 /** The path monitoring port. */
-export interface PathsComponent {
+export interface PathsPort {
   watch(peer: string): void;
   unwatch(peer: string): void;
   paths(): readonly PathView[];
-  readonly beginCall?: BeginCall | undefined;
+  readonly beginCall: BeginCall;
   /** The measurements of another node. */
-  ask?(nodeId: string, options: CallOptions): Promise<readonly MeasuredPath[]>;
+  ask(nodeId: string, options: CallOptions): Promise<readonly MeasuredPath[]>;
   /** The measurements of this node. */
-  measured?(): readonly MeasuredPath[];
+  measured(): readonly MeasuredPath[];
   /** Measures the bandwidth of the path by briefly saturating it. @returns Mbit/s. */
-  measureBandwidth?(nodeId: string): Promise<number>;
+  measureBandwidth(nodeId: string): Promise<number>;
   /** The error that stopped the monitor. Null while it is running. */
-  failure?(): ClusterError | null;
+  failure(): ClusterError | null;
   stop(): void;
   metrics(): Readonly<Record<string, number>>;
 }
-
-/** What the features use: `complete-components.ts` fills in the optional members. */
-export type PathsPort = Required<PathsComponent>;

@@ -1,9 +1,8 @@
 /** What the features of a node need of its catalogue. */
 import type { Deadline } from '../../base/deadline.ts';
-import { managerError } from '../../base/errors.ts';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import type { VoterReport } from '../../network/messaging/control-schemas.ts';
-import { type CatalogueRecord, type CatalogueSource, noShards } from './catalogue.ts';
+import { type CatalogueRecord, type CatalogueSource } from './catalogue.ts';
 
 /** The features that exist only once the Raft logs are open. */
 export interface CataloguePeers {
@@ -66,33 +65,3 @@ export interface CatalogueComponent extends CatalogueSource, PlacementFacts {
   /** The catalogue for a backup of the local replicas. @throws ClusterError `MANAGER_BACKUP_FAILED` if the backup may lack a shard. */
   checkBackup(isStale: boolean): Promise<CatalogueRecord>;
 }
-
-const refuseChange = (): Promise<never> =>
-  Promise.reject(managerError('MANAGER_SHARDS_MISMATCH', 'This node has no shard catalogue.'));
-
-/** For components that bring no catalogue. */
-export const emptyCatalogue: CatalogueComponent = {
-  known: noShards,
-  replicas: null,
-  draining: [],
-  hostsEveryShard: true,
-  mayHost: () => false,
-  foundingOf: () => undefined,
-  onChange: () => () => undefined,
-  confirmed: async () => emptyCatalogue,
-  setDraining: refuseChange,
-  recordGeneration: refuseChange,
-  isFounded: () => true,
-  whenFounded: async () => undefined,
-  whyUnfounded: () => null,
-  problem: null,
-  readinessHold: null,
-  noteReady: () => undefined,
-  get: async () => noShards,
-  start: () => undefined,
-  stop: () => undefined,
-  checkJoin: async () => undefined,
-  checkPromotion: async () => undefined,
-  lacksShardOf: () => false,
-  checkBackup: async () => noShards,
-};

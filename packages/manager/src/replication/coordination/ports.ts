@@ -3,27 +3,27 @@ import type { ClusterError } from '@cluster/core';
 import type { Coordination, Entry } from '@cluster/leases';
 import type { Deadline } from '../../base/deadline.ts';
 import type { GroupLocator, GroupLocatorOptions } from '../group-locator.ts';
-import type { CompleteLog, CompleteStatus, LogComponent, LogStatus } from '../ports.ts';
+import type { LogPort, LogStatus } from '../ports.ts';
 
 /** The control store, the node lease, and the lease controller if this node is elected to it. */
-export interface CoordinationComponent {
+export interface CoordinationPort {
   readonly coordination: Coordination;
   /** Why etcd is unreachable; null if it is reachable. */
-  problem?(): string | null;
+  problem(): string | null;
   /** The local replica of the control store; null if there is none, and with etcd. */
-  log?(): LogComponent | null;
+  log(): LogPort | null;
   /** The status of that log, even if this node is not a member: null while it opens, undefined if there is none. */
-  logStatus?(): LogStatus | null | undefined;
+  logStatus(): LogStatus | null | undefined;
   /** Why that log has stopped or cannot be opened; null otherwise. */
-  logFailure?(): ClusterError | null;
+  logFailure(): ClusterError | null;
   /** Whether the local replica has held a lock, a session, a `once()` key or another record that shows use. */
-  isUsed?(): boolean;
+  isUsed(): boolean;
   /** Sets the listener that is called when `isUsed` becomes true. */
-  onUsed?(listener: () => void): void;
+  onUsed(listener: () => void): void;
   /** The records that a backup keeps. None with etcd, which has its own backups. @param isStale a local replica needs no quorum. */
-  keptRecords?(isStale: boolean): Promise<readonly Entry[]>;
+  keptRecords(isStale: boolean): Promise<readonly Entry[]>;
   /** Lets the control store find its members and its leader like every other Raft group. */
-  locateWith?(
+  locateWith(
     create: (parts: Pick<GroupLocatorOptions, 'group' | 'log' | 'onDetached'>) => GroupLocator,
   ): void;
   /**
@@ -36,18 +36,12 @@ export interface CoordinationComponent {
   stop(): Promise<void>;
 }
 
-/** What the features use: `complete-components.ts` fills in the optional members. */
-export interface CoordinationPort extends Required<CoordinationComponent> {
-  log(): CompleteLog | null;
-  logStatus(): CompleteStatus | null | undefined;
-}
-
 /** The certificate revocation list. */
 export interface RevocationsComponent {
   names(): readonly string[];
   change(name: string, isRevoked: boolean, deadline: Deadline): Promise<void>;
   /** Reads the control store, behind which `names()` may lag. */
-  isRevoked?(name: string): Promise<boolean>;
+  isRevoked(name: string): Promise<boolean>;
   /** Sets the listener for changes of `names()`. */
-  onChange?(listener: () => void): void;
+  onChange(listener: () => void): void;
 }

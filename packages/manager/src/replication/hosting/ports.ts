@@ -76,17 +76,3 @@ export const cannotHost = (group: number): Promise<never> =>
   Promise.reject(
     managerError('MANAGER_NOT_VOTER', `This node cannot host a replica of Raft group ${group}.`),
   );
-
-/** For components that bring no host. */
-export const noShardHost: ShardHostComponent = {
-  stateOf: () => 'absent',
-  stored: () => [],
-  exclusively: cannotHost,
-  open: cannotHost,
-  close: cannotHost,
-  delete: cannotHost,
-  sizeOf: async () => 0,
-  freeBytes: async () => Infinity,
-  onChange: () => () => undefined,
-  stop: async () => undefined,
-};

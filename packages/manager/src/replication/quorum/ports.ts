@@ -1,5 +1,5 @@
 /** The quorum port, which `open-quorum.ts` implements with `@cluster/swim`. */
-import type { LogComponent, RosterComponent } from '../ports.ts';
+import type { LogPort, RosterComponent } from '../ports.ts';
 import type { QuorumChange } from '../../base/types.ts';
 
 /** How a node sees a partition, and whether it may act for the cluster. */
@@ -29,7 +29,7 @@ export interface QuorumComponent {
   /** Changes the roster, which consists of the voters of the coordinator's log. */
   readonly roster: RosterComponent;
   /** The Raft group. Bootstrap may replace it. */
-  readonly log?: LogComponent | undefined;
+  readonly log?: LogPort | undefined;
   onEvent(listener: (change: QuorumChange) => void): void;
   stop(): Promise<void>;
 }

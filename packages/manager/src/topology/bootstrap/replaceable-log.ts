@@ -2,7 +2,6 @@
 import type { Clock } from '@cluster/core';
 import { complete } from '@cluster/core/support';
 import { managerError } from '../../base/errors.ts';
-import { completeStatus } from '../../replication/complete-status.ts';
 import type { CompleteLog, CompleteStatus, LogChange, LogPosition } from '../../replication/ports.ts';
 
 export interface GateOptions {
@@ -24,7 +23,8 @@ export interface Gate {
   isRemoved(): boolean;
 }
 
-const noStatus = completeStatus({
+/** The status of a log without an open replica. */
+export const noStatus: CompleteStatus = {
   role: 'follower',
   term: 0,
   leaderId: null,
@@ -35,7 +35,25 @@ const noStatus = completeStatus({
   learners: [],
   membersIndex: 0,
   standing: 'none',
-});
+  firstIndex: 1,
+  awaitsJump: false,
+  outgoing: [],
+  staging: [],
+  isReconfiguring: false,
+  reconfigurations: 0,
+  log: undefined,
+  assignedLog: undefined,
+  isCutOff: false,
+  admission: 'member',
+  strangers: [],
+  returning: [],
+  followers: [],
+  snapshotFailures: undefined,
+  snapshotStall: undefined,
+  repair: null,
+  isLogIncomplete: false,
+  logBytes: 0,
+};
 
 export class ReplaceableLog {
   readonly component: CompleteLog;
@@ -68,7 +86,6 @@ export class ReplaceableLog {
       return admitted.then(() => ({ ...options, timeoutMs: Math.max(1, dueMs - clock.nowMs()) }));
     };
     this.component = {
-      isComplete: true,
       propose: (command, options) => {
         const admitted = enter('write', options);
         if (admitted === null && this.#current !== null) return this.#current.propose(command, options);

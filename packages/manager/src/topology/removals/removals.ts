@@ -84,7 +84,7 @@ export class Removals {
       if (this.#released().length > 0) this.#applyAfter(0);
     });
     replicas.openLog?.onEvent(() => this.#applyAfter(0));
-    revocations?.onChange?.(() => this.#apply());
+    revocations?.onChange(() => this.#apply());
   }
 
   stop(): void {

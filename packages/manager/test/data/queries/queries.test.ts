@@ -20,7 +20,6 @@ import { OwnWrites } from '../../../src/data/queries/own-writes.ts';
 import { Failover } from '../../../src/replication/failover.ts';
 import { Replica } from '../../../src/replication/replica.ts';
 import { ClientTargets } from '../../../src/client/client-targets.ts';
-import { completeBalancer } from '../../../src/wiring/complete-components.ts';
 import { GroupQueries } from '../../../src/data/queries/group-queries.ts';
 import { serveQuery } from '../../../src/data/queries/query-server.ts';
 import { RemoteQueries } from '../../../src/data/queries/writes/remote.ts';
@@ -94,7 +93,7 @@ function setUp(
     database,
     replica: voting ? replica : null,
     remote,
-    balancer: completeBalancer(balancer),
+    balancer,
     metrics,
     budget: new RetryBudget({ ratio, perSecond: 0 }, 0),
     load: new LoadMeter(database, () => 0.25),

@@ -1,6 +1,5 @@
 import { ManualClock } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
-import { completeBalancer } from '../../../src/wiring/complete-components.ts';
 import type { PickRequest } from '../../../src/data/queries/ports.ts';
 import { ReplicaChoice, type ReplicaChoiceOptions } from '../../../src/data/queries/reads/replica-choice.ts';
 import { FakeBalancer, FakeLog } from '../../fakes.ts';
@@ -21,7 +20,7 @@ function setUp(options: Partial<ReplicaChoiceOptions> = {}) {
     clock,
     hasDatabase: true,
     log,
-    balancer: completeBalancer(balancer),
+    balancer,
     replicas: () => ['n1', 'n2', 'n3'],
     isFresh: () => true,
     ...options,

@@ -67,9 +67,10 @@ const handicapped =
 /** By the reason that they log. The casts omit the parts of a node that a trigger does not use. */
 const triggers = {
   leave: (node) =>
-    leaveSteps({ ...node, replicas: { all: [{ group: 0, log: node.log }] } } as never).transferLeadership(
-      ignore,
-    ),
+    leaveSteps(
+      { ...node, replicas: { all: [{ group: 0, log: node.log }] } } as never,
+      undefined,
+    ).transferLeadership(ignore),
   'rolling restart': (node) => {
     const value = { halted: null, life: 'own', step: 'draining' };
     const records = { onChange: ignore, get: () => ({ revision: 0, value }) };

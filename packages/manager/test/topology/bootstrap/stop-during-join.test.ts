@@ -4,7 +4,6 @@ import { LocalLogs } from '../../../src/topology/bootstrap/local-logs.ts';
 import { NodeBootstrap } from '../../../src/topology/bootstrap/node-bootstrap.ts';
 import { managerError } from '../../../src/base/errors.ts';
 import { join as joinPool } from '../../../src/network/membership/join.ts';
-import { completeMembership } from '../../../src/wiring/complete-components.ts';
 import { FakeMembership, FakeMessenger, member } from '../../fakes.ts';
 import { SimulatedCluster } from '../../simulated-cluster.ts';
 
@@ -33,7 +32,7 @@ it.each(['seed', 'member'])('a stopped node does not retry a %s that it cannot r
   };
   messenger.pingPlan = fail;
   if (peer === 'seed') Object.assign(fake, { join: fail });
-  const membership = completeMembership(fake);
+  const membership = fake;
   const options = { clock, membership, messenger, seeds: ['seed:1'], replicas: [], signal: undefined };
   const outcome = joinPool({ ...options, timeoutMs: 10_000, retryMs: 200, closed: closed.signal });
   outcome.catch(() => undefined);

@@ -13,7 +13,7 @@ const spareBytes = 4096;
 // key length, value length
 const headBytes = 5;
 
-export class KeyValueImages implements StateImages {
+export class KeyValueSnapshots implements StateImages {
   readonly #values: Values;
   // Previous values of the keys written since the snapshot began; null: the key did not exist. The map is null when no snapshot is
   // in progress.
