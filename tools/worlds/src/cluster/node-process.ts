@@ -71,7 +71,7 @@ const withSize = (file: DiskFile, bytes: number): DiskFile => ({
 });
 
 /** A closed connection waits up to a second for the peer's FIN, so that its last frames arrive. `stop()` must not wait for a dead peer. */
-const socketLinger = /^in (?:\d{1,3}|1000) ms: \(\) ?=> ?stream\d*\.destroy\(\)/;
+const socketLinger = /^in (?:\d{1,3}|1000) ms: \(\) ?=> ?stream\d*\. ?destroy\( ?\)/;
 
 const processes = new WeakMap<Manager, NodeProcess>();
 
