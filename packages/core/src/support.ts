@@ -1,7 +1,6 @@
 /** @packageDocumentation Helpers for the other @cluster packages. This entry is not public API, and may change with each release. */
 export { abortable, interruptible, onAbort, withFirstAbort } from './abort.ts';
 export { snapshotsOf } from './snapshots-of.ts';
-export { withStandardNames } from './aliases.ts';
 export { isLogger } from './any-logger.ts';
 export { argumentCheck, argumentError, callOptions, callOptionSchemas } from './arguments.ts';
 export { detached } from './async-context.ts';

@@ -7,8 +7,8 @@ import type { BalancerPort, PickRequest } from '../src/data/queries/ports.ts';
 import type { ByteHandler, MessengerComponent } from '../src/network/messaging/ports.ts';
 import type {
   Committed,
-  CompleteLog,
-  CompleteStatus,
+  LogPort,
+  LogStatus,
   LogChange,
   LogPosition,
   MemberChange,
@@ -34,14 +34,14 @@ type Plan = (
 ) => Promise<Committed>;
 
 /** A log whose proposals end as the plan says; each command is remembered as applied once per mark. */
-export class FakeLog implements CompleteLog {
+export class FakeLog implements LogPort {
   releaseResults = async (): Promise<void> => undefined;
   readonly proposed: { readonly text: string; readonly session: SessionMark | undefined }[] = [];
   readonly #listeners: ((change: LogChange) => void)[] = [];
   sessionsOpened = 0;
   barriers = 0;
   plan: Plan = async (command) => ({ index: 1, term: 1, result: command });
-  state: CompleteStatus = {
+  state: LogStatus = {
     ...noStatus,
     role: 'leader',
     term: 1,
@@ -66,7 +66,7 @@ export class FakeLog implements CompleteLog {
     return this.plan(command, session, signal);
   }
 
-  submit(command: Uint8Array, options: Parameters<CompleteLog['submit']>[1], done: Done<Committed>): void {
+  submit(command: Uint8Array, options: Parameters<LogPort['submit']>[1], done: Done<Committed>): void {
     void complete(() => this.propose(command, options), done);
   }
 
@@ -93,7 +93,7 @@ export class FakeLog implements CompleteLog {
     return this.barrierPlan();
   }
 
-  status(): CompleteStatus {
+  status(): LogStatus {
     return this.state;
   }
 
@@ -105,8 +105,8 @@ export class FakeLog implements CompleteLog {
   hasUnappliedCommands = (): boolean => false;
   stayAwake = (): void => undefined;
   restMs = (): number => 0;
-  applied: CompleteLog['applied'] = (nextIndex) => ({ commands: [], nextIndex });
-  backup: CompleteLog['backup'] = () => Promise.reject(failure('MANAGER_BACKUP_FAILED', 'useless'));
+  applied: LogPort['applied'] = (nextIndex) => ({ commands: [], nextIndex });
+  backup: LogPort['backup'] = () => Promise.reject(failure('MANAGER_BACKUP_FAILED', 'useless'));
 
   onEvent(listener: (change: LogChange) => void): void {
     this.#listeners.push(listener);

@@ -11,7 +11,7 @@ import {
   openCoordination,
   type OpenCoordinationInput,
 } from '../src/replication/coordination/open-coordination.ts';
-import type { CompleteLog } from '../src/replication/ports.ts';
+import type { LogPort } from '../src/replication/ports.ts';
 import type { MemberView } from '../src/network/membership/ports.ts';
 import type { SendOptions } from '../src/network/messaging/ports.ts';
 import { parseManagerConfig } from '../src/base/config.ts';
@@ -32,7 +32,7 @@ interface NodeOptions {
   /** Default: the control store is in the cluster's memory, and every node has a lease. */
   readonly coordination?: ManagerConfigInput['coordination'];
   readonly participants?: Readonly<Record<string, Participant>>;
-  readonly log?: CompleteLog;
+  readonly log?: LogPort;
   readonly leaveTimeoutMs?: number;
   readonly sessions?: ManagerConfigInput['sessions'];
   readonly logs?: OpenCoordinationInput['logs'];

@@ -12,14 +12,18 @@ const lookMs = 15_000;
 /** Its slot starts with owner and backup replica in the east. */
 const id = Array.from({ length: 100 }, (_, i) => `s${i}`).find((one) => slotOf(one) % 4 === 0) as string;
 
-interface Options extends Pick<HomePolicy, 'copyAt'> {
+interface Options extends Pick<HomePolicy, 'backupPlacement'> {
   readonly limits?: Partial<SessionLimits>;
   readonly names?: readonly string[];
 }
 
-async function start({ copyAt, limits, names = ['east1', 'east2', 'west1', 'west2'] }: Options = {}) {
+async function start({
+  backupPlacement,
+  limits,
+  names = ['east1', 'east2', 'west1', 'west2'],
+}: Options = {}) {
   const cluster = new SmallCluster(names, {
-    homes: { datacenterOf, copyAt },
+    homes: { datacenterOf, backupPlacement },
     with: { ownMax: 250_000, ...limits },
   });
   await cluster.controller(lookMs);
@@ -48,7 +52,7 @@ async function start({ copyAt, limits, names = ['east1', 'east2', 'west1', 'west
 }
 
 test('a session follows its callers after a minute, there and back, and its backup replica is elsewhere', async () => {
-  const { calls, places } = await start({ copyAt: 'elsewhere' });
+  const { calls, places } = await start({ backupPlacement: 'elsewhere' });
   await calls(3, { west1: 10, west2: 10, east1: 5 });
   expect(places()).toEqual(['east', 'east']);
   await calls(1, { west1: 10, west2: 10, east1: 5 });
@@ -62,9 +66,9 @@ test.each([
   [undefined, 'west2', 'east'],
   ['home', 'west2', 'west'],
 ] as const)(
-  'with copyAt %s, the backup replica at %s ends up in the %s when the owner moves west',
-  async (copyAt, copy, place) => {
-    const { calls, places, cluster } = await start({ copyAt });
+  'with backupPlacement %s, the backup replica at %s ends up in the %s when the owner moves west',
+  async (backupPlacement, copy, place) => {
+    const { calls, places, cluster } = await start({ backupPlacement });
     cluster.want(slotOf(id), 'east1', copy);
     await calls(4, { west1: 20 });
     expect(places()).toEqual(['west', place]);
@@ -100,8 +104,8 @@ test.each([
 });
 
 test.each([undefined, 'home', 'elsewhere'] as const)(
-  'the moves of many slots converge, evenly within each home datacenter (copyAt %s)',
-  (copyAt) => {
+  'the moves of many slots converge, evenly within each home datacenter (backupPlacement %s)',
+  (backupPlacement) => {
     const targets = ['east1', 'east2', 'north1', 'west1', 'west2'].map((name) => `${name}.life0001`);
     const homes = ['west', 'west', 'north', 'gone', undefined];
     const records: SlotRecord[] = Array.from({ length: 100 }, (_, slot) => {
@@ -112,7 +116,7 @@ test.each([undefined, 'home', 'elsewhere'] as const)(
     for (let moved = 1; moved > 0; count += moved) {
       const slots = records.map((value) => ({ value, revision: 1 }));
       const input = { slots, able: targets, targets, stands: () => true, firstEpoch: 1 };
-      const moves = moveSlots(input, { datacenterOf, copyAt }, 2);
+      const moves = moveSlots(input, { datacenterOf, backupPlacement }, 2);
       for (const { slot, record } of moves) records[slot] = { ...record, ...record.next, next: null };
       moved = moves.length;
       expect(count).toBeLessThan(2 * records.length);

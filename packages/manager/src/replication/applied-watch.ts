@@ -3,9 +3,9 @@
  * log reports progress. A log without progress notifications is polled.
  */
 import type { Clock } from '@cluster/core';
-import type { CompleteLog } from './ports.ts';
+import type { LogPort } from './ports.ts';
 
-type Log = Pick<CompleteLog, 'position' | 'onProgress'>;
+type Log = Pick<LogPort, 'position' | 'onProgress'>;
 
 interface Waiting {
   readonly index: number;

@@ -12,7 +12,7 @@ import type { MessengerComponent } from '../network/messaging/ports.ts';
 import { CommandVersionUpgrade } from './command-version-upgrade.ts';
 import { agreedMembers } from './committed-members.ts';
 import { mainGroup } from './durable-state.ts';
-import type { CompleteLog } from './ports.ts';
+import type { LogPort } from './ports.ts';
 import type { Shard } from './shard.ts';
 
 const pollMs = 1000;
@@ -28,7 +28,7 @@ export interface CommandVersionsOptions {
   readonly messenger: MessengerComponent;
   readonly databases: readonly Pick<Shard, 'database' | 'follow' | 'group' | 'isCounted'>[];
   /** Null while this node is not a member of the Raft group. */
-  readonly logOf: (group: number) => CompleteLog | null;
+  readonly logOf: (group: number) => LogPort | null;
   /** Whether gossip has declared that node dead, or it has left. */
   readonly isGone: (nodeId: string) => boolean;
   readonly onBug: (error: unknown) => void;

@@ -1,8 +1,8 @@
 /** Configuration changes of the main group, which complete when the shards and the control store have followed. */
-import type { CompleteContext } from '../base/context.ts';
+import type { NodeContext } from '../base/context.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
 import { shardsIn } from './durable-state.ts';
-import type { CompleteLog, CompleteStatus } from './ports.ts';
+import type { LogPort, LogStatus } from './ports.ts';
 import type { Replicas } from './replicas.ts';
 import { forwardRosterChange } from './roster-wire.ts';
 import { RosterChanges, type RosterOptions } from './roster.ts';
@@ -10,11 +10,11 @@ import type { VoterReports } from './voter-reports.ts';
 import type { CatalogueComponent } from './catalogue/ports.ts';
 
 export interface DataRosterOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly catalogue: CatalogueComponent;
   readonly messenger: MessengerComponent;
-  readonly logs: ReadonlyMap<number, CompleteLog>;
-  readonly coordination: { logStatus(): CompleteStatus | null | undefined } | null;
+  readonly logs: ReadonlyMap<number, LogPort>;
+  readonly coordination: { logStatus(): LogStatus | null | undefined } | null;
   readonly replicas: Replicas;
   readonly reports: VoterReports;
   readonly beforeChange: NonNullable<RosterOptions['beforeChange']>;

@@ -14,7 +14,7 @@ import {
 } from '@cluster/core';
 import { backoffMs } from '@cluster/core/support';
 import type { LeadershipTransfers, TransferRequest } from './leadership-transfers.ts';
-import type { CompleteLog, CompleteStatus } from './ports.ts';
+import type { LogPort, LogStatus } from './ports.ts';
 import type { Successor } from './successors.ts';
 import { type MoveEvent, moveMachine } from './targets/move.machine.ts';
 import { nextPlacedStep, nextStep, type Step, type Target } from './targets/next-step.ts';
@@ -45,7 +45,7 @@ export interface FollowOptions {
 /** A step, and what it was derived from. */
 interface Attempt {
   readonly step: Step;
-  readonly status: CompleteStatus;
+  readonly status: LogStatus;
   /** The planner's target; null while the group follows the main group. */
   readonly planned: Target | null;
   readonly transfer?: Omit<TransferRequest, 'timeoutMs'>;
@@ -54,18 +54,15 @@ interface Attempt {
 type Effect = MachineEffect<typeof moveMachine>;
 
 const isResponsive = ({ isSilent }: Successor): boolean => !isSilent;
-const isCommitted = ({ commitIndex, membersIndex }: CompleteStatus): boolean => membersIndex <= commitIndex;
+const isCommitted = ({ commitIndex, membersIndex }: LogStatus): boolean => membersIndex <= commitIndex;
 const outdated = { type: 'REFUSED', problem: 'the configuration or the target has changed' } as const;
 
-export const followMembers = (
-  main: CompleteLog,
-  log: CompleteLog,
-  options: FollowOptions,
-): { cancel(): void } => new MemberFollower(main, log, options);
+export const followMembers = (main: LogPort, log: LogPort, options: FollowOptions): { cancel(): void } =>
+  new MemberFollower(main, log, options);
 
 class MemberFollower {
-  readonly #main: CompleteLog;
-  readonly #log: CompleteLog;
+  readonly #main: LogPort;
+  readonly #log: LogPort;
   readonly #options: FollowOptions;
   /** Created by the first step, so a group that never changes leaves nothing in the trace. */
   #machine: { core: MachineCore<typeof moveMachine>; driver: Driver<MoveEvent, Effect> } | null = null;
@@ -76,7 +73,7 @@ class MemberFollower {
   #nextTransferMs = -Infinity;
   #isCancelled = false;
 
-  constructor(main: CompleteLog, log: CompleteLog, options: FollowOptions) {
+  constructor(main: LogPort, log: LogPort, options: FollowOptions) {
     this.#main = main;
     this.#log = log;
     this.#options = options;
@@ -128,7 +125,7 @@ class MemberFollower {
   }
 
   /** Only committed configurations count: an uncommitted one may be overwritten. */
-  #next(status: CompleteStatus): Attempt | 'undecided' | null {
+  #next(status: LogStatus): Attempt | 'undecided' | null {
     const { clock, expectedVoters, group, shard, transfers } = this.#options;
     if (this.#main.hasFailed())
       return clock.nowMs() < this.#nextTransferMs
@@ -167,7 +164,7 @@ class MemberFollower {
     return step && { step, status, planned: null };
   }
 
-  #stepDown(status: CompleteStatus, transfer: NonNullable<Attempt['transfer']>): Attempt | null {
+  #stepDown(status: LogStatus, transfer: NonNullable<Attempt['transfer']>): Attempt | null {
     const { nodeId, transfers } = this.#options;
     if (transfers.successors(this.#log, transfer.accepts).length === 0) return null;
     return { step: { kind: 'transfer', nodeId, changes: [] }, status, planned: null, transfer };

@@ -10,7 +10,7 @@
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import { CancellableClock } from '@cluster/core/support';
-import type { CompleteLog, LogPosition } from './ports.ts';
+import type { LogPort, LogPosition } from './ports.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 
 const barrierTimeoutMs = 2000;
@@ -18,7 +18,7 @@ const pauseMs = 50;
 
 export interface FreshnessOptions {
   readonly clock: Clock;
-  readonly log: CompleteLog;
+  readonly log: LogPort;
   /** 0 = every replica is fresh enough, always. */
   readonly maxStalenessMs: number;
   readonly longWrites?: Pick<LongWrites, 'keptUpMs' | 'upToDateMs'> | null | undefined;

@@ -3,7 +3,7 @@ import { type Clock, describeError, type Logger } from '@cluster/core';
 import { tagNames, unreadyAmong } from '../network/membership/node-info.ts';
 import type { MembershipPort } from '../network/membership/ports.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
-import type { CompleteLog } from './ports.ts';
+import type { LogPort } from './ports.ts';
 import { handicapOf, type PeerCondition, rankSuccessors, type Successor } from './successors.ts';
 
 export type TransferReason =
@@ -53,7 +53,7 @@ const attemptsExpireMs = 600_000;
 
 export class LeadershipTransfers {
   readonly #options: LeadershipTransfersOptions;
-  readonly #attempts = new WeakMap<CompleteLog, Map<TransferReason, Attempts>>();
+  readonly #attempts = new WeakMap<LogPort, Map<TransferReason, Attempts>>();
 
   constructor(options: LeadershipTransfersOptions) {
     this.#options = options;
@@ -77,7 +77,7 @@ export class LeadershipTransfers {
   }
 
   /** The acceptable voters, best first. */
-  successors(log: CompleteLog, accepts: TransferRequest['accepts'] = () => true): readonly string[] {
+  successors(log: LogPort, accepts: TransferRequest['accepts'] = () => true): readonly string[] {
     return rankSuccessors(this.#options.nodeId, log.status(), this.conditions())
       .filter(accepts)
       .map(({ nodeId }) => nodeId);
@@ -87,14 +87,14 @@ export class LeadershipTransfers {
    * The best voter that has not been asked yet, or else the one that was asked longest ago, so retries reach every voter. Undefined if
    * none is acceptable, or while the previous attempt is in flight.
    */
-  choose(log: CompleteLog, { accepts, reason }: TransferRequest): string | undefined {
+  choose(log: LogPort, { accepts, reason }: TransferRequest): string | undefined {
     const { asked, isInFlight } = this.#attemptsOf(log, reason);
     if (isInFlight) return undefined;
     return this.successors(log, accepts).toSorted((a, b) => asked.indexOf(a) - asked.indexOf(b))[0];
   }
 
   /** Transfers the leadership, and logs the outcome with the reason. Rejects if the transfer fails. */
-  async transfer(log: CompleteLog, to: string, { group, reason, timeoutMs }: TransferRequest): Promise<void> {
+  async transfer(log: LogPort, to: string, { group, reason, timeoutMs }: TransferRequest): Promise<void> {
     const { clock, logger } = this.#options;
     const fields = { ...(group !== undefined && { group }), to, reason };
     const attempts = this.#attemptsOf(log, reason);
@@ -114,7 +114,7 @@ export class LeadershipTransfers {
   }
 
   /** Chooses a successor and transfers to it, if this node leads. */
-  async attempt(log: CompleteLog, request: TransferRequest): Promise<'transferred' | 'failed' | 'skipped'> {
+  async attempt(log: LogPort, request: TransferRequest): Promise<'transferred' | 'failed' | 'skipped'> {
     const to = log.status().role === 'leader' ? this.choose(log, request) : undefined;
     if (to === undefined) return 'skipped';
     try {
@@ -125,7 +125,7 @@ export class LeadershipTransfers {
     }
   }
 
-  #attemptsOf(log: CompleteLog, reason: TransferReason): Attempts {
+  #attemptsOf(log: LogPort, reason: TransferReason): Attempts {
     const [{ term }, nowMs] = [log.status(), this.#options.clock.nowMs()];
     const byReason = this.#attempts.get(log) ?? new Map<TransferReason, Attempts>();
     const known = byReason.get(reason);

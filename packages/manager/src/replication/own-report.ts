@@ -2,25 +2,25 @@
 import type { ClusterError } from '@cluster/core';
 import { askUser } from '@cluster/core/support';
 import { smallClusterNodesMax } from '../base/cluster-size.ts';
-import type { CompleteContext } from '../base/context.ts';
+import type { NodeContext } from '../base/context.ts';
 import { isPause } from '../base/disk-problem.ts';
 import type { NodeMembership } from '../network/membership/node-membership.ts';
 import type { VoterReport } from '../network/messaging/control-schemas.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
 import { mainGroup, shardsIn } from './durable-state.ts';
 import { groupName, mainGroupName } from './fault-tolerance.ts';
-import type { CompleteLog, CompleteStatus } from './ports.ts';
+import type { LogPort, LogStatus } from './ports.ts';
 import type { Replicas } from './replicas.ts';
 import type { ReportTable } from './report-table.ts';
 
 type Replica = VoterReport['replicas'][number];
 
 /** The Raft logs that have stopped, with the cause. */
-type StoppedLogs = Pick<WeakMap<CompleteLog, ClusterError>, 'get'>;
+type StoppedLogs = Pick<WeakMap<LogPort, ClusterError>, 'get'>;
 
 /** What a report is built from. */
 export interface ReportingNode {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly catalogue: {
     readonly replicas: number | null;
     foundingOf(
@@ -31,20 +31,20 @@ export interface ReportingNode {
   readonly members: NodeMembership;
   readonly replicas: Replicas;
   readonly table: ReportTable;
-  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly coordination: {
-    log(): CompleteLog | null;
-    logStatus(): CompleteStatus | null | undefined;
+    log(): LogPort | null;
+    logStatus(): LogStatus | null | undefined;
     logFailure(): ClusterError | null;
   } | null;
-  readonly quorumLog: () => CompleteLog | undefined;
+  readonly quorumLog: () => LogPort | undefined;
 }
 
 /** Longer than an election takes. */
 export const leaderlessMsMax = 3000;
 const noMembers = { voters: [], outgoing: [], staging: [], index: 0 };
 
-function stateOf(nodeId: string, status: CompleteStatus, isCaughtUp: boolean): Replica['state'] {
+function stateOf(nodeId: string, status: LogStatus, isCaughtUp: boolean): Replica['state'] {
   const { admission, isLogIncomplete, repair, staging, standing } = status;
   if (standing === 'none') return admission === 'waiting' && status.lastIndex === 0 ? 'wiped' : 'none';
   if (admission === 'waiting') return 'wiped';
@@ -75,7 +75,7 @@ export const toleratesCutOff = ({ count }: NodeMembership): boolean => count > s
 /** The Raft groups other than the main group whose log has stopped, with the cause. */
 export function failuresOf(node: ReportingNode, stopped: StoppedLogs): ReadonlyMap<string, ClusterError> {
   const { coordination, logs, quorumLog } = node;
-  const failureOf = (log: CompleteLog | undefined) => log && stopped.get(log);
+  const failureOf = (log: LogPort | undefined) => log && stopped.get(log);
   const all = [
     ...shardsIn(logs).map(([group, log]) => [groupName(group), failureOf(log)] as const),
     ['records', coordination?.logFailure()] as const,
@@ -120,7 +120,7 @@ function ownPlacement(node: ReportingNode): VoterReport['placement'] {
 }
 
 /** A report omits a placed shard unless this node is a member of its current generation. */
-function isReported(node: ReportingNode, group: number, status: CompleteStatus): boolean {
+function isReported(node: ReportingNode, group: number, status: LogStatus): boolean {
   const { catalogue, context } = node;
   if (group === mainGroup || catalogue.replicas === null) return true;
   if (stateOf(context.nodeId, status, true) === 'none') return false;
@@ -139,7 +139,7 @@ function ownReplicas(
     return { replicas: [{ group: mainGroupName, state: 'failed', ...noMembers }], leaderless };
   // A node that waits for its disk cannot make up a majority.
   const isPaused = context.diskProblems.current.some(isPause);
-  const of = (group: string, status: CompleteStatus, isCaughtUp = true): Replica => {
+  const of = (group: string, status: LogStatus, isCaughtUp = true): Replica => {
     const state = stateOf(context.nodeId, status, isCaughtUp && !isPaused);
     const { voters, outgoing, staging, membersIndex: index } = status;
     const members = { voters: [...voters], outgoing: [...outgoing], staging: [...staging], index };

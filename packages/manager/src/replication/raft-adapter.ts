@@ -2,7 +2,7 @@ import { toPromise } from '@cluster/core';
 import type { Raft, RaftEvent, RaftStatus } from '@cluster/raft';
 import type { ReplicaHistory } from '../network/messaging/lineage-schemas.ts';
 import type { LeaderContact } from './leader-contact.ts';
-import type { CompleteLog, CompleteStatus, LogChange } from './ports.ts';
+import type { LogPort, LogStatus, LogChange } from './ports.ts';
 import { pump } from '../base/forward-events.ts';
 
 export type { Epoch, Lineage, MessageHeader, OpenGroup, StoredPosition } from '@cluster/raft';
@@ -22,7 +22,7 @@ export function logComponent(
   raft: Raft,
   onError: (error: unknown) => void,
   contact?: LeaderContact,
-): CompleteLog {
+): LogPort {
   const listeners: ((change: LogChange) => void)[] = [];
   const changeCalls = { begun: 0, ended: 0 };
   let hasFailed = false;
@@ -122,7 +122,7 @@ function standingOf(
   nodeId: string,
   isLeftOut: boolean,
   { voters, outgoing, learners }: RaftStatus['configuration'],
-): CompleteStatus['standing'] {
+): LogStatus['standing'] {
   if (isLeftOut) return 'none';
   if (voters.includes(nodeId) || outgoing.includes(nodeId)) return 'voter';
   return learners.includes(nodeId) ? 'learner' : 'none';
@@ -132,7 +132,7 @@ function statusOf(
   status: RaftStatus,
   electionTimeoutMinMs: number,
   changes: { readonly begun: number; readonly ended: number },
-): CompleteStatus {
+): LogStatus {
   const { nodeId, isRemoved, configuration, majorityHeardMsAgo } = status;
   const isCutOff = majorityHeardMsAgo !== null && majorityHeardMsAgo >= electionTimeoutMinMs;
   const standing = standingOf(nodeId, isRemoved, configuration);

@@ -16,7 +16,7 @@ import {
   type WriteAheadLog,
 } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
-import type { CompleteLog } from './ports.ts';
+import type { LogPort } from './ports.ts';
 import { componentDefaults } from '../base/defaults.ts';
 import { mainLogSettings, type ManagerConfig } from '../base/config.ts';
 import type { LatencyWatch } from '../base/latency-watch.ts';
@@ -232,7 +232,7 @@ export class Logs {
   }
 
   /** Opens the main log; null on a node without a log. */
-  async openMain(stateMachine: StateMachine): Promise<CompleteLog | null> {
+  async openMain(stateMachine: StateMachine): Promise<LogPort | null> {
     const { config, logger } = this.#options;
     if (this.#voters === null) return null;
     if (config.dataDir === undefined && config.inMemory !== true)
@@ -263,7 +263,7 @@ export class Logs {
   }
 
   /** Opens a small Raft group on demand, possibly long after the main group was bootstrapped. */
-  openBeside(data: CompleteLog, name: string, settings: GroupSettings, ports: GroupPorts): Promise<Raft> {
+  openBeside(data: LogPort, name: string, settings: GroupSettings, ports: GroupPorts): Promise<Raft> {
     return this.#start(name, settings, ports, smallWal, {
       ofEmptyLog: [],
       derived: this.#derivedVoters(data),
@@ -271,7 +271,7 @@ export class Logs {
   }
 
   /** Makes the members of a Raft group follow those of the main group, or the target of a placed shard. */
-  follow(data: CompleteLog, log: CompleteLog, group: number, shard?: ShardTarget): { cancel(): void } {
+  follow(data: LogPort, log: LogPort, group: number, shard?: ShardTarget): { cancel(): void } {
     const { config, nodeId, onError: onBug, ports, tracer, transfers } = this.#options;
     const [{ clock }, expectedVoters] = [ports, config.autopilot?.expect];
     return followMembers(data, log, {
@@ -305,10 +305,10 @@ export class Logs {
 
   /** Starts the replica of a shard in that store, which stays open when the replica stops. */
   async startShard(
-    data: CompleteLog,
+    data: LogPort,
     ports: LogFolder['ports'],
     { group, stateMachine, isCounted, isPlaced, mayCofound }: ShardStart,
-  ): Promise<CompleteLog> {
+  ): Promise<LogPort> {
     const channel = this.channelOf(group);
     const lineages = isCounted ? this.#options.targets?.lineages : null;
     const gated = lineages && {
@@ -353,7 +353,7 @@ export class Logs {
     return { ...log, stop };
   }
 
-  #dataLog(raft: Raft): CompleteLog {
+  #dataLog(raft: Raft): LogPort {
     const { config, onError, ports } = this.#options;
     if (config.maxStalenessMs === 0) return logComponent(raft, onError);
     // A replica that lags by less than the bound must be able to apply the read index in time.
@@ -363,7 +363,7 @@ export class Logs {
     return logComponent(raft, onError, new LeaderContact({ clock, wallClock, replica: raft.replica, read }));
   }
 
-  #derivedVoters(data: CompleteLog): readonly string[] {
+  #derivedVoters(data: LogPort): readonly string[] {
     const { nodeId } = this.#options;
     const { admission, leaderId, membersIndex, voters } = data.status();
     // A founder with a wiped disk reads the initial configuration again while it catches up, and must not act on it.

@@ -7,7 +7,7 @@ import { codeOf, managerError } from '../base/errors.ts';
 import { WakeOrder } from '../base/wake-order.ts';
 import { Freshness } from './freshness.ts';
 import { Handoff } from './handoff.ts';
-import type { Committed, CompleteLog } from './ports.ts';
+import type { Committed, LogPort } from './ports.ts';
 import type { LongWrites } from './progress/long-writes.ts';
 import { rejectionIndex } from './proposals/write-outcome.ts';
 import {
@@ -47,7 +47,7 @@ export interface ReplicaOptions extends Pick<
   /** The path through another member, while this replica is not in use. */
   readonly detour?: (() => ReplicaDetour | null) | undefined;
   readonly group: number;
-  readonly log: CompleteLog;
+  readonly log: LogPort;
   /** The database that applies the log; undefined for another kind of state machine. */
   readonly shard: Shard | undefined;
   readonly maxStalenessMs: number;
@@ -62,7 +62,7 @@ export const isInterruption = (error: unknown): boolean =>
 
 export class Replica {
   readonly group: number;
-  readonly log: CompleteLog;
+  readonly log: LogPort;
   readonly shard: Shard | undefined;
   readonly longWrites: LongWrites | null;
   readonly proposer: Proposer;
@@ -145,7 +145,7 @@ export class Replica {
   }
 
   /** Resolves once this replica has applied every acknowledged write, and its data is verified. */
-  barrier(call: Parameters<CompleteLog['barrier']>[0], mayRedirect = false): Promise<number> {
+  barrier(call: Parameters<LogPort['barrier']>[0], mayRedirect = false): Promise<number> {
     const admitted = this.log.admitRead?.(call);
     if (admitted) {
       const deadline = new Deadline(this.#options.clock, call.timeoutMs ?? Infinity, call.signal);

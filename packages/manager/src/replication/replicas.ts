@@ -9,7 +9,7 @@
 import type { ClusterError } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/database';
-import type { CompleteContext } from '../base/context.ts';
+import type { NodeContext } from '../base/context.ts';
 import type { Deadline } from '../base/deadline.ts';
 import { logMissing, managerError, splitBrain } from '../base/errors.ts';
 import type { KnownVoters } from '../network/membership/known-voters.ts';
@@ -22,7 +22,7 @@ import type { CatalogueSource } from './catalogue/catalogue.ts';
 import { mainGroup } from './durable-state.ts';
 import { GroupLocator, type GroupLocatorOptions } from './group-locator.ts';
 import type { OpenTransactions } from './handoff.ts';
-import type { CompleteLog, LogChange } from './ports.ts';
+import type { LogPort, LogChange } from './ports.ts';
 import { watchLongWrites } from './progress/progress-channel.ts';
 import { RemoteLog, serveRemoteLogs } from './proposals/remote-log.ts';
 import { Replica, type ReplicaOptions } from './replica.ts';
@@ -35,7 +35,7 @@ import { internalOwner, SessionIds } from './proposals/session-ids.ts';
 export interface DatabaseGroup {
   readonly name: string;
   readonly database: Database | null;
-  readonly log: CompleteLog;
+  readonly log: LogPort;
 }
 
 /**
@@ -55,11 +55,11 @@ export interface CallRoute {
 export interface ReplicasOptions {
   readonly reports: Pick<ReportTable, 'configurationOf' | 'hosts' | 'placement'>;
   readonly catalogue: Pick<CatalogueSource, 'known'> & { readonly hostsEveryShard: boolean };
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   /** All replicated databases, the main one first. */
   readonly databases: readonly Shard[];
   /** By group; none on a node that is configured as a gateway. */
-  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly messenger: MessengerComponent;
   readonly knownVoters: KnownVoters;
   readonly onBug: (error: unknown) => void;
@@ -70,7 +70,7 @@ interface Group {
   readonly id: number;
   readonly shard: Shard | undefined;
   /** Null on a node that is configured as a gateway. */
-  readonly log: CompleteLog | null;
+  readonly log: LogPort | null;
   readonly locator: GroupLocator;
   replica: Replica | null;
   /** Created on first use, and again after a change of role, so that no client session outlives a replaced log. */
@@ -141,7 +141,7 @@ export class Replicas {
   }
 
   /** The Raft log of the main group; null while this node is a gateway. */
-  get mainLog(): CompleteLog | null {
+  get mainLog(): LogPort | null {
     return this.data?.log ?? null;
   }
 
@@ -155,7 +155,7 @@ export class Replicas {
   }
 
   /** The Raft log of the main group, whether or not this node is in its configuration. Null once it has failed. */
-  get openLog(): CompleteLog | null {
+  get openLog(): LogPort | null {
     return this.failure === null ? this.#data.log : null;
   }
 
@@ -188,7 +188,7 @@ export class Replicas {
     return this.#groups.get(group)?.replica ?? null;
   }
 
-  logOf(group: number): CompleteLog | null {
+  logOf(group: number): LogPort | null {
     return this.of(group)?.log ?? null;
   }
 
@@ -403,7 +403,7 @@ export class Replicas {
     for (const listener of this.#listeners) listener(id);
   }
 
-  #replica(group: Group, log: CompleteLog): Replica {
+  #replica(group: Group, log: LogPort): Replica {
     const { afterTurn, clock, config } = this.#options.context;
     const { attemptTimeoutMs, maxStalenessMs } = config;
     const { id, shard } = group;

@@ -1,6 +1,6 @@
 /** Sends this node's voter report to the peers that lack it, paced in a large cluster. */
 import { paceMs } from '../base/cluster-size.ts';
-import type { CompleteContext } from '../base/context.ts';
+import type { NodeContext } from '../base/context.ts';
 import type { KnownVoters } from '../network/membership/known-voters.ts';
 import type { NodeMembership } from '../network/membership/node-membership.ts';
 import { handleControl } from '../network/messaging/control.ts';
@@ -11,7 +11,7 @@ import type { MessengerComponent } from '../network/messaging/ports.ts';
 import type { ReportTable } from './report-table.ts';
 
 export interface ReportExchangeOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;
   readonly knownVoters: KnownVoters;

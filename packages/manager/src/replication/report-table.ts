@@ -2,7 +2,7 @@
  * The latest voter report of each node, and what follows from them. A peer's report counts while that peer is connected.
  * The table reads no replica, so it exists before `Replicas`, which routes calls by it. `VoterReports` fills it.
  */
-import type { CompleteContext } from '../base/context.ts';
+import type { NodeContext } from '../base/context.ts';
 import type { KnownVoters } from '../network/membership/known-voters.ts';
 import { tagNames } from '../network/membership/node-info.ts';
 import type { NodeMembership } from '../network/membership/node-membership.ts';
@@ -22,7 +22,7 @@ import {
 import { placementOf } from './reported-placement.ts';
 
 export interface ReportTableOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly membership: MembershipPort;
   readonly messenger: Pick<MessengerComponent, 'isConnected'>;
   readonly members: NodeMembership;

@@ -9,7 +9,7 @@
  * have. Otherwise a removed node could be stopped while it held the only replica of a shard.
  */
 import { type Clock, ClusterError } from '@cluster/core';
-import type { CompleteLog, CompleteStatus, RosterCall, RosterChange, RosterComponent } from './ports.ts';
+import type { LogPort, LogStatus, RosterCall, RosterChange, RosterComponent } from './ports.ts';
 import { Deadline } from '../base/deadline.ts';
 import { asClusterError, managerError } from '../base/errors.ts';
 import { haveVotes } from './targets/next-step.ts';
@@ -20,7 +20,7 @@ const pauseMs = 20;
 export interface RosterOptions {
   readonly nodeId: string;
   readonly clock: Clock;
-  readonly log: CompleteLog;
+  readonly log: LogPort;
   readonly attemptTimeoutMs: number;
   /** Whether this node has stopped, which ends every wait. */
   readonly isStopped: () => boolean;
@@ -35,7 +35,7 @@ export interface RosterOptions {
   /** Whether a new learner has to pass that check too. */
   readonly checksLearners?: boolean;
   /** The Raft groups that follow this one, as far as this node knows; null for one that is opening. */
-  readonly followers?: () => readonly (CompleteStatus | null)[];
+  readonly followers?: () => readonly (LogStatus | null)[];
 }
 
 /** Time within which all members learn of a new one. */
@@ -50,10 +50,10 @@ const transientCodes: ReadonlySet<string> = new Set([
   'RAFT_CHANGE_UNDER_WAY',
 ]);
 
-const isCommitted = ({ membersIndex, commitIndex }: CompleteStatus): boolean => membersIndex <= commitIndex;
+const isCommitted = ({ membersIndex, commitIndex }: LogStatus): boolean => membersIndex <= commitIndex;
 
 /** @throws ClusterError `MANAGER_ROSTER_CHANGED` unless the committed configuration is the expected one. */
-function checkEpoch(status: CompleteStatus, epoch: number | null): void {
+function checkEpoch(status: LogStatus, epoch: number | null): void {
   if (epoch !== null && (epoch !== status.membersIndex || !isCommitted(status)))
     throw managerError(
       'MANAGER_ROSTER_CHANGED',

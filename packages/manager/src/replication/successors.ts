@@ -1,5 +1,5 @@
 /** Ranks the voters that could take over from a Raft leader. Writes wait during a transfer, so a bad choice is a short outage. */
-import type { CompleteStatus } from './ports.ts';
+import type { LogStatus } from './ports.ts';
 
 const responsiveMs = 2000;
 
@@ -35,7 +35,7 @@ export const isFit = ({ handicap, isConnected, isDraining, isReady }: PeerCondit
   isConnected && !isDraining && isReady && handicap === 0;
 
 /** The members that have not responded to this leader recently. */
-export const silentMembers = ({ followers }: CompleteStatus): readonly string[] =>
+export const silentMembers = ({ followers }: LogStatus): readonly string[] =>
   followers.flatMap(({ nodeId, heardMsAgo }) => ((heardMsAgo ?? Infinity) > responsiveMs ? nodeId : []));
 
 /**
@@ -44,7 +44,7 @@ export const silentMembers = ({ followers }: CompleteStatus): readonly string[] 
  */
 export function rankSuccessors(
   leaderId: string,
-  status: CompleteStatus,
+  status: LogStatus,
   conditionOf: (nodeId: string) => PeerCondition,
 ): readonly Successor[] {
   const { commitIndex, followers, voters } = status;

@@ -22,7 +22,7 @@ import {
   type VoterSet,
 } from './fault-tolerance.ts';
 import { buildReport, failuresOf, otherVoters, type ReportingNode, toleratesCutOff } from './own-report.ts';
-import type { CompleteLog } from './ports.ts';
+import type { LogPort } from './ports.ts';
 import { ReportExchange } from './report-exchange.ts';
 import type { ReportTable } from './report-table.ts';
 
@@ -47,8 +47,8 @@ export class VoterReports {
   readonly #listeners: ((report: VoterReport, from: string) => void)[] = [];
   /** This node has been a member, so its peers may hold a report that says so. */
   #hasBeenMember = false;
-  readonly #watched = new WeakSet<CompleteLog>();
-  readonly #failures = new WeakMap<CompleteLog, ClusterError>();
+  readonly #watched = new WeakSet<LogPort>();
+  readonly #failures = new WeakMap<LogPort, ClusterError>();
   #timer: { readonly handle: TimerHandle; readonly atMs: number } | null = null;
   #pingTimer: TimerHandle | null = null;
   #isStopped = false;

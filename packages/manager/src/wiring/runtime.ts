@@ -3,20 +3,14 @@
  * start, and stops them again. Each feature imports only those below it, and none imports this file.
  */
 import { ClusterError } from '@cluster/core';
-import { withStandardNames } from '@cluster/core/support';
 import { coordinationSettings } from '@cluster/leases';
 import { ManagerMetrics } from '../base/metrics.ts';
 import { type Bootstrap, openBootstrap } from '../topology/bootstrap/node-bootstrap.ts';
 import { Discovery } from '../topology/bootstrap/discovery.ts';
 import { NodeChanges } from '../data/changes/node-changes.ts';
 import { closeEach, closeInOrder } from './closing.ts';
-import {
-  closersOf,
-  completeComponents,
-  completeContext,
-  type NodeComponents,
-} from './complete-components.ts';
-import type { CompleteContext } from '../base/context.ts';
+import type { Components } from './components.ts';
+import type { NodeContext } from '../base/context.ts';
 import type { Environment } from './environment.ts';
 import { asClusterError, managerError } from '../base/errors.ts';
 import { GroupHealthWatch } from '../replication/group-health-watch.ts';
@@ -55,7 +49,7 @@ import { openLeaderBalancer } from '../replication/leadership/leader-balance/ope
 import { Leadership, leadershipOf, type LeadershipStatus } from '../replication/leadership/leadership.ts';
 import { serveReplicaRequests } from '../replication/hosting/replica-requests.ts';
 import { LeadershipTransfers } from '../replication/leadership-transfers.ts';
-import type { CompleteLog } from '../replication/ports.ts';
+import type { LogPort } from '../replication/ports.ts';
 import { PreferredLeader } from '../replication/leadership/preferred-leader.ts';
 import { VoterReports } from '../replication/voter-reports.ts';
 import { Replicas } from '../replication/replicas.ts';
@@ -72,7 +66,7 @@ import { type Growth, openGrowth } from '../topology/voters/growth.ts';
 
 /** The features of a node that has started. */
 export interface RunningNode {
-  readonly components: NodeComponents;
+  readonly components: Components;
   readonly members: NodeMembership;
   readonly knownVoters: KnownVoters;
   readonly replicas: Replicas;
@@ -125,9 +119,9 @@ export class Runtime {
   /** Null before the start. */
   node: RunningNode | null = null;
   readonly #environment: Environment;
-  readonly #context: CompleteContext;
+  readonly #context: NodeContext;
   readonly #guard: ClientGuard;
-  #components: NodeComponents | null = null;
+  #components: Components | null = null;
   /** Stopped in reverse order, before the components close. */
   readonly #features: { stop(): void }[] = [];
   #joining: JoinRequest = { seeds: [], signal: undefined };
@@ -138,9 +132,9 @@ export class Runtime {
   #closing: Promise<void> | null = null;
 
   constructor(environment: Environment) {
-    const { clock, config, database, logger, nodeId, shards = [], tracer, wallClock } = environment;
+    const { clock, config, database, logger, nodeId, shards, tracer, wallClock } = environment;
     this.#environment = environment;
-    this.#context = completeContext(environment);
+    this.#context = environment;
     this.metrics = new ManagerMetrics(environment.metrics);
     this.lifecycle = new Lifecycle({
       nodeId,
@@ -254,11 +248,11 @@ export class Runtime {
 
   /** The application may act on leadership changes, so it must learn of them promptly. An explicit `raft.quiesce` takes precedence. */
   disableQuiescence(): void {
-    this.#isQuiescenceDisabled = withStandardNames(this.#environment.config.raft).quiesce === undefined;
+    this.#isQuiescenceDisabled = this.#environment.config.raft['quiesce'] === undefined;
     if (this.#isQuiescenceDisabled) this.node?.replicas.openLog?.stayAwake();
   }
 
-  get #mainLog(): CompleteLog | null {
+  get #mainLog(): LogPort | null {
     return this.lifecycle.isOpen ? (this.node?.replicas.mainLog ?? null) : null;
   }
 
@@ -295,8 +289,7 @@ export class Runtime {
     await recording?.open();
     try {
       await admin?.open();
-      const opened = await this.#environment.open(signal, (error) => this.#componentFailed(error));
-      this.#components = completeComponents(opened);
+      this.#components = await this.#environment.open(signal, (error) => this.#componentFailed(error));
       this.node = this.#wire(this.#components);
       this.#startFeatures(this.node);
       // A component can fail while later ones are still opening.
@@ -309,7 +302,7 @@ export class Runtime {
   }
 
   /** Creates the features, each after those that it depends on. */
-  #wire(components: NodeComponents): RunningNode {
+  #wire(components: Components): RunningNode {
     const { callers, dispatcher, inFlight, lifecycle, metrics, own } = this;
     const { balancer, catalogue, coordination, logs, membership, messenger, quorum } = components;
     const [context, guard, events] = [this.#context, this.#guard, this.events.hub];
@@ -660,7 +653,7 @@ export class Runtime {
           if (!isIsolated && needsRestart(change.error)) admin?.failLiveness?.(change.error);
         });
     const { prefer } = config.leadership ?? {};
-    const logs = (): (CompleteLog | null)[] => [
+    const logs = (): (LogPort | null)[] => [
       ...replicas.all.map(({ log }) => log),
       coordination?.log() ?? null,
     ];
@@ -755,7 +748,7 @@ export class Runtime {
   }
 
   async #closeNode(): Promise<void> {
-    const { closers, logger, shards = [], traceSaver } = this.#environment;
+    const { closers, logger, shards, traceSaver } = this.#environment;
     for (const feature of this.#features.splice(0).toReversed()) feature.stop();
     await Promise.all([
       this.node?.bootstrap.replaced,
@@ -764,7 +757,7 @@ export class Runtime {
     ]);
     await closeInOrder(
       {
-        ...(closers ?? (this.#components && closersOf(this.#components))),
+        ...closers,
         lockWaits: () => {
           const stopped = managerError(
             'MANAGER_STOPPED',

@@ -2,7 +2,7 @@ import type { ClusterError } from '@cluster/core';
 import { failureOf } from '@cluster/core/support';
 import { failure, ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
-import type { CompleteStatus, MemberChange, RosterChange } from '../../src/replication/ports.ts';
+import type { LogStatus, MemberChange, RosterChange } from '../../src/replication/ports.ts';
 import { Deadline } from '../../src/base/deadline.ts';
 import { throwIfFailed } from '../../src/network/messaging/control.ts';
 import { controlMessages } from '../../src/network/messaging/control-messages.ts';
@@ -24,7 +24,7 @@ function setUp() {
     asked.push(change as MemberChange);
     return plans.change(change as MemberChange);
   };
-  let followers: readonly (CompleteStatus | null)[] = [];
+  let followers: readonly (LogStatus | null)[] = [];
   const follow = (voters: readonly string[] | null): void =>
     void (followers = [voters && { ...log.state, voters, membersIndex: 1, commitIndex: 1 }]);
   const roster = new RosterChanges({

@@ -6,7 +6,7 @@ import { controlMessages } from '../../src/network/messaging/control-messages.ts
 import type { TargetRequest } from '../../src/network/messaging/target-schemas.ts';
 import { emptyCatalogue } from '../fake-environment.ts';
 import { followMembers } from '../../src/replication/follow-members.ts';
-import type { CompleteStatus } from '../../src/replication/ports.ts';
+import type { LogStatus } from '../../src/replication/ports.ts';
 import { sendTarget } from '../../src/replication/targets/shard-target.ts';
 import { ShardTargets } from '../../src/replication/targets/shard-targets.ts';
 import { FakeLog, FakeMessenger, transfersOf } from '../fakes.ts';
@@ -24,7 +24,7 @@ class Group {
     foundingOf: () => ({ generation: 0, log: 'a' }),
     confirmed: async () => ({ ...emptyCatalogue, replicas: 3 }),
   };
-  state: CompleteStatus = { ...new FakeLog().state, log: 'a', membersIndex: 5, commitIndex: 99 };
+  state: LogStatus = { ...new FakeLog().state, log: 'a', membersIndex: 5, commitIndex: 99 };
   onRequest = (): void => undefined;
   readonly #messengers = new Map<string, FakeMessenger>();
   readonly targets = ['n1', 'n2', 'n3', 'n4'].map((id) => this.#node(id));

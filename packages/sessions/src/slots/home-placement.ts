@@ -14,7 +14,7 @@ export interface HomePolicy {
    * Where the backup replica of a slot with a home datacenter goes. Absent: it stays as near to the owner as before,
    * so a migration changes neither latency nor durability.
    */
-  readonly copyAt?: 'home' | 'elsewhere' | undefined;
+  readonly backupPlacement?: 'home' | 'elsewhere' | undefined;
 }
 
 /** The next moves. There are none while other moves are in progress. */
@@ -50,7 +50,7 @@ function wanted(
   slot: number,
   { value: { owner, copy, home }, revision }: Held<SlotRecord>,
   targets: readonly string[],
-  { datacenterOf, copyAt }: HomePolicy,
+  { datacenterOf, backupPlacement }: HomePolicy,
 ): SlotRecord['next'] {
   if (copy === null) return null;
   const placeOf = (lease: string): string => datacenterOf(nodeOfLease(lease));
@@ -65,7 +65,8 @@ function wanted(
     (lease) => placeOf(lease) === home,
   );
   if (nextOwner === undefined) return null;
-  const isCopyAtHome = copyAt === undefined ? placeOf(owner) === placeOf(copy) : copyAt === 'home';
+  const isCopyAtHome =
+    backupPlacement === undefined ? placeOf(owner) === placeOf(copy) : backupPlacement === 'home';
   const fitsCopy = (lease: string): boolean =>
     lease !== nextOwner && (placeOf(lease) === home) === isCopyAtHome;
   const nextCopy = oneOf([owner, copy], fitsCopy) ?? (nextOwner === owner ? copy : owner);

@@ -200,7 +200,7 @@ class SessionsPart implements Part {
       homes:
         this.#mutant.ignoresHomes === true
           ? undefined
-          : { datacenterOf, copyAt: copyPlaces[world.seed % copyPlaces.length] },
+          : { datacenterOf, backupPlacement: copyPlaces[world.seed % copyPlaces.length] },
     }))
       coordination.addReconciler(reconciler);
     engine.serve(this.#opener(node));

@@ -1,6 +1,6 @@
 /** Serves `ReplicationLog` requests as a long poll: the commands applied on this node from an index on. */
 import { type Clock, ClusterError } from '@cluster/core';
-import type { CompleteLog } from '../../replication/ports.ts';
+import type { LogPort } from '../../replication/ports.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { codeOf, managerError } from '../../base/errors.ts';
 import type { ClusterMessageInput, MessageOf } from '../../network/messaging/messages.ts';
@@ -18,12 +18,12 @@ const entriesMax = 10_000;
 
 export class ChangeSource {
   readonly #clock: Clock;
-  readonly #logOf: (group: number) => CompleteLog | null;
+  readonly #logOf: (group: number) => LogPort | null;
   /** By Raft group. */
   readonly #watches = new Map<number, AppliedWatch>();
 
   /** @param logOf returns null if this node is not a member of the Raft group. */
-  constructor(clock: Clock, logOf: (group: number) => CompleteLog | null) {
+  constructor(clock: Clock, logOf: (group: number) => LogPort | null) {
     this.#clock = clock;
     this.#logOf = logOf;
   }
@@ -100,11 +100,11 @@ export class ChangeSource {
   }
 }
 
-const appliedIn = async (log: CompleteLog, index: number): Promise<ReturnType<CompleteLog['applied']>> =>
+const appliedIn = async (log: LogPort, index: number): Promise<ReturnType<LogPort['applied']>> =>
   log.readApplied?.(index) ?? log.applied(index);
 
 /** Whether the log has something else than the reader's last change at its index. A compacted entry cannot be compared. */
-async function contradicts(log: CompleteLog, anchor: Uint8Array): Promise<boolean> {
+async function contradicts(log: LogPort, anchor: Uint8Array): Promise<boolean> {
   if (anchor.length === 0) return false;
   try {
     const { index } = decodeChange(anchor);

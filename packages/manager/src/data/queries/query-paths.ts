@@ -5,7 +5,7 @@
 import type { ClusterError } from '@cluster/core';
 import { rateLimitedLogger } from '@cluster/core/support';
 import type { ManagerMetrics } from '../../base/metrics.ts';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { logMissing, managerError } from '../../base/errors.ts';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import type { MembershipPort } from '../../network/membership/ports.ts';
@@ -29,7 +29,7 @@ import { SentQueries } from './sent-queries.ts';
 import { type RemotePort, RemoteQueries } from './writes/remote.ts';
 
 export interface QueryPathsOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly membership: Pick<MembershipPort, 'member' | 'members'>;
   readonly messenger: MessengerComponent;
   readonly dispatcher: Dispatcher;

@@ -70,7 +70,7 @@ export class NodeSessions {
     const shared = { nodeId, clock, tracer, records, lease, controlStore, onBug };
     const { idleMs, followCallers = true, backupPlacement } = config;
     const datacenterOf = followCallers ? options.datacenterOf : undefined;
-    const homes = datacenterOf && { datacenterOf, copyAt: backupPlacement };
+    const homes = datacenterOf && { datacenterOf, backupPlacement };
     const copySilenceMs = Math.max(100, leaseTtlMs / 8);
     // Responses to all requests from one socket read are sent together.
     const afterTurn = options.afterTurn ?? ((run: () => void) => void clock.setTimer(0, run));

@@ -3,7 +3,7 @@ import type { ClusterError, EventHub } from '@cluster/core';
 import { coordinationSettings } from '@cluster/leases';
 import { sessionsConfigSchema } from '@cluster/sessions';
 import type { ManagerMetrics } from '../../base/metrics.ts';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import type { CoordinationPort } from '../../replication/coordination/ports.ts';
 import { asClusterError } from '../../base/errors.ts';
 import type { MembershipPort } from '../../network/membership/ports.ts';
@@ -16,7 +16,7 @@ export interface OpenSessionsOptions extends Pick<
   NodeSessionsOptions,
   'datacenterOf' | 'guard' | 'messenger'
 > {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly tracing: Tracing | undefined;
   readonly controlStore: CoordinationPort | null;
   readonly membership: MembershipPort;

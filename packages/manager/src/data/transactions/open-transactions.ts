@@ -1,7 +1,7 @@
 /** Wires distributed transactions into a running node. */
 import type { Coordination } from '@cluster/leases';
-import type { CompleteContext } from '../../base/context.ts';
-import type { CompleteLog } from '../../replication/ports.ts';
+import type { NodeContext } from '../../base/context.ts';
+import type { LogPort } from '../../replication/ports.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import { NodeTransactions, type NodeTransactionsOptions } from './node-transactions.ts';
 
@@ -9,11 +9,11 @@ export interface OpenTransactionsOptions extends Pick<
   NodeTransactionsOptions,
   'dispatcher' | 'membership' | 'messenger' | 'onBug' | 'onSettled'
 > {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly coordination: Coordination;
   readonly replicas: Replicas;
   /** The open Raft logs by group, whether or not this node is in their configuration. */
-  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly logs: ReadonlyMap<number, LogPort>;
 }
 
 export function openTransactions({

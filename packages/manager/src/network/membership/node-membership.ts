@@ -1,7 +1,7 @@
 /** Membership at a running node: connects gossip with the transport, and provides the member list. */
 import type { ClusterError } from '@cluster/core';
 import type { ManagerMetrics } from '../../base/metrics.ts';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { type Dispatcher, unhandledEntries } from '../messaging/dispatcher.ts';
 import type { MessengerComponent } from '../messaging/ports.ts';
 import type { NodeInfo } from '../../base/types.ts';
@@ -20,7 +20,7 @@ export interface JoinRequest {
 }
 
 export interface NodeMembershipOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly dispatcher: Dispatcher;

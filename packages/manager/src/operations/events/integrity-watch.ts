@@ -2,7 +2,7 @@
 import type { ClusterError } from '@cluster/core';
 import type { ManagerMetrics } from '../../base/metrics.ts';
 import { managerError } from '../../base/errors.ts';
-import type { CompleteLog, CompleteStatus } from '../../replication/ports.ts';
+import type { LogPort, LogStatus } from '../../replication/ports.ts';
 import type { IntegrityChange } from '../../base/types.ts';
 
 type Part = IntegrityChange['part'];
@@ -23,7 +23,7 @@ const corruptPart = (database: string, part: Part, reason: string): CorruptPart 
 /** What is corrupt in a replica now. */
 export const corruptParts = (
   database: string,
-  { repair, isLogIncomplete }: CompleteStatus,
+  { repair, isLogIncomplete }: LogStatus,
 ): readonly CorruptPart[] => [
   ...(repair ? [corruptPart(database, 'data', repair.reason)] : []),
   ...(isLogIncomplete ? [corruptPart(database, 'log', 'it may have lost acknowledged entries')] : []),
@@ -32,7 +32,7 @@ export const corruptParts = (
 /** Publishes each change once. Corruption that Raft found at startup, before anyone listened, is read from the status. */
 export function watchIntegrity(
   database: string,
-  log: CompleteLog,
+  log: LogPort,
   metrics: ManagerMetrics,
   publish: (change: IntegrityChange) => void,
 ): void {

@@ -4,14 +4,14 @@ import { type FailoverNews, watchFailovers } from '@cluster/leases';
 import type { CoordinationPort } from '../../replication/coordination/ports.ts';
 import type { BalancerPort } from '../../data/queries/ports.ts';
 import type { QuorumComponent } from '../../replication/quorum/ports.ts';
-import type { CompleteLog, LogChange } from '../../replication/ports.ts';
+import type { LogPort, LogChange } from '../../replication/ports.ts';
 import type { MembershipChange, MembershipPort } from '../../network/membership/ports.ts';
 import { managerError } from '../../base/errors.ts';
 import type { ManagerMetrics } from '../../base/metrics.ts';
 import type { Leadership } from '../../replication/leadership/leadership.ts';
 import { toNodeInfo } from '../../network/membership/node-info.ts';
 import type { ClusterEvent } from '../../base/types.ts';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 
 /** An event without its time. */
 type News = ClusterEvent extends infer Event
@@ -31,13 +31,13 @@ const divergenceLogIntervalMs = 60_000;
 
 export class NodeEvents {
   readonly hub: EventHub<ClusterEvent>;
-  readonly #context: CompleteContext;
+  readonly #context: NodeContext;
   readonly #metrics: ManagerMetrics;
   readonly #leadership: Leadership;
   #hasResigned = false;
   #divergenceLoggedMs = -Infinity;
 
-  constructor(context: CompleteContext, metrics: ManagerMetrics, leadership: Leadership) {
+  constructor(context: NodeContext, metrics: ManagerMetrics, leadership: Leadership) {
     this.#context = context;
     this.#metrics = metrics;
     this.#leadership = leadership;
@@ -108,7 +108,7 @@ export class NodeEvents {
   }
 
   /** Publishes that this node is not the leader and knows none, because it is about to discard its Raft log. */
-  noLeader(log: CompleteLog | null): void {
+  noLeader(log: LogPort | null): void {
     if (log === null) return;
     const { role, leaderId, term } = log.status();
     if (role !== 'follower') this.#leadershipChanged({ type: 'RoleChanged', role: 'follower', term });
@@ -119,7 +119,7 @@ export class NodeEvents {
    * Tells the application immediately that this node is no longer the leader, although its Raft log may lead until it is
    * closed. No later change of leader or role is published.
    */
-  resign(log: CompleteLog | null): void {
+  resign(log: LogPort | null): void {
     if (this.#hasResigned) return;
     this.#hasResigned = true;
     this.noLeader(log);

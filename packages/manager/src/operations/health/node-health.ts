@@ -4,7 +4,7 @@ import { askUser } from '@cluster/core/support';
 import { coordinationSettings } from '@cluster/leases';
 import { loadOf } from '../../base/database-load.ts';
 import type { Bootstrap } from '../../topology/bootstrap/node-bootstrap.ts';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import type { CoordinationPort } from '../../replication/coordination/ports.ts';
 import { corruptParts } from '../events/integrity-watch.ts';
 import type { Departure } from '../leave/departure.ts';
@@ -80,7 +80,7 @@ export interface MonitoredNode {
 }
 
 export interface HealthReporterOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly lifecycle: Lifecycle;
   readonly guard: ClientGuard;
   readonly leadership: () => LeadershipStatus;

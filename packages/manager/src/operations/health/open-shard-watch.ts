@@ -1,5 +1,5 @@
 /** Runs the `ShardWatch` and the `ShardLog` of a node, and serves its call rates to `status()`. */
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
@@ -12,7 +12,7 @@ import { surveyTimeoutMs } from './survey-pace.ts';
 const sampleEveryMs = 5000;
 
 export function openShardWatch(
-  { clock, eventLoop, logger, metrics, nodeId, tracer }: CompleteContext,
+  { clock, eventLoop, logger, metrics, nodeId, tracer }: NodeContext,
   {
     components,
     groupHealth,

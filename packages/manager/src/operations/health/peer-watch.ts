@@ -1,7 +1,7 @@
 /** Keeps the monitored paths and the endpoints of the balancer in step with the members and the connections. */
 import { BurstLimiter } from '../../base/burst-limiter.ts';
 import { smallClusterNodesMax } from '../../base/cluster-size.ts';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import { capacityOf, tagNames, unreadyAmong } from '../../network/membership/node-info.ts';
 import type { MembershipPort, MemberView } from '../../network/membership/ports.ts';
@@ -13,7 +13,7 @@ import { connectDelayMs, nodesToMeasure } from './measured-peers.ts';
 import type { PathsPort } from './ports.ts';
 
 export interface PeerWatchOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly balancer: BalancerPort;

@@ -3,7 +3,7 @@ import { type ClusterError, describeError, type Done, type EventHub, toPromise }
 import { complete } from '@cluster/core/support';
 import type { Coordination } from '@cluster/leases';
 import { farewellMs } from '../../base/config.ts';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
 import type { MembershipPort } from '../../network/membership/ports.ts';
@@ -27,7 +27,7 @@ const lockReleaseMs = 5000;
 export type SessionMigration = ReturnType<NodeSessions['drain']>;
 
 export interface LeavingNode {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly coordination: Coordination | null;
@@ -42,8 +42,7 @@ export interface LeavingNode {
 }
 
 /** A leave's steps share `leaveTimeoutMs`, less the time reserved for the announcement. */
-export const drainTimeoutMs = ({ config }: CompleteContext): number =>
-  config.leaveTimeoutMs - farewellMs(config);
+export const drainTimeoutMs = ({ config }: NodeContext): number => config.leaveTimeoutMs - farewellMs(config);
 
 /** The steps of a leave that starts now. @param migration that of the sessions, if it has begun before. */
 export function leaveSteps(node: LeavingNode, migration: SessionMigration | undefined): LeaveSteps {

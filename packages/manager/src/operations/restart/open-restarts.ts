@@ -2,7 +2,7 @@
 import type { EventHub } from '@cluster/core';
 import { complete } from '@cluster/core/support';
 import type { ManagerMetrics } from '../../base/metrics.ts';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import type { CoordinationPort } from '../../replication/coordination/ports.ts';
 import { managerError } from '../../base/errors.ts';
 import type { NodeMembership } from '../../network/membership/node-membership.ts';
@@ -15,7 +15,7 @@ import type { BalancerPort } from '../../data/queries/ports.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import { groupName, replicaIn } from '../../replication/fault-tolerance.ts';
 import type { LeadershipTransfers, TransferRequest } from '../../replication/leadership-transfers.ts';
-import type { CompleteLog } from '../../replication/ports.ts';
+import type { LogPort } from '../../replication/ports.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import type { VoterReports } from '../../replication/voter-reports.ts';
 import type { NodeTransactions } from '../../data/transactions/node-transactions.ts';
@@ -26,7 +26,7 @@ import { readinessProblem } from './readiness.ts';
 import { RestartService } from './service.ts';
 
 export interface OpenRestartsOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly controlStore: CoordinationPort;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
@@ -168,7 +168,7 @@ function groupsOf(options: OpenRestartsOptions): readonly RestartGroup[] {
 }
 
 /** @param isSound false for a voter that lacks its data or its vote. It reports no progress, so that no coordinator counts it. */
-function reportOf(name: string, log: CompleteLog, isDurable: boolean, isSound: boolean): GroupReport {
+function reportOf(name: string, log: LogPort, isDurable: boolean, isSound: boolean): GroupReport {
   const { role, commitIndex, appliedIndex, voters, membersIndex } = log.status();
   const isChanging = membersIndex > commitIndex;
   return {

@@ -1,7 +1,7 @@
 /** Streams a backup from a member to a node without replicas. The reader requests one chunk at a time, which gives backpressure. */
 import { ClusterError, type TimerHandle } from '@cluster/core';
 import { formatDuration, throwIfAborted } from '@cluster/core/support';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
 import { handleControl, settled, unwrap } from '../../network/messaging/control.ts';
@@ -39,7 +39,7 @@ interface Chunk {
 }
 
 export interface BackupStreamsOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly messenger: MessengerComponent;
 }
 
@@ -170,7 +170,7 @@ export class BackupStreams {
 /** Splits the chunks that exceed a message, and joins small ones, because each message costs a round trip. None is empty. */
 export async function* inMessages(
   chunks: AsyncIterable<Uint8Array>,
-  { messaging }: Pick<CompleteContext['config'], 'messaging'>,
+  { messaging }: Pick<NodeContext['config'], 'messaging'>,
 ): AsyncGenerator<Uint8Array> {
   const bytesMax = Math.min(chunkBytesMax, Math.floor(Number(messaging['messageBytesMax'] ?? Infinity) / 2));
   let [parts, bytes]: [Uint8Array[], number] = [[], 0];

@@ -2,7 +2,7 @@
 import { describeError } from '@cluster/core';
 import { throwIfAborted } from '@cluster/core/support';
 import type { Entry } from '@cluster/leases';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
@@ -42,7 +42,7 @@ export interface BackupRequest extends BackupOptions {
 }
 
 export interface BackupsOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly catalogue: CatalogueComponent;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;

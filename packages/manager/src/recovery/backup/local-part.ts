@@ -1,7 +1,7 @@
 /** This node's part of one attempt at a cut: the locks and snapshots of its replicas. The backup may be that of another node. */
 import { ClusterError, describeError, type TimerHandle, toPromise } from '@cluster/core';
 import { throwIfAborted } from '@cluster/core/support';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
 import type { CutStep, Finding } from '../../network/messaging/backup-schemas.ts';
@@ -11,7 +11,7 @@ import type { Replicas } from '../../replication/replicas.ts';
 import { type CutPart, lockMs } from './backup-cut.ts';
 
 export interface LocalPartOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly replicas: Pick<Replicas, 'of' | 'serving'>;
 }
 

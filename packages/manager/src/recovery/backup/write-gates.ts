@@ -1,5 +1,5 @@
 /** Closes and opens the {@link WriteGate} of every database on all members, for a backup. */
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
@@ -12,7 +12,7 @@ import type { Replicas } from '../../replication/replicas.ts';
 const timeoutMs = 1000;
 
 export interface WriteGatesOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly messenger: MessengerComponent;
   readonly replicas: Pick<Replicas, 'databases'>;
 }

@@ -1,6 +1,6 @@
 /** Runs `generation.machine.ts` for this node's replica of one shard. */
 import { assert, describeError, Driver, MachineCore, type MachineEffect } from '@cluster/core';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { asClusterError, codeOf, managerError } from '../../base/errors.ts';
 import type { ReplicaExtent, SurvivorReport } from '../../network/messaging/recovery-schemas.ts';
@@ -8,15 +8,15 @@ import { numberedShard } from '../../replication/catalogue/catalogue.ts';
 import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import type { HeldReplica, ShardFiles, ShardHostComponent } from '../../replication/hosting/ports.ts';
-import type { CompleteLog, CompleteStatus } from '../../replication/ports.ts';
+import type { LogPort, LogStatus } from '../../replication/ports.ts';
 import { type GenerationEvent, generationMachine } from './generation.machine.ts';
 import { LogCopy, reservedBytes, SetAside, type SetAsideEntry, type StagedLog } from './set-aside-adapter.ts';
 
 export interface GenerationOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly catalogue: CatalogueComponent;
   readonly shardHost: ShardHostComponent;
-  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly files: ShardFiles;
   readonly onBug: (error: unknown) => void;
 }
@@ -61,12 +61,12 @@ const quorumProbeMs = 3000;
 const noExtent: ReplicaExtent = { log: null, lastIndex: 0, lastTerm: 0, voters: [], isCorrupt: false };
 
 /** A new generation that stops at an entry never commits its log ID, and still has to be recovered or set aside. */
-const logIdOf = ({ assignedLog, log }: CompleteStatus): string | null => log ?? assignedLog ?? null;
+const logIdOf = ({ assignedLog, log }: LogStatus): string | null => log ?? assignedLog ?? null;
 
 export class Generation {
   readonly #options: GenerationOptions;
   readonly #group: number;
-  readonly #log: CompleteLog;
+  readonly #log: LogPort;
   readonly #setAside: SetAside;
   /** Most shards never need one. */
   #driver: Driver<GenerationEvent, Effect> | null = null;
@@ -87,7 +87,7 @@ export class Generation {
   constructor(options: GenerationOptions, group: number) {
     this.#options = options;
     this.#group = group;
-    this.#log = options.logs.get(group) as CompleteLog;
+    this.#log = options.logs.get(group) as LogPort;
     this.#setAside = new SetAside(options.files, group);
     options.catalogue.onChange(() => this.#check());
     this.#log.onEvent(() => this.#check());

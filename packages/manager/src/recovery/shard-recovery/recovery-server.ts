@@ -1,6 +1,6 @@
 /** Responds to the coordinator of a shard's recovery. Every node does, because one that does not counts as down. */
 import { formatDuration } from '@cluster/core/support';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import type { RevocationsComponent } from '../../replication/coordination/ports.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
@@ -16,17 +16,17 @@ import type {
 } from '../../network/messaging/recovery-schemas.ts';
 import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
 import { cannotHost, type ShardHostComponent } from '../../replication/hosting/ports.ts';
-import type { CompleteLog } from '../../replication/ports.ts';
+import type { LogPort } from '../../replication/ports.ts';
 import type { Shard } from '../../replication/shard.ts';
 import type { Generations } from './generations.ts';
 
 export interface RecoveryServerParts {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly catalogue: CatalogueComponent;
   readonly messenger: MessengerComponent;
   readonly members: Pick<NodeMembership, 'nodes'>;
   readonly revocations: RevocationsComponent | null;
-  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly shardHost: ShardHostComponent;
   readonly databases: readonly Shard[];
 }
@@ -68,7 +68,7 @@ export function serveRecovery(parts: RecoveryServerParts, generations: Generatio
 
   /** The index jump applies the whole log and compacts it, so only the caller limits its time, unless the next skip may be due. */
   const awaitService = async ({ group, log: logId }: RecoveryStep, signal: AbortSignal): Promise<void> => {
-    const log = logs.get(group) as CompleteLog;
+    const log = logs.get(group) as LogPort;
     const isSkip = stagedBySkip.get(group) === logId;
     for (;;) {
       const { lastIndex, log: own, repair } = log.status();

@@ -14,7 +14,7 @@ import { mainGroup } from '../../replication/durable-state.ts';
 import { groupLabel, groupName } from '../../replication/fault-tolerance.ts';
 import { relationOf } from '../../replication/lineage/descent.ts';
 import { exchangeHistories } from '../../replication/lineage/history-exchange.ts';
-import type { CompleteLog } from '../../replication/ports.ts';
+import type { LogPort } from '../../replication/ports.ts';
 import type { VoterReports } from '../../replication/voter-reports.ts';
 import { checkNothingHeld, planSkip, sourcesFor } from './entry-skip.ts';
 import { checkSpaceToRestore, votersToStop } from './quorum-stop.ts';
@@ -77,7 +77,7 @@ export async function surveyShard(
   const { generation = 0, log = null } =
     (await catalogue.confirmed(queryDeadline(context, { signal }))).foundingOf(group) ?? {};
   if (log === null) throw refusal(group, 'it has never had a leader', 'Start its hosts.');
-  const main = (logs.get(mainGroup) as CompleteLog).status();
+  const main = (logs.get(mainGroup) as LogPort).status();
   const hosts = [...main.voters, ...main.learners];
   const restored = inBackup && shardInBackup(inBackup, group, log, main.log);
   const reports = await askNodes(parts, group, hosts, signal);

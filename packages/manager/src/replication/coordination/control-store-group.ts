@@ -9,14 +9,14 @@ import { type LeaseTimings, LogStore, type Records, RecordsReplica } from '@clus
 import type { Raft, RaftChannel } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
 import { asClusterError } from '../../base/errors.ts';
-import type { CompleteLog, CompleteStatus } from '../ports.ts';
+import type { LogPort, LogStatus } from '../ports.ts';
 import { raftGroups } from '../durable-state.ts';
 import { logComponent } from '../raft-adapter.ts';
 import { controlStoreStateMachine } from './control-store-state-machine.ts';
 
 export interface ControlStoreGroupOptions {
   readonly clock: Clock;
-  readonly data: CompleteLog;
+  readonly data: LogPort;
   readonly channel: RaftChannel;
   readonly timings: LeaseTimings;
   readonly open: (ports: {
@@ -29,7 +29,7 @@ export interface ControlStoreGroupOptions {
   /** Whether this node is in the main group only to host placed shards. It then uses the replicas of the voters. */
   readonly isOnlyHost?: () => boolean;
   /** Makes the members of the group follow those of the main group. */
-  readonly follow: (log: CompleteLog) => { cancel(): void };
+  readonly follow: (log: LogPort) => { cancel(): void };
   /** Called when the group's leader changes or is lost. */
   readonly onLeaderChanged: () => void;
   /** Called when the log has opened, and after each of its events. */
@@ -54,7 +54,7 @@ const pauseMs = 5000;
 interface Opened {
   readonly store: LogStore;
   readonly records: Records;
-  readonly log: CompleteLog;
+  readonly log: LogPort;
   readonly following: { cancel(): void };
 }
 
@@ -96,7 +96,7 @@ export class ControlStoreGroup {
   }
 
   /** Null while it is opening, and if this node is not a member. */
-  get log(): CompleteLog | null {
+  get log(): LogPort | null {
     const log = this.#opened?.log;
     const status = log?.status();
     return log === undefined || status?.standing === 'none' || this.#isOmitted(status) ? null : log;
@@ -109,7 +109,7 @@ export class ControlStoreGroup {
   }
 
   /** The Raft status, even if this node is not a member. Reading it opens the log: null while it opens, undefined if it cannot, or on a mere host. */
-  get status(): CompleteStatus | null | undefined {
+  get status(): LogStatus | null | undefined {
     if (this.#opened === null) this.open();
     const status = this.#opened?.log.status();
     if (this.#isOmitted(status)) return undefined;
@@ -154,7 +154,7 @@ export class ControlStoreGroup {
   }
 
   /** Only a replica that campaigns is told of its removal. A learner does not, nor does a voter whose disk was replaced. */
-  #isOmitted(status: CompleteStatus | undefined): boolean {
+  #isOmitted(status: LogStatus | undefined): boolean {
     const { data, isOnlyHost } = this.#options;
     if (status === undefined || status.standing === 'none') return isOnlyHost?.() === true;
     if (status.standing === 'voter' && status.role !== 'learner') return false;

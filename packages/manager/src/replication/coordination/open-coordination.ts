@@ -24,7 +24,7 @@ import {
   type Snapshot,
 } from '@cluster/leases';
 import type { CoordinationPort } from './ports.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import type { MembershipPort, MemberView } from '../../network/membership/ports.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { ManagerConfig } from '../../base/config.ts';
@@ -61,7 +61,7 @@ export interface OpenCoordinationInput {
   };
   /** Connects to etcd, if that is the control store. */
   readonly openEtcd: (etcd: EtcdConfig, timings: LeaseTimings) => Promise<EtcdStore>;
-  readonly data: CompleteLog | null;
+  readonly data: LogPort | null;
   readonly messenger: MessengerComponent;
   readonly membership: MembershipPort;
   /**
@@ -235,7 +235,7 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     },
     locateWith: (create) => {
       if (etcd !== undefined) return;
-      const log = (): CompleteLog | null => group?.log ?? null;
+      const log = (): LogPort | null => group?.log ?? null;
       const detached = managerError('MANAGER_REPLICA_BEHIND', 'This replica cannot reach the leader.', {
         retry: 'unsafe',
       });

@@ -1,21 +1,21 @@
 /** Runs `comparison.machine.ts` for one database. */
 import { Driver, MachineCore, type MachineEffect } from '@cluster/core';
 import type { DatabaseEngine } from '@cluster/transactions';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { type ComparisonEvent, comparisonMachine } from './comparison.machine.ts';
 import type { EngineVersions } from './engine-versions.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import type { Shard } from '../shard.ts';
 
 const stepTimeoutMs = 30_000;
 
 export interface ComparisonOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly shard: Shard;
   readonly engine: DatabaseEngine;
   readonly versions: EngineVersions;
   /** Null while this node is not a member. */
-  readonly log: () => CompleteLog | null;
+  readonly log: () => LogPort | null;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -65,7 +65,7 @@ export class Comparison {
   }
 
   /** Null unless this node leads with a healthy replica, and its disk has room. */
-  #usableLog(): CompleteLog | null {
+  #usableLog(): LogPort | null {
     const { log: logOf, shard } = this.#options;
     const log = logOf();
     const status = log?.status();

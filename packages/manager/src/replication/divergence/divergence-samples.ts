@@ -9,7 +9,7 @@
 import type { DataSample, ReplicaChecksums } from '@cluster/transactions';
 import { agreedMembers } from '../committed-members.ts';
 import type { ChecksumRequest } from './divergence-vote.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 
 /** Asks a member to checksum the rows after `cursor` as of a Raft log index, and tells it the leader's result. */
 export interface SampleRequest extends ChecksumRequest {
@@ -21,7 +21,7 @@ export interface DivergenceSamplesOptions {
   readonly nodeId: string;
   readonly checksums: ReplicaChecksums;
   /** Null while this node is not a member. */
-  readonly log: () => CompleteLog | null;
+  readonly log: () => LogPort | null;
   /** Resolves to the member's checksum; null if it has none, or does not respond. */
   readonly request: (to: string, request: SampleRequest) => Promise<number | null>;
   readonly onMismatch: (block: number, index: number) => void;

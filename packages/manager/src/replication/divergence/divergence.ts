@@ -1,7 +1,7 @@
 /** Finds the replicas of a node that cannot be trusted: those that have diverged from the majority, and unverified ones. */
 import type { TimerHandle } from '@cluster/core';
 import type { Database, ReplicaChecksums } from '@cluster/transactions';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import { tryControl } from '../../network/messaging/peer-support.ts';
@@ -13,7 +13,7 @@ import { DivergenceVote } from './divergence-vote.ts';
 import { EngineVersions, noEngine } from './engine-versions.ts';
 import { groupName } from '../fault-tolerance.ts';
 import { IndexChecks } from './index-checks.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import type { VoterReports } from '../voter-reports.ts';
 import type { Replicas } from '../replicas.ts';
 import type { Shard } from '../shard.ts';
@@ -24,10 +24,10 @@ const pollsPerSample = 10;
 const call = { timeoutMs: 5000, failFast: true };
 
 export interface DivergenceOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly messenger: MessengerComponent;
   readonly replicas: Pick<Replicas, 'databases' | 'logOf' | 'serving'>;
-  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly reports: Pick<VoterReports, 'all' | 'onReport'>;
   /** This replica and another differ. */
   readonly onDiverged: (problem: string) => void;
@@ -131,7 +131,7 @@ export class Divergence {
     const { group } = shard;
     const { context, messenger, onBug, replicas } = this.#options;
     const { clock, nodeId, tracer } = context;
-    const logOf = (): CompleteLog | null => replicas.logOf(group);
+    const logOf = (): LogPort | null => replicas.logOf(group);
     const { engine } = checksums;
     const versions = engine && new EngineVersions({ nodeId, group, engine, messenger, log: logOf });
     const comparison = versions && new Comparison({ context, shard, engine, versions, log: logOf, onBug });

@@ -7,7 +7,7 @@ import { tryControl } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { agreedMembers } from '../committed-members.ts';
 import type { EngineReport } from './comparison.machine.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 
 /** Short, because the report of a divergence waits for the responses. */
 const timeoutMs = 2000;
@@ -37,7 +37,7 @@ export interface EngineVersionsOptions {
   readonly engine: DatabaseEngine;
   readonly messenger: MessengerComponent;
   /** Null while this node is not a member. */
-  readonly log: () => CompleteLog | null;
+  readonly log: () => LogPort | null;
 }
 
 /** The engine versions of the members of one Raft group. */

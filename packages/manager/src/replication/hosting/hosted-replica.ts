@@ -9,7 +9,7 @@ import { callUser, type EngineContents, engineContentsOf } from '@cluster/core/s
 import type { OpenGroup } from '../raft-adapter.ts';
 import type { Database } from '@cluster/transactions';
 import { asClusterError, managerError } from '../../base/errors.ts';
-import type { CompleteLog, CompleteStatus, LogChange } from '../ports.ts';
+import type { LogPort, LogStatus, LogChange } from '../ports.ts';
 import type { LogFolder } from '../raft-groups.ts';
 import type { Shard } from '../shard.ts';
 import type { LeftoverData } from './leftover-data.ts';
@@ -19,7 +19,7 @@ import type { ShardStore } from './shard-store-adapter.ts';
 /** The log that the features hold, whichever replica is behind it. */
 export interface LogSlot {
   /** Null: there is no replica. */
-  replace(log: CompleteLog | null): void;
+  replace(log: LogPort | null): void;
   emit(change: LogChange): void;
 }
 
@@ -33,16 +33,16 @@ export interface HostedReplicaOptions {
   readonly signal: AbortSignal;
   readonly isStored: boolean;
   /** @param mayCofound whether an empty log gets the founders of the main log. */
-  readonly start: (ports: LogFolder['ports'], mayCofound: boolean) => Promise<CompleteLog>;
+  readonly start: (ports: LogFolder['ports'], mayCofound: boolean) => Promise<LogPort>;
   readonly onChange: () => void;
 }
 
 export class HostedReplica implements HeldReplica {
   readonly signal: AbortSignal;
   readonly #options: HostedReplicaOptions;
-  #running: { readonly log: CompleteLog; readonly storage: LogFolder } | null = null;
+  #running: { readonly log: LogPort; readonly storage: LogFolder } | null = null;
   /** Of the replica that was closed last. The stored log has no commit index, and may lag behind a snapshot. */
-  #lastStatus: CompleteStatus | null = null;
+  #lastStatus: LogStatus | null = null;
   /** The database that has last had the files open. */
   #lastUsed: Database | null = null;
   #isStored: boolean;
@@ -189,7 +189,7 @@ export class HostedReplica implements HeldReplica {
     return isDeleted === true;
   }
 
-  async #start(mayCofound: boolean): Promise<{ readonly log: CompleteLog; readonly storage: LogFolder }> {
+  async #start(mayCofound: boolean): Promise<{ readonly log: LogPort; readonly storage: LogFolder }> {
     const { shard, start, store } = this.#options;
     const storage = await store.open(shard.group);
     try {

@@ -1,13 +1,13 @@
 /** The request with which the leader of a shard makes a node open a replica. */
 import { describeError } from '@cluster/core';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import { tryControl } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { CatalogueComponent } from '../catalogue/ports.ts';
 import { mainGroup } from '../durable-state.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import type { ShardHostComponent } from './ports.ts';
 
 /** Includes opening the database, which every later attempt would have to do again. A lost connection ends the request earlier. */
@@ -24,7 +24,7 @@ export interface ReplicaRequest {
 
 export interface ReplicaRequestParts {
   readonly catalogue: Pick<CatalogueComponent, 'draining' | 'foundingOf'>;
-  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly messenger: Pick<MessengerComponent, 'handle'>;
   readonly shardHost: ShardHostComponent;
 }
@@ -41,7 +41,7 @@ export async function requestReplica(
 }
 
 export function serveReplicaRequests(
-  { clock, logger, nodeId }: Pick<CompleteContext, 'clock' | 'logger' | 'nodeId'>,
+  { clock, logger, nodeId }: Pick<NodeContext, 'clock' | 'logger' | 'nodeId'>,
   { catalogue, logs, messenger, shardHost }: ReplicaRequestParts,
 ): void {
   const failures = new Map<number, { readonly problem: string; readonly untilMs: number }>();

@@ -7,7 +7,7 @@ import type { StateMachine } from '@cluster/transactions';
 import { asClusterError } from '../../base/errors.ts';
 import type { CatalogueComponent } from '../catalogue/ports.ts';
 import type { ApplyGuard } from '../containment/apply-guard.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import type { Logs, NodeFolder } from '../raft-groups.ts';
 import type { Shard } from '../shard.ts';
 import { directoriesOn } from './disk-directories.ts';
@@ -65,7 +65,7 @@ export class ShardHost implements ShardHostComponent {
   }
 
   /** Call it after the main log has opened, and again after bootstrap has replaced that. */
-  async start(data: CompleteLog): Promise<void> {
+  async start(data: LogPort): Promise<void> {
     const { catalogue, logs, nodeId, shards } = this.#options;
     if (shards.length === 0) return;
     const names = new Map(shards.flatMap(({ group, name, isCounted }) => (isCounted ? [[group, name]] : [])));
@@ -171,7 +171,7 @@ export class ShardHost implements ShardHostComponent {
 
   #replicaOf(
     shard: Shard,
-    data: CompleteLog,
+    data: LogPort,
     store: ShardStore,
     signal: AbortSignal,
     isStored: boolean,

@@ -7,7 +7,7 @@ import type { Clock, Logger } from '@cluster/core';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 
 const pollMs = 1000;
 /** `maxStalenessMs: 0` allows any staleness of reads, but writes must still resume. */
@@ -20,7 +20,7 @@ export interface ApplyLagOptions {
   readonly messenger: MessengerComponent;
   readonly maxStalenessMs: number;
   /** By Raft group. */
-  readonly logs: () => Iterable<readonly [number, CompleteLog | null]>;
+  readonly logs: () => Iterable<readonly [number, LogPort | null]>;
   /** Adds a listener to a periodic timer. No batch could trigger the poll: with a hung disk, none starts. */
   readonly onTick: (listener: () => void) => void;
 }
@@ -36,9 +36,9 @@ interface Lag {
 export class ApplyLag {
   readonly #options: ApplyLagOptions;
   readonly #onChange: () => void;
-  readonly #lags = new WeakMap<CompleteLog, Lag>();
+  readonly #lags = new WeakMap<LogPort, Lag>();
   /** The commit indexes at the last poll. A leader that has applied them sends no requests. */
-  readonly #committed = new WeakMap<CompleteLog, number>();
+  readonly #committed = new WeakMap<LogPort, number>();
   #polledMs = -Infinity;
   #isStopped = false;
 
@@ -53,7 +53,7 @@ export class ApplyLag {
   }
 
   /** The voters that have been ahead of this replica for too long; usually none. */
-  votersAhead(log: CompleteLog): readonly string[] {
+  votersAhead(log: LogPort): readonly string[] {
     const lag = this.#lags.get(log);
     return lag?.isOverdue === true && log.position().appliedIndex < lag.index ? lag.voters : [];
   }
@@ -80,7 +80,7 @@ export class ApplyLag {
     }
   }
 
-  async #compare(group: number, log: CompleteLog): Promise<void> {
+  async #compare(group: number, log: LogPort): Promise<void> {
     const { clock, messenger, nodeId } = this.#options;
     const { voters } = log.position();
     const call = { timeoutMs: pollMs, failFast: true };

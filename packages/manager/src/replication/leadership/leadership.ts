@@ -13,7 +13,7 @@
 import { type CallOptions, type Clock, type ClusterError, EventHub } from '@cluster/core';
 import { aborted, onAbort } from '@cluster/core/support';
 import { calls } from '../../network/arguments.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import { logMissing, managerError } from '../../base/errors.ts';
 import type { FailoverEvent, OverflowEvent, RaftRole } from '../../base/types.ts';
 
@@ -59,7 +59,7 @@ export class Leadership {
   /** Throws while the manager is not running. */
   readonly #assertOpen: (what: string) => void;
   /** Null if there is no Raft log, and while the manager is not running. */
-  readonly #log: () => CompleteLog | null;
+  readonly #log: () => LogPort | null;
 
   readonly #logFailure: () => ClusterError | null;
 
@@ -74,7 +74,7 @@ export class Leadership {
   constructor(
     clock: Clock,
     assertOpen: (what: string) => void,
-    log: () => CompleteLog | null,
+    log: () => LogPort | null,
     logFailure: () => ClusterError | null,
     wallNow: () => number,
     eventQueue: number,
@@ -192,7 +192,7 @@ const timerMsMax = 2 ** 31 - 1;
 const timeoutSignal = (timeoutMs: number): AbortSignal =>
   AbortSignal.timeout(Math.ceil(Math.min(Math.max(timeoutMs, 0), timerMsMax)));
 
-export function leadershipOf(log: CompleteLog | null): LeadershipStatus {
+export function leadershipOf(log: LogPort | null): LeadershipStatus {
   if (log === null) return noLog;
   const status = log.status();
   const { term, role, commitIndex, appliedIndex, lastIndex, voters, isCutOff } = status;

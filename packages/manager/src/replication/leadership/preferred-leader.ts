@@ -7,7 +7,7 @@
  */
 import type { Clock, TimerHandle } from '@cluster/core';
 import { backoffMs } from '@cluster/core/support';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import type { MembershipPort } from '../../network/membership/ports.ts';
 import { tagNames } from '../../network/membership/node-info.ts';
 import type { LeadershipTransfers, TransferRequest } from '../leadership-transfers.ts';
@@ -24,7 +24,7 @@ export interface PreferredLeaderOptions {
   readonly clock: Clock;
   readonly membership: Pick<MembershipPort, 'members'>;
   readonly transfers: LeadershipTransfers;
-  readonly logs: () => readonly (CompleteLog | null)[];
+  readonly logs: () => readonly (LogPort | null)[];
 }
 
 export class PreferredLeader {

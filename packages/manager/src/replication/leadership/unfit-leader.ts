@@ -8,7 +8,7 @@
 import type { Clock, TimerHandle } from '@cluster/core';
 import { backoffMs } from '@cluster/core/support';
 import { ApplyLag, type ApplyLagOptions } from './apply-lag.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import type { LeadershipTransfers, TransferRequest } from '../leadership-transfers.ts';
 import { handicaps, type Successor } from '../successors.ts';
 
@@ -21,7 +21,7 @@ const timeoutMs = 2000;
 export interface UnfitLeaderOptions {
   readonly clock: Clock;
   /** By Raft group. */
-  readonly logs: () => Iterable<readonly [number, CompleteLog | null]>;
+  readonly logs: () => Iterable<readonly [number, LogPort | null]>;
   readonly transfers: LeadershipTransfers;
   /** Without it, only a handicap causes a transfer. */
   readonly applyLag?: Omit<ApplyLagOptions, 'logs'>;
@@ -57,7 +57,7 @@ export class UnfitLeader {
   }
 
   /** Null if this node is fit to lead the group. */
-  #requestOf(log: CompleteLog): Required<Pick<TransferRequest, 'accepts' | 'reason'>> | null {
+  #requestOf(log: LogPort): Required<Pick<TransferRequest, 'accepts' | 'reason'>> | null {
     const own = this.#handicap;
     // A paused leader accepts no writes, so even an unready successor is better.
     if (own >= handicaps.database)

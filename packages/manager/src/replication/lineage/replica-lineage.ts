@@ -11,7 +11,7 @@ import { assert, type Clock, Driver, MachineCore, type MachineEffect, type Trace
 import type { Floor, FloorRequest, ReplicaHistory } from '../../network/messaging/lineage-schemas.ts';
 import type { Reply } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import type { Lineage } from '../raft-adapter.ts';
 import { descendsFrom, isOutdated, isUnknown, reachesFloor, relationOf, shareEpoch } from './descent.ts';
 import { exchangeHistories } from './history-exchange.ts';
@@ -32,7 +32,7 @@ export interface ReplicaLineageOptions {
 }
 
 export interface RunningReplica {
-  readonly log: Pick<CompleteLog, 'onEvent' | 'status'>;
+  readonly log: Pick<LogPort, 'onEvent' | 'status'>;
   readonly history: () => ReplicaHistory;
 }
 

@@ -11,7 +11,7 @@ import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { numberedShard } from '../catalogue/catalogue.ts';
 import type { CatalogueComponent } from '../catalogue/ports.ts';
 import { shardGroupOf } from '../fault-tolerance.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import { serveHistories } from './history-exchange.ts';
 import { LeaderGate } from './leader-gate.ts';
 import { ReplicaLineage } from './replica-lineage.ts';
@@ -45,7 +45,7 @@ export class ShardLineages {
   readonly #lineages = new Map<number, ReplicaLineage>();
   readonly #gates = new Map<number, LeaderGate>();
   readonly #listeners: (() => void)[] = [];
-  #mainLog: Pick<CompleteLog, 'status'> | undefined;
+  #mainLog: Pick<LogPort, 'status'> | undefined;
 
   constructor(options: ShardLineagesOptions) {
     this.#options = options;
@@ -102,7 +102,7 @@ export class ShardLineages {
   }
 
   /** Call it when a replica has started. @returns its log, which passes no read barrier while it is superseded. */
-  attach(group: number, log: CompleteLog, history: () => ReplicaHistory): CompleteLog {
+  attach(group: number, log: LogPort, history: () => ReplicaHistory): LogPort {
     const lineage = this.of(group);
     const gate = this.#gates.get(group);
     lineage.opened({ log, history });
@@ -125,7 +125,7 @@ export class ShardLineages {
   }
 
   /** Compares histories with each node that reports another configuration. No Raft message may ever pass between a fork and its shard. */
-  watch(reports: ReportSource, mainLog: CompleteLog | undefined): void {
+  watch(reports: ReportSource, mainLog: LogPort | undefined): void {
     this.#mainLog = mainLog;
     reports.onReport((report, from) => {
       for (const { group: name, index, voters } of report.replicas) {

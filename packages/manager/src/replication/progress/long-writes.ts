@@ -8,11 +8,11 @@ import { formatDuration, onAbort, ticketOf } from '@cluster/core/support';
 import type { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
 import { WakeOrder } from '../../base/wake-order.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import { type ReceivedReport, ReplicaProgress, type ReplicaProgressOptions } from './replica-progress.ts';
 import type { ProgressReport } from '../../network/messaging/control-schemas.ts';
 
-type BarrierOptions = Parameters<CompleteLog['barrier']>[0];
+type BarrierOptions = Parameters<LogPort['barrier']>[0];
 type Applying = NonNullable<ProgressReport['applying']>;
 
 /** After a long entry, the replicas get this time for the entries behind it, and for an election that their load has caused. */

@@ -1,10 +1,10 @@
 /** Connects the databases of a node that report long writes to their replicas on other nodes. */
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { managerError } from '../../base/errors.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import type { Shard } from '../shard.ts';
 import { LongWrites } from './long-writes.ts';
 import { pollTimeoutMs } from './replica-progress.ts';
@@ -12,11 +12,11 @@ import type { ProgressReport } from '../../network/messaging/control-schemas.ts'
 import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
 
 export interface ProgressChannelOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly messenger: MessengerComponent;
   readonly databases: readonly Shard[];
   /** By group, whether or not this node is a member now. */
-  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly onBug: (error: unknown) => void;
 }
 

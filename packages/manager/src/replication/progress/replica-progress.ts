@@ -16,7 +16,7 @@ import { hashText } from '@cluster/core/support';
 import type { Database, HolderWatch } from '@cluster/transactions';
 import { loadOf } from '../../base/database-load.ts';
 import { keyHash } from '../key-hash-adapter.ts';
-import type { CompleteLog, CompleteStatus } from '../ports.ts';
+import type { LogPort, LogStatus } from '../ports.ts';
 import { type ProgressEvent, replicaProgressMachine } from './progress.machine.ts';
 import type { ProgressReport, ReadBound } from '../../network/messaging/control-schemas.ts';
 
@@ -41,7 +41,7 @@ export interface ReplicaProgressOptions {
     readonly watch: HolderWatch;
     readonly isReleased?: boolean;
   };
-  readonly log: CompleteLog;
+  readonly log: LogPort;
   /** Sends this replica's report to a member, and resolves to that of the member. */
   readonly exchange: (nodeId: string, report: ProgressReport) => Promise<ProgressReport>;
   readonly onBug: (error: unknown) => void;
@@ -287,7 +287,7 @@ export class ReplicaProgress {
  * Changes whenever this replica needs a new barrier, also if the members return to an earlier configuration. Null without a leader among
  * the members, and while the configuration changes.
  */
-function visitOf(status: CompleteStatus): string | null {
+function visitOf(status: LogStatus): string | null {
   const { log, leaderId, voters, standing, membersIndex, commitIndex, isReconfiguring } = status;
   const isStable = log !== null && standing !== 'none' && membersIndex <= commitIndex && !isReconfiguring;
   const isLed = leaderId !== null && voters.includes(leaderId);
@@ -298,7 +298,7 @@ function visitOf(status: CompleteStatus): string | null {
  * Names a configuration alike on all replicas. Its index would not: a replica that has started from a snapshot knows only the index of that.
  * The names may not fit into a report, so it has a 64-bit digest of them.
  */
-function epochOf({ learners, log, voters }: CompleteStatus): string {
+function epochOf({ learners, log, voters }: LogStatus): string {
   const members = JSON.stringify([voters.toSorted(), learners.toSorted()]);
   return `${log}/${keyHash(members)}.${hashText(members) >>> 0}`;
 }

@@ -14,7 +14,7 @@ import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { type BoundMark, identityIn } from '../../network/messaging/session-owner.ts';
 import { identityOf } from '../../network/messaging/writer-wire.ts';
 import type { Failover } from '../failover.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import type { Release } from './writer.ts';
 
 /** Asks a node to release results. @param group null: that of the sender's default database. */
@@ -34,7 +34,7 @@ export const remoteRelease =
 
 /** Releases results through a replica of this node. */
 export async function releaseLocally(
-  log: CompleteLog,
+  log: LogPort,
   upTo: SessionMark,
   owner: string,
   deadline: Deadline,

@@ -6,7 +6,7 @@
  */
 import type { Outcome } from '@cluster/core';
 import type { Roster, RosterChange, RosterPort } from '@cluster/swim';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import { asClusterError } from '../../base/errors.ts';
 
 /** Roster epochs start at 1. Log indexes start at 0, which stands for the configured members. */
@@ -14,7 +14,7 @@ const epochAt = (index: number): number => index + 1;
 
 /** @param change requests a change of the configuration that was committed at `index`. */
 export function agreedRoster(
-  log: Pick<CompleteLog, 'status' | 'onEvent'>,
+  log: Pick<LogPort, 'status' | 'onEvent'>,
   change: (change: RosterChange, index: number) => Promise<void>,
 ): RosterPort {
   const listeners = new Set<(roster: Roster) => void>();

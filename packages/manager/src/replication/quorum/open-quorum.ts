@@ -6,7 +6,7 @@ import type { Clock, Logger, Metrics, Tracer } from '@cluster/core';
 import type { Raft } from '@cluster/raft';
 import { parseQuorumConfig, type QuorumConfigInput, type QuorumEngine, type Swim } from '@cluster/swim';
 import { LeaseReplica, LoggedLease } from '@cluster/swim/quorum-lease';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { QuorumComponent } from './ports.ts';
 import type { ManagerConfig } from '../../base/config.ts';
@@ -40,7 +40,7 @@ export interface QuorumParts {
   readonly messenger: MessengerComponent;
   readonly logs: Pick<Logs, 'openSmall'>;
   /** The main group, whose members follow the roster when that shrinks. */
-  readonly data: CompleteLog | null;
+  readonly data: LogPort | null;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly tracer: Tracer | undefined;
@@ -67,7 +67,7 @@ export async function openQuorum(parts: QuorumParts): Promise<QuorumComponent | 
   if (raft === null) return null;
   const log = logComponent(raft, onError);
   let isStopped = false;
-  const changesOf = (changed: CompleteLog, name: 'data' | 'coordinator'): RosterChanges =>
+  const changesOf = (changed: LogPort, name: 'data' | 'coordinator'): RosterChanges =>
     new RosterChanges({
       nodeId,
       clock,

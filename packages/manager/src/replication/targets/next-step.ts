@@ -1,5 +1,5 @@
 /** Chooses the next step from a Raft configuration towards a target. */
-import type { CompleteStatus, MemberChange } from '../ports.ts';
+import type { LogStatus, MemberChange } from '../ports.ts';
 import { silentMembers } from '../successors.ts';
 
 /** The members that a Raft group should have. */
@@ -16,7 +16,7 @@ export interface Step {
 }
 
 /** The next change that gives `follower` the members of `target`; null when there is none now. Additions come before removals. */
-export function nextChange(target: Target, follower: CompleteStatus): MemberChange | null {
+export function nextChange(target: Target, follower: LogStatus): MemberChange | null {
   const wanted = [...target.voters, ...target.learners];
   const there = [...follower.voters, ...follower.learners];
   const missing = wanted.find((node) => !there.includes(node));
@@ -35,7 +35,7 @@ export function nextChange(target: Target, follower: CompleteStatus): MemberChan
 /** Whether these nodes vote in a group. A silent minority is excused: it cannot catch up, and would block every later change. */
 export function haveVotes(
   nodes: readonly string[],
-  { voters }: CompleteStatus,
+  { voters }: LogStatus,
   silent: readonly string[],
 ): boolean {
   const without = nodes.filter((node) => !voters.includes(node));
@@ -45,23 +45,19 @@ export function haveVotes(
   );
 }
 
-const silentVoters = (status: CompleteStatus): readonly string[] =>
+const silentVoters = (status: LogStatus): readonly string[] =>
   silentMembers(status).filter((node) => status.voters.includes(node));
 
 /**
  * A silent voter whose replacement already votes in this group; undefined if there is none. It must lose its vote here before the main
  * group removes it: with four voters, a second failure would otherwise cost this group its quorum while the main group looks healthy.
  */
-function replacedVoter(status: CompleteStatus, expectedVoters: number): string | undefined {
+function replacedVoter(status: LogStatus, expectedVoters: number): string | undefined {
   const silent = silentVoters(status);
   return status.voters.length - silent.length >= expectedVoters ? silent[0] : undefined;
 }
 
-function changesOf(
-  target: Target,
-  follower: CompleteStatus,
-  expectedVoters: number,
-): readonly MemberChange[] {
+function changesOf(target: Target, follower: LogStatus, expectedVoters: number): readonly MemberChange[] {
   const nodeId = replacedVoter(follower, expectedVoters);
   if (nodeId !== undefined && target.voters.includes(nodeId))
     return [
@@ -73,7 +69,7 @@ function changesOf(
 }
 
 /** Null: the group has the target's members. @param expectedVoters `voters.expect`, if the voters are managed automatically. */
-export function nextStep(target: Target, status: CompleteStatus, expectedVoters = Infinity): Step | null {
+export function nextStep(target: Target, status: LogStatus, expectedVoters = Infinity): Step | null {
   const changes = changesOf(target, status, expectedVoters);
   const [first] = changes;
   if (first !== undefined)
@@ -81,7 +77,7 @@ export function nextStep(target: Target, status: CompleteStatus, expectedVoters 
   return promotion(target, status);
 }
 
-function promotion({ voters }: Target, status: CompleteStatus): Step | null {
+function promotion({ voters }: Target, status: LogStatus): Step | null {
   const nodeId = voters.find((id) => !status.voters.includes(id));
   return nodeId === undefined ? null : { kind: 'promote', nodeId, changes: [] };
 }
@@ -90,7 +86,7 @@ function promotion({ voters }: Target, status: CompleteStatus): Step | null {
  * The same for a placed shard. Its new member has to open a replica first. A removed replica is deleted, so no voter of the target is
  * excused. A learner that is no longer wanted goes first, which ends its snapshot transfer.
  */
-export function nextPlacedStep(target: Target, status: CompleteStatus): Step | null {
+export function nextPlacedStep(target: Target, status: LogStatus): Step | null {
   const nodeId = status.learners.find((id) => !target.voters.includes(id));
   if (nodeId !== undefined) return { kind: 'remove', nodeId, changes: [{ nodeId, becomes: 'removed' }] };
   const step = nextStep(target, status);

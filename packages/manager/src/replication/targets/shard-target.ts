@@ -12,7 +12,7 @@ import type { CatalogueComponent } from '../catalogue/ports.ts';
 import type { ApplyGuard } from '../containment/apply-guard.ts';
 import { heldEntries } from '../containment/held-entries.ts';
 import { requestReplica } from '../hosting/replica-requests.ts';
-import type { CompleteLog, CompleteStatus } from '../ports.ts';
+import type { LogPort, LogStatus } from '../ports.ts';
 import { silentMembers } from '../successors.ts';
 import type { Target } from './next-step.ts';
 
@@ -47,7 +47,7 @@ export async function sendTarget(
 
 export class ShardTarget {
   readonly #group: number;
-  readonly #log: CompleteLog;
+  readonly #log: LogPort;
   readonly #options: ShardTargetOptions;
   readonly #guard: TargetGuard | undefined;
   readonly close: () => void;
@@ -62,7 +62,7 @@ export class ShardTarget {
 
   constructor(
     group: number,
-    log: CompleteLog,
+    log: LogPort,
     options: ShardTargetOptions,
     onClose: () => void,
     guard?: TargetGuard,
@@ -117,7 +117,7 @@ export class ShardTarget {
   }
 
   /** Passes the target to the new leader. If that fails, the planner finds the surplus voter. */
-  forward({ voters }: Target, status: CompleteStatus): void {
+  forward({ voters }: Target, status: LogStatus): void {
     const { leaderId } = this.#log.status();
     if (leaderId !== null)
       void sendTarget(this.#options.messenger, leaderId, { ...this.#idOf(status), voters });
@@ -160,7 +160,7 @@ export class ShardTarget {
   }
 
   /** A wiped host has no replica that could respond to Raft. */
-  openSilentMembers({ followers, log }: CompleteStatus): void {
+  openSilentMembers({ followers, log }: LogStatus): void {
     const { clock, messenger } = this.#options;
     if (clock.nowMs() < this.#nextOpeningMs) return;
     for (const { heardMsAgo, nodeId } of followers) {
@@ -174,7 +174,7 @@ export class ShardTarget {
   }
 
   /** @returns why no voter may be removed yet; null if all voters of the target have confirmed this configuration. */
-  async verify({ voters }: Target, status: CompleteStatus): Promise<string | null> {
+  async verify({ voters }: Target, status: LogStatus): Promise<string | null> {
     const problems = voters.map(async (id) => {
       const reply = await tryControl(
         this.#options.messenger,
@@ -193,7 +193,7 @@ export class ShardTarget {
    * As `verify`, and lets the old host finish its open transactions, unless it does not respond. That takes time, so the voters are asked
    * again afterwards.
    */
-  async handOff(nodeId: string, target: Target, status: CompleteStatus): Promise<string | null> {
+  async handOff(nodeId: string, target: Target, status: LogStatus): Promise<string | null> {
     const { messenger } = this.#options;
     const problem = await this.verify(target, status);
     if (problem !== null || nodeId === status.leaderId || !messenger.isConnected(nodeId)) return problem;
@@ -218,12 +218,12 @@ export class ShardTarget {
     return isVoting() ? null : 'is not a healthy voter';
   }
 
-  #idOf({ log, membersIndex }: CompleteStatus): ConfigurationId {
+  #idOf({ log, membersIndex }: LogStatus): ConfigurationId {
     return { group: this.#group, log: log ?? '', index: membersIndex };
   }
 
   /** Whether this replica has the shard's log ID and history. */
-  #isRecorded(log: CompleteStatus['log']): boolean {
+  #isRecorded(log: LogStatus['log']): boolean {
     if (this.#log.isSuperseded?.() === true) return false;
     return typeof log === 'string' && log === this.#options.catalogue.foundingOf(this.#group)?.log;
   }

@@ -5,7 +5,7 @@ import type { VoterReport } from '../../network/messaging/control-schemas.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { groupName, replicaIn } from '../fault-tolerance.ts';
 import type { ShardLineages } from '../lineage/shard-lineages.ts';
-import type { CompleteLog } from '../ports.ts';
+import type { LogPort } from '../ports.ts';
 import { ShardTarget, type ShardTargetOptions, type TargetGuard } from './shard-target.ts';
 
 export class ShardTargets {
@@ -20,7 +20,7 @@ export class ShardTargets {
   }
 
   /** Call it when a replica has opened. */
-  add(group: number, log: CompleteLog, guard?: TargetGuard): ShardTarget {
+  add(group: number, log: LogPort, guard?: TargetGuard): ShardTarget {
     const target: ShardTarget = new ShardTarget(
       group,
       log,

@@ -1,5 +1,5 @@
 /** Delays calls until the node knows which cluster serves them. */
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import type { Deadline } from '../../base/deadline.ts';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import { tagNames } from '../../network/membership/node-info.ts';
@@ -9,7 +9,7 @@ import type { Replicas } from '../../replication/replicas.ts';
 import type { BootstrapEngine } from './bootstrap-engine.ts';
 
 export interface CallGateOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;

@@ -1,6 +1,6 @@
 /** Polls the members while this node is a candidate for starting over, and responds to the polls of others: see `start-over.ts`. */
 import type { TimerHandle } from '@cluster/core';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import type { MemberUsage } from '../../network/messaging/control-schemas.ts';
@@ -13,7 +13,7 @@ import { knownMembers } from './start-over.ts';
 import { holdsLog, type Peer } from './survey.ts';
 
 export interface CensusPollOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
   readonly engine: BootstrapEngine;

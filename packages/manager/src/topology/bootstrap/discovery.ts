@@ -1,6 +1,6 @@
 /** Runs `discovery.machine.ts` at a node. */
 import { type ClusterError, describeError, Driver, MachineCore, type MachineEffect } from '@cluster/core';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { asClusterError } from '../../base/errors.ts';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import type { NodeMembership } from '../../network/membership/node-membership.ts';
@@ -14,7 +14,7 @@ import {
 import type { Bootstrap } from './node-bootstrap.ts';
 
 export interface DiscoveryOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly membership: MembershipPort;
   readonly members: NodeMembership;
   readonly knownVoters: KnownVoters;

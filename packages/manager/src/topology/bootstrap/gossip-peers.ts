@@ -1,7 +1,7 @@
 /** The other nodes and their claims, according to gossip. */
 import type { TimerHandle } from '@cluster/core';
 import { smallClusterNodesMax } from '../../base/cluster-size.ts';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { asClusterError } from '../../base/errors.ts';
 import { isManager, tagNames } from '../../network/membership/node-info.ts';
 import type { MembershipPort, MemberView } from '../../network/membership/ports.ts';
@@ -11,7 +11,7 @@ import type { LocalLogsComponent } from './ports.ts';
 import type { Peer } from './survey.ts';
 
 export interface GossipPeersOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly dispatcher: Pick<Dispatcher, 'send'>;
   readonly membership: MembershipPort;
   readonly localLogs: LocalLogsComponent;

@@ -10,7 +10,7 @@ import { asClusterError, managerError, splitBrain } from '../../base/errors.ts';
 import type { Stopwatch } from '../../base/latency-watch.ts';
 import { timedApply } from '../../replication/latency-adapter.ts';
 import { superseded } from '../../replication/lineage/shard-lineages.ts';
-import type { CompleteLog, CompleteStatus } from '../../replication/ports.ts';
+import type { LogPort, LogStatus } from '../../replication/ports.ts';
 import type { NewLog } from './inputs-and-effects.ts';
 import { type Gate, type GatedCall, type GateOptions, ReplaceableLog } from './replaceable-log.ts';
 import type { Admission } from './states.ts';
@@ -32,7 +32,7 @@ export interface LocalLogsOptions {
   >;
   readonly stopShards: () => Promise<void>;
   /** Deletes the closed logs and opens new ones. @returns the main log. */
-  readonly reopen: (as: NewLog, term: number) => Promise<CompleteLog | null>;
+  readonly reopen: (as: NewLog, term: number) => Promise<LogPort | null>;
 }
 
 const isIsolated = (admission: Admission): boolean => admission === 'isolated' || admission === 'fenced';
@@ -41,7 +41,7 @@ const gateTimeoutMs = 60_000;
 const holdPollMs = 50;
 
 /** A lower bound: a change that is not committed yet may have added one. */
-export const committedVoters = ({ commitIndex, membersIndex, voters }: CompleteStatus): number =>
+export const committedVoters = ({ commitIndex, membersIndex, voters }: LogStatus): number =>
   voters.length - Number(membersIndex > commitIndex);
 
 export class LocalLogs {

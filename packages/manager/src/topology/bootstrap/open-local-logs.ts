@@ -7,7 +7,7 @@ import type { RaftChannel } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
 import type { ManagerConfig } from '../../base/config.ts';
 import { managerError } from '../../base/errors.ts';
-import type { CompleteLog } from '../../replication/ports.ts';
+import type { LogPort } from '../../replication/ports.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import { ShardHost, type ShardHostOptions } from '../../replication/hosting/shard-host.ts';
 import { Logs, type LogsOptions, type ReplicatedMachine } from '../../replication/raft-groups.ts';
@@ -29,7 +29,7 @@ import type { NodeCatalogue } from '../../replication/catalogue/node-catalogue.t
 export interface OpenedLogs {
   readonly logs: Logs;
   /** By group; none on a gateway. */
-  readonly opened: ReadonlyMap<number, CompleteLog>;
+  readonly opened: ReadonlyMap<number, LogPort>;
   readonly shardHost: ShardHost;
   readonly localLogs: LocalLogsComponent;
   readonly isolation: Pick<
@@ -156,7 +156,7 @@ export async function openLocalLogs(
     machineOf,
     slotOf: (group) => local.slotOf(group),
   });
-  const open = async (): Promise<CompleteLog | null> => {
+  const open = async (): Promise<LogPort | null> => {
     const data = await logs.openMain(machineOf(machines[0] as ReplicatedMachine));
     try {
       catalogue.checkReplaced();

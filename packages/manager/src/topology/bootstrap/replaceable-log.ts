@@ -2,7 +2,7 @@
 import type { Clock } from '@cluster/core';
 import { complete } from '@cluster/core/support';
 import { managerError } from '../../base/errors.ts';
-import type { CompleteLog, CompleteStatus, LogChange, LogPosition } from '../../replication/ports.ts';
+import type { LogPort, LogStatus, LogChange, LogPosition } from '../../replication/ports.ts';
 
 export interface GateOptions {
   readonly timeoutMs?: number;
@@ -17,14 +17,14 @@ export interface Gate {
   enter(call: GatedCall, options: GateOptions): Promise<void> | null;
   /** Whether the node must not report a leader. */
   isMasked(): boolean;
-  /** As in `CompleteLog`. */
+  /** As in `LogPort`. */
   isFenced?(): boolean;
   /** Whether the node was removed from the configuration, although its log does not say so. */
   isRemoved(): boolean;
 }
 
 /** The status of a log without an open replica. */
-export const noStatus: CompleteStatus = {
+export const noStatus: LogStatus = {
   role: 'follower',
   term: 0,
   leaderId: null,
@@ -56,19 +56,19 @@ export const noStatus: CompleteStatus = {
 };
 
 export class ReplaceableLog {
-  readonly component: CompleteLog;
+  readonly component: LogPort;
   readonly #gate: Gate;
   readonly #listeners: ((change: LogChange) => void)[] = [];
-  #current: CompleteLog | null = null;
+  #current: LogPort | null = null;
   /** The replica that is being closed, whose calls the listeners redirect. */
-  #leaving: CompleteLog | null = null;
+  #leaving: LogPort | null = null;
   #failure: LogChange | null = null;
   #logId: string | null = null;
   #whileClosed = noStatus;
 
-  constructor(first: CompleteLog | null, gate: Gate, clock: Clock) {
+  constructor(first: LogPort | null, gate: Gate, clock: Clock) {
     this.#gate = gate;
-    const current = (): CompleteLog => {
+    const current = (): LogPort => {
       if (this.#current !== null) return this.#current;
       throw managerError('MANAGER_NO_LEADER', 'The Raft log of this node is closed, or is being replaced.', {
         retry: 'safe',
@@ -151,11 +151,11 @@ export class ReplaceableLog {
   }
 
   /** The status without the mask. */
-  status(): CompleteStatus {
+  status(): LogStatus {
     return this.#current?.status() ?? this.#whileClosed;
   }
 
-  follow(log: CompleteLog): void {
+  follow(log: LogPort): void {
     this.#current = log;
     this.#logId = null;
     this.#failure = null;
@@ -175,7 +175,7 @@ export class ReplaceableLog {
   }
 
   /** For the replica of a shard, which opens and closes while the node runs. The caller stops the former one. */
-  replace(log: CompleteLog | null): void {
+  replace(log: LogPort | null): void {
     const { role, leaderId, term } = this.component.status();
     this.#leaving = this.#current;
     this.#current = this.#failure = null;

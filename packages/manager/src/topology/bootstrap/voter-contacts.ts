@@ -1,6 +1,6 @@
 /** Which voters are alive, and where the others can be contacted. A voter stores these addresses, because it forgets its peers when it leaves. */
 import { formatAddress } from '@cluster/core';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import type { MembershipPort } from '../../network/membership/ports.ts';
 import type { BootstrapEngine } from './bootstrap-engine.ts';
@@ -9,7 +9,7 @@ import type { LocalLogsComponent } from './ports.ts';
 import { isAlive } from './survey.ts';
 
 export interface VoterContactsOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly membership: MembershipPort;
   readonly localLogs: LocalLogsComponent;
   readonly knownVoters: KnownVoters;

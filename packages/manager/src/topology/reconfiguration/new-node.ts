@@ -3,7 +3,7 @@ import { ClusterError, formatAddress } from '@cluster/core';
 import { withFirstAbort } from '@cluster/core/support';
 import { isSeed } from '../../network/arguments.ts';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import type { RevocationsComponent } from '../../replication/coordination/ports.ts';
 import type { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
@@ -16,7 +16,7 @@ export interface NewNode {
 }
 
 interface JoinParts {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly bootstrap: Pick<Bootstrap, 'join'>;
   readonly membership: Pick<MembershipPort, 'member' | 'members'>;
   readonly replicas: { readonly isStopped: boolean };
@@ -119,7 +119,7 @@ export async function joinIfUnlisted(
 /** Just after a join, the circuit breaker for the name may still be open from the failures of its previous machine. */
 export async function retryWhileUnreachable(
   attempt: () => Promise<void>,
-  { clock, config }: CompleteContext,
+  { clock, config }: NodeContext,
   deadline: Deadline,
 ): Promise<void> {
   const endMs = Math.min(deadline.dueMs, clock.nowMs() + config.joinTimeoutMs) - config.joinRetryMs;

@@ -2,7 +2,7 @@
 import { type CallOptions, ClusterError } from '@cluster/core';
 import { twoClusters } from '../bootstrap/diagnostics.ts';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import type { RevocationsComponent } from '../../replication/coordination/ports.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { controlStoreMissing, managerError, splitBrain } from '../../base/errors.ts';
@@ -34,7 +34,7 @@ import { Drains } from './drain/drains.ts';
 import { RemovalRunner } from './removal/removal-runner.ts';
 
 export interface ReconfigurationOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly catalogue: CatalogueComponent;
   readonly messenger: MessengerComponent;
   readonly bootstrap: Pick<Bootstrap, 'isFenced' | 'isRunningForeign' | 'join' | 'logId' | 'mayForget'>;

@@ -5,7 +5,7 @@
 import { describeError, type TimerHandle } from '@cluster/core';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
 import { knownNode, storageOf } from '../bootstrap/storage-memory.ts';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import type { RevocationsComponent } from '../../replication/coordination/ports.ts';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import { tagNames } from '../../network/membership/node-info.ts';
@@ -23,7 +23,7 @@ import { TombstoneStore } from './tombstone-store.ts';
 import { covers } from './tombstones.ts';
 
 export interface RemovalsOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;

@@ -1,7 +1,7 @@
 /** Automatic voter management at a node with `voters: { expect }`: binds the engine to gossip and to the main group. */
 import { type CallOptions, describeError } from '@cluster/core';
 import { complete } from '@cluster/core/support';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { tagNames } from '../../network/membership/node-info.ts';
 import type { NodeMembership } from '../../network/membership/node-membership.ts';
@@ -12,7 +12,7 @@ import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { RequireRoster } from '../../replication/data-roster.ts';
 import { mainGroupName, replicaIn } from '../../replication/fault-tolerance.ts';
-import type { CompleteStatus } from '../../replication/ports.ts';
+import type { LogStatus } from '../../replication/ports.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import type { VoterReports } from '../../replication/voter-reports.ts';
 import { AutopilotEngine, type LeaderView, type ObservedServer } from './autopilot-engine.ts';
@@ -24,7 +24,7 @@ import { bestSpare, type Change, type Server } from './plan.ts';
 import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
 
 export interface AutopilotOptions extends HostSources {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly catalogue: CatalogueComponent;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
@@ -88,7 +88,7 @@ export const spareOf = (member: MemberView): Server => ({
 });
 
 export const backlogOf = (
-  { matchIndex, snapshot }: CompleteStatus['followers'][number],
+  { matchIndex, snapshot }: LogStatus['followers'][number],
   commitIndex: number,
 ): Backlog => ({
   entries: commitIndex - matchIndex,
@@ -111,7 +111,7 @@ export async function withdraw(
  */
 export async function successorOf(
   nodeId: string,
-  { learners, staging, voters }: CompleteStatus,
+  { learners, staging, voters }: LogStatus,
   options: Pick<AutopilotOptions, 'catalogue' | 'membership' | 'messenger'>,
 ): Promise<string | null> {
   const members = options.membership.members().toSorted((a, b) => (a.id < b.id ? -1 : 1));
@@ -141,7 +141,7 @@ export class Autopilot {
   #leading = { term: 0, sinceMs: 0 };
   #isWithdrawn = false;
 
-  constructor(options: AutopilotOptions, settings: NonNullable<CompleteContext['config']['autopilot']>) {
+  constructor(options: AutopilotOptions, settings: NonNullable<NodeContext['config']['autopilot']>) {
     this.#options = options;
     this.#expect = settings.expect;
     const { bootstrap, context, isOpen, messenger, onBug, replicas } = options;

@@ -1,7 +1,7 @@
 /** Runs `manager.growth` at a node with a data directory and without `voters`: binds it to gossip and to the main group. */
 import { Driver, MachineCore, type MachineEffect, type TimerHandle } from '@cluster/core';
 import { complete } from '@cluster/core/support';
-import type { CompleteContext } from '../../base/context.ts';
+import type { NodeContext } from '../../base/context.ts';
 import { isManager, tagNames } from '../../network/membership/node-info.ts';
 import type { MembershipPort, MemberView } from '../../network/membership/ports.ts';
 import { handleControl } from '../../network/messaging/control.ts';
@@ -11,7 +11,7 @@ import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
 import type { CoordinationPort } from '../../replication/coordination/ports.ts';
 import type { RequireRoster } from '../../replication/data-roster.ts';
-import type { CompleteStatus, MemberChange } from '../../replication/ports.ts';
+import type { LogStatus, MemberChange } from '../../replication/ports.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import { silentMembers } from '../../replication/successors.ts';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
@@ -23,7 +23,7 @@ import { type Candidate, type GrowthEvent, growthMachine, type GrowthObservation
 import { bestSpare, type Server } from './plan.ts';
 
 export interface GrowthOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly catalogue: Pick<CatalogueComponent, 'checkPromotion'>;
   readonly membership: MembershipPort;
   readonly messenger: MessengerComponent;
@@ -54,7 +54,7 @@ const times = {
   holdMs: 5000,
 };
 
-const stateKindOf = ({ database, hasStateMachine }: CompleteContext): 'database' | 'stateMachine' | 'none' =>
+const stateKindOf = ({ database, hasStateMachine }: NodeContext): 'database' | 'stateMachine' | 'none' =>
   database ? 'database' : hasStateMachine ? 'stateMachine' : 'none';
 
 /** Null unless a cluster that this node bootstraps grows by itself. With `voters.expect`, the node still takes a vote in such a cluster. */
@@ -201,7 +201,7 @@ export class Growth {
   }
 
   /** The two nodes that are furthest along. Among equals, those that spread the voters best. */
-  #candidates(status: CompleteStatus): readonly Candidate[] {
+  #candidates(status: LogStatus): readonly Candidate[] {
     const { context, membership } = this.#options;
     const states = this.#learnerStates(status);
     const nowMs = context.clock.nowMs();
@@ -218,7 +218,7 @@ export class Growth {
     return candidates;
   }
 
-  #learnerStates(status: CompleteStatus): ReadonlyMap<string, Candidate['state'] | 'stalled'> {
+  #learnerStates(status: LogStatus): ReadonlyMap<string, Candidate['state'] | 'stalled'> {
     const { commitIndex, followers, membersIndex, term } = status;
     const nowMs = this.#options.context.clock.nowMs();
     if (nowMs - this.#round.beganMs > times.roundMs) this.#round = { index: commitIndex, beganMs: nowMs };

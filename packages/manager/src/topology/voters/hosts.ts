@@ -1,6 +1,6 @@
 /** The spares of a cluster with placed shards: the learners of the main group, and the nodes that may become one. */
 import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
-import type { CompleteStatus } from '../../replication/ports.ts';
+import type { LogStatus } from '../../replication/ports.ts';
 import type { VoterReports } from '../../replication/voter-reports.ts';
 import type { Server } from './plan.ts';
 
@@ -29,7 +29,7 @@ function membersOfShards({ catalogue, reports }: HostSources): ReadonlySet<strin
 
 /** By node ID. A draining learner is left to its drain. @param managed the nodes with `voters: { expect }`. */
 export function placedSpares(
-  { learners, staging, voters }: Pick<CompleteStatus, 'learners' | 'staging' | 'voters'>,
+  { learners, staging, voters }: Pick<LogStatus, 'learners' | 'staging' | 'voters'>,
   managed: readonly string[],
   sources: HostSources,
 ): ReadonlyMap<string, Server['hosting']> {

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { type ChangeOptions, followChanges } from '../../../src/data/changes/change-feed.ts';
 import { ChangeSource, patienceMs } from '../../../src/data/changes/change-source.ts';
 import { decodeChange, encodeChange } from '../../../src/data/changes/wire.ts';
-import type { CompleteLog } from '../../../src/replication/ports.ts';
+import type { LogPort } from '../../../src/replication/ports.ts';
 import { type ClusterMessage, replicationLogSchema } from '../../../src/network/messaging/messages.ts';
 import { OwnWritesByGroup } from '../../../src/data/queries/own-writes.ts';
 import { FakeLog } from '../../fakes.ts';
@@ -25,7 +25,7 @@ const change = (index: number): AppliedEntry => ({
 });
 
 /** A log that starts at `first`, and has applied up to `last`. */
-function logOf(first: number, last: number): CompleteLog & { last: number } {
+function logOf(first: number, last: number): LogPort & { last: number } {
   const log = Object.assign(new FakeLog(), { last });
   return Object.assign(log, {
     status: () => ({ ...log.state, appliedIndex: log.last }),
@@ -37,7 +37,7 @@ function logOf(first: number, last: number): CompleteLog & { last: number } {
   });
 }
 
-function setUp(nodes: Readonly<Record<string, CompleteLog>>, options: ChangeOptions) {
+function setUp(nodes: Readonly<Record<string, LogPort>>, options: ChangeOptions) {
   const clock = new ManualClock();
   const asked: string[] = [];
   const dead = new Set<string>();

@@ -3,7 +3,7 @@ import { encode, failure, ManualClock, rejection } from '@cluster/sim/testing';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it, vi } from 'vitest';
 import { Deadline } from '../../../src/base/deadline.ts';
-import type { CompleteLog } from '../../../src/replication/ports.ts';
+import type { LogPort } from '../../../src/replication/ports.ts';
 import { Proposer } from '../../../src/replication/proposals/proposer.ts';
 import { Shard } from '../../../src/replication/shard.ts';
 import { LocalLogs } from '../../../src/topology/bootstrap/local-logs.ts';
@@ -20,7 +20,7 @@ function setUp(waitMs: number) {
   clock.setTimer(waitMs, () => logs.admit('open'));
   const log = logs.slotOf(0).component;
   const proposer = new Proposer({ clock, log, attemptTimeoutMs: 1000, self: 'node/a' });
-  return { clock, inner: inner as CompleteLog, log, proposer };
+  return { clock, inner: inner as LogPort, log, proposer };
 }
 
 const calls = {
@@ -29,7 +29,7 @@ const calls = {
   openSession: (log) => log.openSession({ owner: 'a', timeoutMs }),
   changeMembers: (log) => log.changeMembers([], { timeoutMs }),
   releaseResults: (log) => log.releaseResults(session, { owner: 'a', timeoutMs }),
-} satisfies Record<string, (log: CompleteLog) => Promise<unknown>>;
+} satisfies Record<string, (log: LogPort) => Promise<unknown>>;
 
 it.each(Object.keys(calls) as (keyof typeof calls)[])(
   '%s passes on only the time that is left after its wait at the gate',

@@ -2,7 +2,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import type { ShardRecoveryOptions } from '../../../src/index.ts';
 import { ShardLineages } from '../../../src/replication/lineage/shard-lineages.ts';
-import type { CompleteStatus } from '../../../src/replication/ports.ts';
+import type { LogStatus } from '../../../src/replication/ports.ts';
 import { ShardTargets } from '../../../src/replication/targets/shard-targets.ts';
 import { PlacedCluster } from '../../placed-cluster.ts';
 
@@ -21,7 +21,7 @@ async function setUp(nodes: number, mainVoters: number, raft: { readonly command
   expect(await cluster.queryShard('n1', 3, 'ADD a 5')).toBe(5);
   await world.pass(1000);
   for (const node of ['n1', 'n2']) world.diskOf(node).backUp();
-  const leaders = (): (readonly [CompleteStatus, ShardTargets])[] =>
+  const leaders = (): (readonly [LogStatus, ShardTargets])[] =>
     opened.mock.calls.flatMap(([, replica], at) =>
       replica.status().role === 'leader'
         ? [[replica.status(), opened.mock.contexts[at] as ShardTargets]]

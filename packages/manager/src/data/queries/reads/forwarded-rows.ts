@@ -5,7 +5,7 @@
 import type { ClusterError, TimerHandle } from '@cluster/core';
 import { CancellableClock } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
-import type { CompleteContext } from '../../../base/context.ts';
+import type { NodeContext } from '../../../base/context.ts';
 import type { Deadline } from '../../../base/deadline.ts';
 import { asClusterError, managerError } from '../../../base/errors.ts';
 import { isCancelled } from '../../../network/messaging/cancellation.ts';
@@ -123,7 +123,7 @@ function joined(parts: readonly Uint8Array[]): Uint8Array {
  * @returns a function that drops the unsent parts.
  */
 export function serveForwardedRows(
-  { clock }: Pick<CompleteContext, 'clock'>,
+  { clock }: Pick<NodeContext, 'clock'>,
   messenger: Pick<MessengerComponent, 'handle'>,
   streams: RowStreams,
   refusalOf: (peer: PeerContext, group: number) => ClusterError | null,

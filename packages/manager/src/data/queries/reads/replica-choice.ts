@@ -15,7 +15,7 @@ import type { Clock } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
 import type { Priority } from '../../../base/types.ts';
 import type { BalancerPort, PickRequest, Route } from '../ports.ts';
-import type { CompleteLog } from '../../../replication/ports.ts';
+import type { LogPort } from '../../../replication/ports.ts';
 import type { ReplicaReport } from '../../../network/messaging/control-schemas.ts';
 import { ReplicaPositions } from './replica-positions.ts';
 
@@ -24,7 +24,7 @@ export interface ReplicaChoiceOptions {
   readonly clock: Clock;
   /** Whether there is a database, which the replicas hold; otherwise every node can serve a query. */
   readonly hasDatabase: boolean;
-  readonly log: CompleteLog | null;
+  readonly log: LogPort | null;
   readonly balancer: BalancerPort;
   readonly replicas: () => readonly string[];
   /** The nodes that have the data of a key; undefined: unknown. */

@@ -3,7 +3,7 @@ import { ClusterError } from '@cluster/core';
 import { throwIfAborted, Ticket, withTicket } from '@cluster/core/support';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
 import { type ManagerMetrics, shardCounter } from '../../../base/metrics.ts';
-import { type CompleteContext, queryDeadline } from '../../../base/context.ts';
+import { type NodeContext, queryDeadline } from '../../../base/context.ts';
 import { type Deadline, messageTimeoutMs, retryPauseMs } from '../../../base/deadline.ts';
 import { logMissing, managerError } from '../../../base/errors.ts';
 import { MessageCodec } from '../../../network/messaging/codec.ts';
@@ -38,7 +38,7 @@ interface Read {
 }
 
 export interface ReplicaReadsOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
   readonly metrics: Pick<ManagerMetrics, 'queryEnded'>;

@@ -9,11 +9,11 @@ import { CancellableClock, notBegun, type Ticket, ticketOf, withTicket } from '@
 import type { Database, SessionMark, SqlValue, WriteAdmission } from '@cluster/transactions';
 import { type Deadline, renewed } from '../../../base/deadline.ts';
 import { managerError } from '../../../base/errors.ts';
-import type { CompleteLog } from '../../../replication/ports.ts';
+import type { LogPort } from '../../../replication/ports.ts';
 
 export interface AdmissionsOptions {
   readonly clock: Clock;
-  readonly log: CompleteLog | null;
+  readonly log: LogPort | null;
   readonly attemptTimeoutMs: number;
 }
 

@@ -1,6 +1,6 @@
 /** `manager.propose()`: commands that the application appends to a Raft log. */
 import type { Done } from '@cluster/core';
-import { type CompleteContext, queryDeadline } from '../../../base/context.ts';
+import { type NodeContext, queryDeadline } from '../../../base/context.ts';
 import { logMissing } from '../../../base/errors.ts';
 import type { Callers } from '../../../network/messaging/callers.ts';
 import type { InFlightCalls } from '../../../network/messaging/in-flight-calls.ts';
@@ -11,7 +11,7 @@ import type { ProposeOptions, ProposeResult } from '../options.ts';
 import type { OwnWritesByGroup } from '../own-writes.ts';
 
 export interface LogWritesOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly callers: Pick<Callers, 'withOwner'>;
   readonly replicas: Replicas;
   readonly inFlight: InFlightCalls;

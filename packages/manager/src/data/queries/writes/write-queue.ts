@@ -12,7 +12,7 @@ import type { Clock } from '@cluster/core';
 import { notBegun, ticketOf } from '@cluster/core/support';
 import { Semaphore } from '../../../base/semaphore.ts';
 import type { Deadline } from '../../../base/deadline.ts';
-import type { CompleteLog } from '../../../replication/ports.ts';
+import type { LogPort } from '../../../replication/ports.ts';
 
 /** The database lags if it takes longer than this to apply a committed entry. */
 const lagMs = 50;
@@ -23,7 +23,7 @@ const lowDelayMs = 20;
 
 export class WriteQueue {
   readonly #clock: Clock;
-  readonly #log: Pick<CompleteLog, 'position' | 'status'>;
+  readonly #log: Pick<LogPort, 'position' | 'status'>;
   readonly #inFlight: Semaphore;
   readonly #lowInFlight: Semaphore;
   #lowFastestMs = Infinity;
@@ -31,7 +31,7 @@ export class WriteQueue {
   /** A commit index that the database has yet to apply, and when it was observed. */
   #mark = { index: 0, atMs: 0 };
 
-  constructor(clock: Clock, log: Pick<CompleteLog, 'position' | 'status'>) {
+  constructor(clock: Clock, log: Pick<LogPort, 'position' | 'status'>) {
     this.#clock = clock;
     this.#log = log;
     this.#inFlight = new Semaphore(clock, limitAtStart);

@@ -1,7 +1,7 @@
 /** What all health checks share: their names, their result, and the input that most of them read. */
 import type { ClusterError } from '@cluster/core';
 import type { PeerReport } from '../../../replication/fault-tolerance.ts';
-import type { CompleteStatus } from '../../../replication/ports.ts';
+import type { LogStatus } from '../../../replication/ports.ts';
 import type { NodeInfo } from '../../../base/types.ts';
 
 export const healthCheckNames = [
@@ -69,7 +69,7 @@ export interface ClusterInput {
   readonly members: readonly Pick<NodeInfo, 'id' | 'state' | 'transportAddr'>[];
   /** The main Raft group. Null on a node that is in no Raft group. */
   readonly log: {
-    readonly status: CompleteStatus;
+    readonly status: LogStatus;
     /** Whether this node has caught up since its start or its last disconnection, and since then applies committed entries in time. */
     readonly isCaughtUp: boolean;
     /** How long no leader has been known; null while one is. */

@@ -1,7 +1,7 @@
 import type { ClusterError } from '@cluster/core';
 import { formatDuration } from '@cluster/core/support';
 import { describeDiskProblem, type DiskProblem } from '../../../base/disk-problem.ts';
-import type { CompleteStatus } from '../../../replication/ports.ts';
+import type { LogStatus } from '../../../replication/ports.ts';
 import { failure, type HealthCheck } from './check.ts';
 
 export interface StorageInput {
@@ -9,7 +9,7 @@ export interface StorageInput {
   /** Why the database rejects writes. */
   readonly writeObstacle: ClusterError | null | undefined;
   /** The Raft groups of data at this node, by database name. */
-  readonly groups: readonly { readonly name: string; readonly status: CompleteStatus }[];
+  readonly groups: readonly { readonly name: string; readonly status: LogStatus }[];
   /** The corrupt parts of this node's replicas. Each makes the node unready, unless `isRequired` is false. */
   readonly corruption: readonly { readonly error: ClusterError; readonly isRequired?: boolean }[];
   /** The databases whose replica has diverged, while no majority agrees on their contents. */

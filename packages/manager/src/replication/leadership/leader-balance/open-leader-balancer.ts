@@ -1,6 +1,6 @@
 /** Connects the leader balancer to the replicas and the peers of a running node. */
 import { complete } from '@cluster/core/support';
-import type { CompleteContext } from '../../../base/context.ts';
+import type { NodeContext } from '../../../base/context.ts';
 import { tagNames } from '../../../network/membership/node-info.ts';
 import type { MembershipPort } from '../../../network/membership/ports.ts';
 import { handleControl } from '../../../network/messaging/control.ts';
@@ -8,7 +8,7 @@ import { controlMessages } from '../../../network/messaging/control-messages.ts'
 import { orThrow, tryControl } from '../../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../../network/messaging/ports.ts';
 import { mainGroup, shardsIn } from '../../durable-state.ts';
-import type { CompleteLog, CompleteStatus } from '../../ports.ts';
+import type { LogPort, LogStatus } from '../../ports.ts';
 import type { Replicas } from '../../replicas.ts';
 import { LeaderBalancer, leaderBalanceTimeoutsMs as timeoutsMs } from './leader-balancer.ts';
 import type { LeadershipTransfers } from '../../leadership-transfers.ts';
@@ -16,11 +16,11 @@ import { isFit } from '../../successors.ts';
 import type { VoterReports } from '../../voter-reports.ts';
 
 export interface OpenLeaderBalancerOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly membership: Pick<MembershipPort, 'self'>;
   readonly messenger: MessengerComponent;
   /** By group, whether or not this node is a member now. */
-  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly replicas: Replicas;
   readonly reports: Pick<VoterReports, 'all' | 'onReport' | 'placement'>;
   readonly transfers: LeadershipTransfers;
@@ -31,11 +31,11 @@ export interface OpenLeaderBalancerOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-const isChanging = (status: CompleteStatus): boolean =>
+const isChanging = (status: LogStatus): boolean =>
   status.isReconfiguring || status.membersIndex > status.commitIndex || status.staging.length > 0;
 
 /** Unless they are placed, the shards follow a change of the main group one by one, so it lasts until all have the same voters. */
-function isReconfiguring(groups: readonly CompleteStatus[]): boolean {
+function isReconfiguring(groups: readonly LogStatus[]): boolean {
   return groups.some(isChanging) || new Set(groups.map(({ voters }) => voters.toSorted().join())).size > 1;
 }
 
@@ -48,12 +48,12 @@ export function openLeaderBalancer(options: OpenLeaderBalancerOptions): LeaderBa
   if (!balance || shardsIn(logs).length < 2) return null;
   const call = { timeoutMs: timeoutsMs.request, failFast: true };
   const { reports } = options;
-  const ledShards = (): readonly CompleteStatus[] =>
+  const ledShards = (): readonly LogStatus[] =>
     replicas.all
       .flatMap(({ group, log }) => (group === mainGroup ? [] : log.status()))
       .filter(({ role }) => role === 'leader');
   /** A move chooses the leader itself, and suspends the balancing of no other shard. */
-  const isMoving = (status: CompleteStatus): boolean =>
+  const isMoving = (status: LogStatus): boolean =>
     reports.placement !== null && (isChanging(status) || status.voters.length > reports.placement.replicas);
   const balancer = new LeaderBalancer({
     nodeId,

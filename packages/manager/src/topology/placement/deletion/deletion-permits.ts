@@ -8,14 +8,14 @@ import { tryControl } from '../../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../../network/messaging/ports.ts';
 import type { CatalogueComponent } from '../../../replication/catalogue/ports.ts';
 import type { LeadershipTransfers } from '../../../replication/leadership-transfers.ts';
-import type { CompleteLog } from '../../../replication/ports.ts';
+import type { LogPort } from '../../../replication/ports.ts';
 import { configurationRefusal, type Refusal, verdictOn } from './deletion-rule.ts';
 
 export interface DeletionPermitsOptions {
   readonly clock: Clock;
   readonly catalogue: Pick<CatalogueComponent, 'confirmed'>;
   /** Of the shards. */
-  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly messenger: Pick<MessengerComponent, 'handle' | 'request'>;
   readonly transfers: Pick<LeadershipTransfers, 'attempt'>;
 }
@@ -39,7 +39,7 @@ export function serveDeletionPermits(options: DeletionPermitsOptions): void {
 
 async function decide(
   { catalogue, clock, messenger }: DeletionPermitsOptions,
-  log: CompleteLog,
+  log: LogPort,
   host: string,
   { group, isDryRun, replica }: DeletionRequest,
 ): Promise<Refusal | 'confirmed'> {

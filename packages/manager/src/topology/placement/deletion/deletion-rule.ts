@@ -7,7 +7,7 @@
  * Indexes and terms cannot tell a fork from the shard, so the host also needs a proof of descent: `replication/lineage/descent.ts`.
  */
 import type { DeletionRequest } from '../../../network/messaging/deletion-schemas.ts';
-import type { CompleteStatus } from '../../../replication/ports.ts';
+import type { LogStatus } from '../../../replication/ports.ts';
 
 export const refusals = {
   noLeader: 'no leader of the shard responds',
@@ -26,7 +26,7 @@ export const refusals = {
 export type Refusal = keyof typeof refusals;
 
 export type LeaderStatus = Pick<
-  CompleteStatus,
+  LogStatus,
   'commitIndex' | 'learners' | 'log' | 'membersIndex' | 'outgoing' | 'returning' | 'role' | 'term' | 'voters'
 >;
 

@@ -1,6 +1,6 @@
 /** Finds the replicas of a node that their shards may no longer need, and the leaders that decide this. It is silent while there are none. */
 import type { TimerHandle } from '@cluster/core';
-import type { CompleteContext } from '../../../base/context.ts';
+import type { NodeContext } from '../../../base/context.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
 import type { DeletionRequest, DeletionResponse } from '../../../network/messaging/deletion-schemas.ts';
 import { tryControl } from '../../../network/messaging/peer-support.ts';
@@ -12,16 +12,16 @@ import { groupName } from '../../../replication/fault-tolerance.ts';
 import type { ShardHostComponent } from '../../../replication/hosting/ports.ts';
 import type { LeadershipTransfers } from '../../../replication/leadership-transfers.ts';
 import type { ShardLineages } from '../../../replication/lineage/shard-lineages.ts';
-import type { CompleteLog } from '../../../replication/ports.ts';
+import type { LogPort } from '../../../replication/ports.ts';
 import type { VoterReports } from '../../../replication/voter-reports.ts';
 import { permitTimeoutMs, serveDeletionPermits } from './deletion-permits.ts';
 import { KeptReplicas } from './kept-replicas.ts';
 import { ReplicaDeletion } from './replica-deletion.ts';
 
 export interface DeletionsOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly catalogue: Pick<CatalogueComponent, 'confirmed' | 'foundingOf' | 'hostsEveryShard' | 'onChange'>;
-  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly lineages: Pick<ShardLineages, 'of' | 'onChange'>;
   readonly messenger: MessengerComponent;
   readonly reports: Pick<VoterReports, 'configurationOf' | 'hosts' | 'onReport' | 'placement'>;
@@ -37,7 +37,7 @@ const coalescingMs = 250;
 
 export class Deletions {
   readonly #options: DeletionsOptions;
-  readonly #logs: ReadonlyMap<number, CompleteLog>;
+  readonly #logs: ReadonlyMap<number, LogPort>;
   readonly #deletions = new Map<number, ReplicaDeletion>();
   readonly #kept: KeptReplicas;
   #timer: TimerHandle | null = null;
@@ -111,7 +111,7 @@ export class Deletions {
   }
 
   /** Raft may never tell a removed replica: a learner does not campaign, nor does a quiesced or failed voter. */
-  #suspicion(group: number, log: CompleteLog): string | null {
+  #suspicion(group: number, log: LogPort): string | null {
     const { catalogue, context, lineages, reports, shardHost } = this.#options;
     const state = shardHost.stateOf(group);
     if (catalogue.hostsEveryShard || state === 'absent' || state === 'closed') return null;

@@ -1,6 +1,6 @@
 /** Sets aside the replicas that may be neither deleted nor overwritten, and lists them until an operator removes their directories. */
 import { describeError, type TimerHandle } from '@cluster/core';
-import type { CompleteContext } from '../../../base/context.ts';
+import type { NodeContext } from '../../../base/context.ts';
 import { managerError } from '../../../base/errors.ts';
 import { numberedShard } from '../../../replication/catalogue/catalogue.ts';
 import type { HeldReplica, ShardFiles, ShardHostComponent } from '../../../replication/hosting/ports.ts';
@@ -28,13 +28,13 @@ const reservedBytes = 32 * 1024 * 1024;
 export class KeptReplicas {
   /** Of every generation. */
   all: readonly KeptReplica[] = [];
-  readonly #context: Pick<CompleteContext, 'clock' | 'logger'>;
+  readonly #context: Pick<NodeContext, 'clock' | 'logger'>;
   readonly #shardHost: Pick<ShardHostComponent, 'files' | 'freeBytes' | 'sizeOf'>;
   #timer: TimerHandle | null = null;
   #isStopped = false;
 
   constructor(
-    context: Pick<CompleteContext, 'clock' | 'logger'>,
+    context: Pick<NodeContext, 'clock' | 'logger'>,
     shardHost: Pick<ShardHostComponent, 'files' | 'freeBytes' | 'sizeOf'>,
   ) {
     this.#context = context;

@@ -1,19 +1,19 @@
 /** Runs `deletion.machine.ts` for this node's replica of one shard. */
 import { assert, describeError, Driver, MachineCore, type MachineEffect } from '@cluster/core';
-import type { CompleteContext } from '../../../base/context.ts';
+import type { NodeContext } from '../../../base/context.ts';
 import type { DeletionRequest, DeletionResponse } from '../../../network/messaging/deletion-schemas.ts';
 import { numberedShard } from '../../../replication/catalogue/catalogue.ts';
 import type { HeldReplica, ReplicaPosition, ShardHostComponent } from '../../../replication/hosting/ports.ts';
 import type { ReplicaLineage } from '../../../replication/lineage/replica-lineage.ts';
-import type { CompleteLog } from '../../../replication/ports.ts';
+import type { LogPort } from '../../../replication/ports.ts';
 import { continuesConfiguration, type Refusal, refusals } from './deletion-rule.ts';
 import { type DeletionEvent, deletionMachine } from './deletion.machine.ts';
 import type { KeptReplicas } from './kept-replicas.ts';
 
 export interface ReplicaDeletionOptions {
-  readonly context: Pick<CompleteContext, 'clock' | 'logger' | 'nodeId' | 'tracer'>;
+  readonly context: Pick<NodeContext, 'clock' | 'logger' | 'nodeId' | 'tracer'>;
   readonly group: number;
-  readonly log: Pick<CompleteLog, 'barrier' | 'lastTerm' | 'status'>;
+  readonly log: Pick<LogPort, 'barrier' | 'lastTerm' | 'status'>;
   readonly lineage: Pick<ReplicaLineage, 'ended' | 'history' | 'proofAt' | 'setAsideReason'>;
   readonly kept: Pick<KeptReplicas, 'add'>;
   readonly shardHost: Pick<ShardHostComponent, 'exclusively' | 'stateOf'>;

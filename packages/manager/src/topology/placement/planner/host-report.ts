@@ -4,7 +4,7 @@ import { handleControl } from '../../../network/messaging/control.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
 import type { HostReport, LedShard } from '../../../network/messaging/target-schemas.ts';
 import { shardsIn } from '../../../replication/durable-state.ts';
-import type { CompleteLog } from '../../../replication/ports.ts';
+import type { LogPort } from '../../../replication/ports.ts';
 import type { PlannerOptions } from './ports.ts';
 
 const measureEveryMs = 5000;
@@ -32,7 +32,7 @@ export function serveHostReports(options: PlannerOptions): void {
     }
   };
 
-  const ledShard = (group: number, log: CompleteLog): LedShard[] => {
+  const ledShard = (group: number, log: LogPort): LedShard[] => {
     const status = log.status();
     const { commitIndex, learners, term, voters } = status;
     const [target, bytes] = [targets?.of(group), sizes.get(group)];

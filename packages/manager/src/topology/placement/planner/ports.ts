@@ -1,16 +1,16 @@
 /** What the planner needs of its node. */
-import type { CompleteContext } from '../../../base/context.ts';
+import type { NodeContext } from '../../../base/context.ts';
 import type { MembershipPort } from '../../../network/membership/ports.ts';
 import type { MessengerComponent } from '../../../network/messaging/ports.ts';
 import type { CatalogueComponent } from '../../../replication/catalogue/ports.ts';
 import type { ShardHostComponent } from '../../../replication/hosting/ports.ts';
-import type { CompleteLog } from '../../../replication/ports.ts';
+import type { LogPort } from '../../../replication/ports.ts';
 import type { Replicas } from '../../../replication/replicas.ts';
 import type { ShardTargets } from '../../../replication/targets/shard-targets.ts';
 import type { VoterReports } from '../../../replication/voter-reports.ts';
 
 export interface PlannerOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly replaceAfterMs: number;
   readonly catalogue: CatalogueComponent;
   readonly departure: {
@@ -18,7 +18,7 @@ export interface PlannerOptions {
     readonly blocked: readonly string[];
     onBlocked(listener: () => void): void;
   };
-  readonly logs: ReadonlyMap<number, CompleteLog>;
+  readonly logs: ReadonlyMap<number, LogPort>;
   readonly membership: Pick<MembershipPort, 'member' | 'onEvent' | 'self' | 'setTag'>;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;

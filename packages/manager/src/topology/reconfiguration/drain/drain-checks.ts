@@ -1,6 +1,6 @@
 /** The checks of `drain.machine.ts`, and the responses to them. Each check returns the obstacle as a phrase, or null. */
 import { formatDuration } from '@cluster/core/support';
-import type { CompleteContext } from '../../../base/context.ts';
+import type { NodeContext } from '../../../base/context.ts';
 import type { Deadline } from '../../../base/deadline.ts';
 import { handleControl } from '../../../network/messaging/control.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
@@ -10,12 +10,12 @@ import { describeShards, numberedShard } from '../../../replication/catalogue/ca
 import type { CatalogueComponent } from '../../../replication/catalogue/ports.ts';
 import { mainGroup } from '../../../replication/durable-state.ts';
 import type { ShardHostComponent } from '../../../replication/hosting/ports.ts';
-import type { CompleteStatus } from '../../../replication/ports.ts';
+import type { LogStatus } from '../../../replication/ports.ts';
 import type { Replicas } from '../../../replication/replicas.ts';
 import type { VoterReports } from '../../../replication/voter-reports.ts';
 
 export interface DrainCheckOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly catalogue: CatalogueComponent;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
@@ -28,7 +28,7 @@ const call = { timeoutMs: barrierMs + 1000, failFast: true };
 /** A node that only restarts should still get to delete its replicas. */
 const restartMs = 30_000;
 
-export const membersOf = ({ learners, outgoing, voters }: CompleteStatus): readonly string[] => [
+export const membersOf = ({ learners, outgoing, voters }: LogStatus): readonly string[] => [
   ...new Set([...voters, ...outgoing, ...learners]),
 ];
 

@@ -1,6 +1,6 @@
 /** The steps of one attempt of `removal.machine.ts`. Each resolves to the event that ends it. */
 import { ClusterError, type MachineEffect } from '@cluster/core';
-import type { CompleteContext } from '../../../base/context.ts';
+import type { NodeContext } from '../../../base/context.ts';
 import type { Deadline } from '../../../base/deadline.ts';
 import { controlStoreMissing, managerError } from '../../../base/errors.ts';
 import type { KnownVoters } from '../../../network/membership/known-voters.ts';
@@ -22,7 +22,7 @@ import type { Drains } from '../drain/drains.ts';
 import type { Liveness, removalMachine, RemovalRequest, RemovalResult } from './removal.machine.ts';
 
 export interface RemovalStepOptions {
-  readonly context: CompleteContext;
+  readonly context: NodeContext;
   readonly catalogue: CatalogueComponent;
   readonly messenger: MessengerComponent;
   readonly members: NodeMembership;

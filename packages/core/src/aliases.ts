@@ -1,3 +1,0 @@
-/** Goes with its last caller. */
-export const withStandardNames = (settings: Readonly<Record<string, unknown>>): { quiesce?: unknown } =>
-  settings;
