@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { buildCluster } from '../src/cluster/build.ts';
 import type { Procedure } from '../src/cluster/procedures.ts';
 
-const { drawBasicPlan, runCluster } = await buildCluster();
+const { drawBasicPlan, drawGrowingPlan, runCluster } = await buildCluster();
 
 // Small clusters, which are cheap. In 612, the first transaction of the cluster comes while a voter is down.
 test.each([612, 1202, 1561])('whole nodes keep every invariant in seed %i', async (seed) => {
@@ -18,6 +18,11 @@ test.each([
 ])("the README's form keeps every invariant in seed %i", async (seed, incident) => {
   const { world } = await runCluster(seed);
   expect([world.broke, world.counters.get(incident)]).toEqual([null, 1]);
+});
+
+test.each([2, 3])('a cluster that grows under faults keeps every invariant in seed %i', async (seed) => {
+  const { world } = await runCluster(seed, false, drawGrowingPlan(seed));
+  expect([world.broke, world.counters.get('grow'), world.counters.get('nemesis')]).toEqual([null, 1, 1]);
 });
 
 test('whole nodes keep every invariant while they shed Low writes under faults', async () => {

@@ -21,6 +21,7 @@ const mustHappen = [
   ['putBackColdCopies', 'bootstrapAgain', 'reuseSessionIds', 'wipeFormerVoter'],
   ['removeRunning', 'removeCrashed', 'removePaused', 'removePartitioned', 'removeRevoked'],
   ['bootRemovedMachine', 'messageAfterRemoval'],
+  ['grow', 'restartFounder', 'upgradeFounder', 'shrinkGrown'],
   ['redeploySeed', 'redeployStateless', 'loseUnusedMajority', 'loseUsedMajority'],
 ].flat();
 

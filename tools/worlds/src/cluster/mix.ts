@@ -76,7 +76,20 @@ export interface StatelessPlan {
   readonly losesMajority: boolean;
 }
 
+export interface GrowthPlan {
+  readonly nodes: number;
+  /** How many nodes start before the faults. Several bootstrap the cluster by a proposal, and one does so alone. */
+  readonly founders: number;
+  readonly joinsByCall: boolean;
+  /** The founder restarts before the others arrive. `upgraded`: from a release that did not grow its clusters. */
+  readonly restart: 'none' | 'restarted' | 'upgraded';
+  /** In the end, the operator removes the other voters, and new nodes join. */
+  readonly shrinks: boolean;
+}
+
 export interface Mix {
+  /** A new cluster without `voters`. It replaces the form and the rounds. */
+  readonly growth?: GrowthPlan | undefined;
   /** The README's form, without SQL and disks. It replaces most other settings, and the rounds. */
   readonly stateless?: StatelessPlan | undefined;
   readonly form: Form;
@@ -191,6 +204,17 @@ export function drawStatelessPlan(prng: Prng): StatelessPlan {
       downMs: pick(prng, [10, 1000, 4000, 20_000]),
     })),
     losesMajority: prng.chance(0.6),
+  };
+}
+
+export function drawGrowthPlan(prng: Prng): GrowthPlan {
+  const founders = pick(prng, [1, 1, 2]);
+  return {
+    nodes: pick(prng, [2, 3, 3, 3, 4, 5]),
+    founders,
+    joinsByCall: prng.chance(0.3),
+    restart: pick(prng, ['none', 'none', 'restarted', founders === 1 ? 'upgraded' : 'restarted'] as const),
+    shrinks: prng.chance(0.3),
   };
 }
 

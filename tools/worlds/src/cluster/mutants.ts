@@ -1,7 +1,7 @@
 /** Bugs that the product has had. Each is reintroduced by reverting its fix in the bundle. */
 import type { Patch } from './build.ts';
 import { invariants } from './invariants.ts';
-import type { StatelessPlan } from './mix.ts';
+import type { GrowthPlan, StatelessPlan } from './mix.ts';
 import type { Plan, Round } from './plan.ts';
 import type { Procedure } from './procedures.ts';
 
@@ -26,6 +26,7 @@ export const prepend = (file: string, head: string, statement: string): Patch =>
 
 /** A small cluster without other faults, which goes through these actions. */
 const during = (actions: Round['actions'], more: Partial<Plan> = {}): Partial<Plan> => ({
+  growth: undefined,
   stateless: undefined,
   form: 'expect',
   nodes: 3,
@@ -51,6 +52,13 @@ const during = (actions: Round['actions'], more: Partial<Plan> = {}): Partial<Pl
 const stateless = (plan: Partial<StatelessPlan>): Partial<Plan> =>
   during([], {
     stateless: { form: 'expect', nodes: 3, use: 'locks', redeploys: [], losesMajority: false, ...plan },
+  });
+
+const growing = (plan: Partial<GrowthPlan>): Partial<Plan> =>
+  during([], {
+    form: 'unset',
+    faultWeights: { crash: 1 },
+    growth: { nodes: 3, founders: 1, joinsByCall: false, restart: 'none', shrinks: false, ...plan },
   });
 
 const withLocks: Partial<Plan> = { workloads: ['statements', 'locks'] };
@@ -103,6 +111,32 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     ],
     breaks: [invariants.dataKept],
     plan: during(['failDisks'], { ...oneVoter, nodes: 3 }),
+  },
+  promotedOneByOne: {
+    name: 'a new cluster promotes each learner as soon as it has caught up',
+    patches: [
+      { file: 'voters/growth.machine.ts', find: 'nodeIds.length === 2', replace: 'nodeIds.length > 0' },
+    ],
+    breaks: [invariants.neverTwoVoters],
+    plan: growing({}),
+  },
+  growthForgotten: {
+    name: 'a new cluster that restarts keeps its one voter',
+    patches: [{ file: 'bootstrap/growth-marker.ts', find: 'stored?.nonVoters ?? null', replace: 'null' }],
+    breaks: [invariants.growsToThree],
+    plan: growing({ restart: 'restarted' }),
+  },
+  growthNeverEnds: {
+    name: 'a cluster that an operator has shrunk grows again',
+    patches: [
+      {
+        file: 'voters/growth.machine.ts',
+        find: "{ guard: 'hasOtherVoters', target: 'ending' },",
+        replace: '',
+      },
+    ],
+    breaks: [invariants.votersUnasked],
+    plan: growing({ shrinks: true }),
   },
   emptyClusterWins: {
     name: 'three empty nodes fence a smaller cluster with data',

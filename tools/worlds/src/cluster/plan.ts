@@ -5,7 +5,16 @@ import { Prng } from '@cluster/core';
 import { afterRemovals } from './after-removals.ts';
 import { backup, disasters, restoreTwice } from './disaster-recovery.ts';
 import { incidents, loseVoterDuringElections } from './incidents.ts';
-import { drawMix, drawPriorities, drawStatelessPlan, type Mix, pick, sample, widenMix } from './mix.ts';
+import {
+  drawGrowthPlan,
+  drawMix,
+  drawPriorities,
+  drawStatelessPlan,
+  type Mix,
+  pick,
+  sample,
+  widenMix,
+} from './mix.ts';
 import { type Procedure, procedures, revoke } from './procedures.ts';
 import { foundings } from './raft-groups.ts';
 import { removals } from './removals.ts';
@@ -76,7 +85,27 @@ function drawRemoval(seed: number): Round[] {
   return [{ actions: [prng.chance(0.75) ? 'bootRemovedMachine' : 'messageAfterRemoval'], test: null }];
 }
 
+/** A cluster that grows while the nemesis strikes. */
+export function drawGrowingPlan(seed: number): Plan {
+  const prng = Prng.fromSeed(seed, 'growth plan');
+  const growth = drawGrowthPlan(prng);
+  const basic = drawBasicPlan(seed);
+  const faultWeights = { ...basic.faultWeights, [pick(prng, ['crash', 'crashAtDisk', 'partition'])]: 1 };
+  const voters = growth.nodes >= 3 && growth.restart !== 'upgraded' ? 3 : 1;
+  return {
+    ...basic,
+    form: 'unset',
+    nodes: growth.nodes,
+    voters,
+    hasQuorum: false,
+    faultWeights,
+    rounds: [],
+    growth,
+  };
+}
+
 export function drawPlan(seed: number): Plan {
+  if (Prng.fromSeed(seed, 'is growing').chance(0.08)) return drawGrowingPlan(seed);
   const prng = Prng.fromSeed(seed, 'wider plan');
   const basic = drawBasicPlan(seed);
   const stateless = Prng.fromSeed(seed, 'stateless plan');

@@ -2,13 +2,14 @@
 import { World } from '@cluster/sim';
 import { Clients } from './clients.ts';
 import { Deployment } from './deployment.ts';
+import { runGrowth } from './growth.ts';
 import { Operator } from './operator.ts';
-import { drawBasicPlan, drawPlan, type Plan } from './plan.ts';
+import { drawBasicPlan, drawGrowingPlan, drawPlan, type Plan } from './plan.ts';
 import { type ClusterRun, runToEnd } from './run.ts';
 import { runScenario } from './scenario.ts';
 import { runStateless } from './stateless.ts';
 
-export { type ClusterRun, drawBasicPlan, drawPlan, runCluster as run };
+export { type ClusterRun, drawBasicPlan, drawGrowingPlan, drawPlan, runCluster as run };
 
 /** Runs one seed. Runs must not overlap. */
 export async function runCluster(
@@ -26,6 +27,10 @@ export async function runCluster(
   );
   deployment.note(JSON.stringify(plan));
   return runToEnd(deployment, () =>
-    plan.stateless ? runStateless(operator, plan.stateless) : runScenario(operator, plan.rounds),
+    plan.growth
+      ? runGrowth(operator, plan.growth)
+      : plan.stateless
+        ? runStateless(operator, plan.stateless)
+        : runScenario(operator, plan.rounds),
   );
 }

@@ -108,7 +108,7 @@ async function form(operator: Operator): Promise<void> {
   clients.connect();
 }
 
-async function createTables(operator: Operator, machine: Machine): Promise<void> {
+export async function createTables(operator: Operator, machine: Machine): Promise<void> {
   const { clients, deployment } = operator;
   for (const { group, name: participant } of deployment.databases)
     await operator.expectCall(invariants.serves, machine, `CREATE TABLE in ${participant}`, (manager) =>
@@ -123,7 +123,7 @@ async function createTables(operator: Operator, machine: Machine): Promise<void>
 }
 
 /** As soon as the nodes report that one failure is tolerated, kills any one. */
-async function killIfTolerated(operator: Operator): Promise<void> {
+export async function killIfTolerated(operator: Operator): Promise<void> {
   const { deployment } = operator;
   if (!isRedundant(operator)) return;
   const { world } = deployment;
@@ -189,7 +189,7 @@ async function barrierAt(
 }
 
 /** Adds a read of every replica to the history, and checks it. The faults have ended, so each read must succeed. */
-async function checkHistory(operator: Operator): Promise<void> {
+export async function checkHistory(operator: Operator): Promise<void> {
   const { clients, deployment } = operator;
   const { history } = clients;
   const status = (await operator.status()) ?? (await deployment.fail(invariants.serves, 'status() fails'));

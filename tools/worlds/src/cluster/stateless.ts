@@ -76,8 +76,12 @@ async function use(
   isLoaded: () => boolean,
 ): Promise<void> {
   const { api } = process;
-  // The documented window, in which a seed without `join` works alone.
-  while (plan.form === 'alone' && api.leadership.status().voters.join() === process.name)
+  // The documented window, in which a seed without `join` accepts writes alone.
+  while (
+    plan.use === 'writes' &&
+    plan.form === 'alone' &&
+    api.leadership.status().voters.join() === process.name
+  )
     await process.sleep(100);
   while (plan.use !== 'nothing' && isLoaded() && !process.isStopping) {
     const call =
