@@ -17,6 +17,7 @@ import {
 } from '@cluster/core';
 import { workspaceRoot } from '@cluster/check';
 import { chartMetrics } from '@cluster/diagrams/chart';
+import { explainViolation } from '@cluster/lab';
 import * as lab from '@cluster/worlds/lab';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -32,11 +33,23 @@ function traceOf(openRun: typeof lab.openRun, spec: lab.LabSpec, untilMs: number
   return run.records.map((record) => JSON.stringify(record, plain)).join('\n');
 }
 
-/** @param seed with the next one, if it does not show the bug any more because the world draws differently. */
-function traceWithBug(world: string, mutant: string, seed: number): readonly TraceRecord[] {
+/**
+ * @param seed with the next one, if it does not show the bug any more because the world draws differently.
+ * @param deciding a text that one of the deciding steps must have.
+ */
+function traceWithBug(
+  world: string,
+  mutant: string,
+  seed: number,
+  deciding?: string,
+): readonly TraceRecord[] {
   const run = lab.openRun({ world, seed, mutant, faults: true });
   while (!run.isOver) run.advance({ steps: 1000 });
-  return run.failure === null ? traceWithBug(world, mutant, seed + 1) : [run.header, ...run.records];
+  const { broke } = run.header;
+  const lines = broke === undefined ? [] : explainViolation(broke, run.records).steps;
+  const fits =
+    run.failure !== null && (deciding === undefined || lines.some(({ text }) => text.includes(deciding)));
+  return fits ? [run.header, ...run.records] : traceWithBug(world, mutant, seed + 1, deciding);
 }
 
 const liveHeader: TraceHeader = {
@@ -198,7 +211,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
   });
 
   test('navigates from the trace of a participant that forgets a decision to its acknowledgement of it', async () => {
-    await openTrace('decision.cltrace', traceWithBug('manager', 'acknowledgedTooEarly', 4));
+    await openTrace('decision.cltrace', traceWithBug('manager', 'acknowledgedTooEarly', 18, 'to aborting'));
     // The commit and the abort that contradict one another.
     for (const state of ['committing', 'aborting']) {
       await page.getByLabel('Deciding steps').getByText(`to ${state}`).last().click();
