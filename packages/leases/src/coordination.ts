@@ -126,10 +126,7 @@ export class Coordination {
     });
     const shared = { ...options, controlStore, records: this.records };
     this.controller = new LeaseController(shared);
-    this.fencing = new FencingFloor({
-      ...shared,
-      askSupport: (node, done) => this.#supportsFenceEra(node, done),
-    });
+    this.fencing = new FencingFloor(shared);
     this.lease = new LeaseKeeper({
       ...shared,
       version: formatVersion,
@@ -309,16 +306,7 @@ export class Coordination {
     for (const node of this.#options.others()) this.#waker.wake(node);
   }
 
-  /** Only a node that rejects the request is older. Any other failure, such as a timeout, says nothing about its release. */
-  #supportsFenceEra(node: string, done: Done<boolean>): void {
-    this.#request(node, { type: 'fenceEra' }, this.#options.timings.callMs, (outcome) => {
-      if (outcome.ok) return done(outcome);
-      const { code, remoteCode = code }: ClusterError & { readonly remoteCode?: string } = outcome.error;
-      done(remoteCode === 'MANAGER_MESSAGE_REFUSED' ? { ok: true, value: false } : outcome);
-    });
-  }
-
-  #request<T extends 'beat' | 'pass' | 'fenceEra' | 'wakeAll'>(
+  #request<T extends 'beat' | 'pass' | 'wakeAll'>(
     to: string,
     question: Question & { readonly type: T },
     timeoutMs: number,

@@ -1,7 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { failure } from '@cluster/sim/testing';
-import { expect, it, vi } from 'vitest';
-import { decodeQuestion } from '../src/store/wire.ts';
+import { expect, it } from 'vitest';
 import { TestCluster } from './cluster.ts';
 
 const floor = 2 ** 40;
@@ -61,36 +59,4 @@ it('of concurrent raises the highest wins, also with an unreachable peer', async
   b.fencing.raiseAbove(floor);
   await pass(2000);
   expect((await settle(b.leases.acquire('job'))).fencingToken).toBeGreaterThan(2 * floor);
-});
-
-it('a raise waits for the upgrade of an older node, and locks work meanwhile', async () => {
-  const { a, b, pass, settle } = twoNodes();
-  await settle(a.leases.acquire('other'));
-  const answer = a.answer.bind(a);
-  const older = vi
-    .spyOn(a, 'answer')
-    .mockImplementation((bytes, done) =>
-      decodeQuestion(bytes).type === 'fenceEra'
-        ? done({ ok: false, error: failure('MANAGER_MESSAGE_REFUSED', 'useless') })
-        : answer(bytes, done),
-    );
-  b.fencing.raiseAbove(floor);
-  expect((await settle(b.leases.acquire('before'))).fencingToken).toBeLessThan(floor);
-  older.mockRestore();
-  await pass(11_000);
-  expect((await settle(a.leases.acquire('after'))).fencingToken).toBeGreaterThan(floor);
-});
-
-it('a timeout does not make a node count as older', async () => {
-  const { a, b, settle } = twoNodes();
-  await settle(a.leases.acquire('other'));
-  const answer = a.answer.bind(a);
-  let timeouts = 2;
-  vi.spyOn(a, 'answer').mockImplementation((bytes, done) =>
-    decodeQuestion(bytes).type === 'fenceEra' && timeouts-- > 0
-      ? done({ ok: false, error: failure('TRANSPORT_TIMEOUT', 'unsafe') })
-      : answer(bytes, done),
-  );
-  b.fencing.raiseAbove(floor);
-  expect((await settle(b.leases.acquire('job'), 2000)).fencingToken).toBeGreaterThan(floor);
 });

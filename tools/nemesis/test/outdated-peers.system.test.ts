@@ -45,7 +45,7 @@ class Machines {
   }
 
   async start(packages: Packages, nodeId: string, options: CreateOptions = {}, disk = nodeId): Promise<Node> {
-    const port = this.#ports.get(disk) ?? ((await freePorts(1))[0] as number);
+    const [port = 0] = this.#ports.has(disk) ? [this.#ports.get(disk)] : await freePorts(1);
     this.#ports.set(disk, port);
     const [commands, logged, address] = [[] as string[], [] as string[], `127.0.0.1:${port}`];
     const manager = await packages.ClusterNetworkManager.create({
@@ -154,7 +154,7 @@ describe.skipIf(!hasHistory)('releases', () => {
         await n3.manager.stop();
         const early = await machines.start(current, 'n3', { voters, join: [n1.address] });
         await untilLogged(early);
-        await untilReported(early, 'members');
+        await untilReported(early, 'quorum');
         await expectWrite([n1, n2], 'meanwhile');
         expect(early.commands).not.toContain('meanwhile');
         await early.manager.stop();
@@ -172,9 +172,11 @@ describe.skipIf(!hasHistory)('releases', () => {
         const received: string[] = [];
         n1.manager.onMessage('Custom', (_message, from) => void received.push(from));
 
+        // 0.1 cannot read the response to its join.
+        const peers = { n1: `127.0.0.1:${n1.manager.transportAddress.port}` };
         // The second one has the ID of a voter that is running.
         for (const nodeId of ['gateway', 'n3']) {
-          const stray = await machines.start(old, nodeId, { voters }, `old-${nodeId}`);
+          const stray = await machines.start(old, nodeId, { voters, peers }, `old-${nodeId}`);
           await stray.manager.joinCluster([n1.address]).catch(() => undefined);
           const message = { kind: 'Custom', topic: 'job' } as const;
           await until(async () => {

@@ -60,7 +60,7 @@ async function expectNestedCalls(nodes: readonly Node[]): Promise<void> {
 /** Every node is ready, and every shard has three voting replicas and no move. */
 const untilSettled = (nodes: readonly Node[], when: string): Promise<void> =>
   until(async () => {
-    await setTimeout(200);
+    await setTimeout(500);
     const { nodes: all, shards = [] } = await (nodes[0] as Node).status();
     return (
       all.filter(({ health }) => health?.ready === true).length === ids.length &&
@@ -82,7 +82,7 @@ class Load {
   add(name: string, writer: Writer): void {
     const state: { isOver: boolean; writes: number; work?: Promise<void> } = { isOver: false, writes: 0 };
     const write = async (): Promise<void> => {
-      for (; !state.isOver; state.writes++, await setTimeout(200)) {
+      for (; !state.isOver; state.writes++, await setTimeout(300)) {
         const [group = 0, row] = [groups[state.writes % groups.length], `${name}.${this.#rows++}`];
         await writer.query(insert, { params: [row], group, ...patiently }).then(
           () => this.acknowledged.get(group)?.push(row),
@@ -113,7 +113,16 @@ class Load {
   }
 }
 
-export async function expectRollingUpgrade(hasQuorum: boolean, { skip }: TestContext): Promise<void> {
+export interface Upgrade {
+  readonly hasQuorum: boolean;
+  /** How many of the three upgraded nodes are downgraded. */
+  readonly downgrades: 1 | 3;
+}
+
+export async function expectRollingUpgrade(
+  { downgrades, hasQuorum }: Upgrade,
+  { skip }: TestContext,
+): Promise<void> {
   skip(!(await historyHas(previous.commit)), `the git history does not have ${previous.commit}`);
   const directory = await mkdtemp(join(tmpdir(), 'upgrade-'));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
@@ -192,8 +201,10 @@ export async function expectRollingUpgrade(hasQuorum: boolean, { skip }: TestCon
   };
   const allButLast = [...ids.keys()].slice(0, -1);
   for (const at of allButLast) await restart(at, current, `after the upgrade of ${ids[at]}`);
-  for (const at of allButLast) await restart(at, old, `after the downgrade of ${ids[at]}`);
-  for (const at of ids.keys()) await restart(at, current, `after the second upgrade of ${ids[at]}`);
+  const downgraded = allButLast.slice(0, downgrades);
+  for (const at of downgraded) await restart(at, old, `after the downgrade of ${ids[at]}`);
+  for (const at of [...downgraded, ids.length - 1])
+    await restart(at, current, `after the final upgrade of ${ids[at]}`);
   await load.end();
 
   expect(load.failures).toEqual([]);

@@ -2,4 +2,4 @@ import { it } from 'vitest';
 import { expectRollingUpgrade } from './rolling-upgrade.ts';
 
 it('no write fails in a rolling upgrade, nor in a downgrade before its last node', (context) =>
-  expectRollingUpgrade(false, context));
+  expectRollingUpgrade({ hasQuorum: false, downgrades: 1 }, context));

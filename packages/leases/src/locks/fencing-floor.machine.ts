@@ -6,8 +6,7 @@ import { setup } from 'xstate';
 export type FencingFloorEvent =
   /** The floor has risen, or the control store was replaced. */
   | { readonly type: 'FLOOR_SET' }
-  | { readonly type: 'ERA_READ'; readonly era: 'sufficient' | 'low' | 'none' }
-  | { readonly type: 'PEERS_RESPONDED'; readonly hasOlderNode: boolean }
+  | { readonly type: 'ERA_READ'; readonly era: 'sufficient' | 'low' }
   /** The write was committed, or its condition has failed. */
   | { readonly type: 'WRITTEN' }
   | { readonly type: 'FAILED' };
@@ -15,13 +14,11 @@ export type FencingFloorEvent =
 /** Keeps fencing tokens rising when a node moves to another control store. */
 export const fencingFloorMachine = setup({
   types: { events: {} as FencingFloorEvent },
-  actions: { readEra: effect(), pollPeers: effect(), writeEra: effect(), resumeCallers: effect() },
+  actions: { readEra: effect(), writeEra: effect(), resumeCallers: effect() },
   guards: {
     eraIsSufficient: ({ event }) => event.type === 'ERA_READ' && event.era === 'sufficient',
-    storeIsNew: ({ event }) => event.type === 'ERA_READ' && event.era === 'none',
-    hasOlderNode: ({ event }) => event.type === 'PEERS_RESPONDED' && event.hasOlderNode,
   },
-  delays: { retryPause: 100, upgradePoll: 10_000 },
+  delays: { retryPause: 100 },
 }).createMachine({
   id: 'leases.fencingFloor',
   meta: failures({
@@ -41,17 +38,6 @@ export const fencingFloorMachine = setup({
       on: {
         ERA_READ: [
           { guard: 'eraIsSufficient', target: 'settled', actions: 'resumeCallers' },
-          { guard: 'storeIsNew', target: 'writing' },
-          { target: 'polling' },
-        ],
-      },
-    },
-    polling: {
-      description: 'Asking the other nodes whether they support a raised era.',
-      entry: 'pollPeers',
-      on: {
-        PEERS_RESPONDED: [
-          { guard: 'hasOlderNode', target: 'postponed', actions: 'resumeCallers' },
           { target: 'writing' },
         ],
       },
@@ -61,11 +47,6 @@ export const fencingFloorMachine = setup({
       entry: 'writeEra',
       on: { WRITTEN: 'reading' },
     },
-    pausing: { description: 'The control store or a peer is unavailable.', after: { retryPause: 'reading' } },
-    postponed: {
-      description:
-        'An older node would ignore the new era, and grant lower tokens than the rest. Locks keep the old era until it is upgraded.',
-      after: { upgradePoll: 'reading' },
-    },
+    pausing: { description: 'The control store is unavailable.', after: { retryPause: 'reading' } },
   },
 });

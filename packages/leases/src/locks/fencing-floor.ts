@@ -4,7 +4,6 @@
  */
 import {
   type Clock,
-  type Done,
   Driver,
   MachineCore,
   type MachineEffect,
@@ -26,17 +25,11 @@ export interface FencingFloorOptions {
   readonly controlStore: ControlStore;
   readonly records: RecordsView;
   readonly randomId: () => string;
-  readonly others: () => readonly string[];
-  /** Yields whether the node supports `fenceEra`, and fails if it cannot be reached. */
-  readonly askSupport: (node: string, done: Done<boolean>) => void;
   readonly onBug: (error: unknown) => void;
 }
 
 type Effect = MachineEffect<typeof fencingFloorMachine>;
 type Send = (event: FencingFloorEvent, details?: FailureDetails) => void;
-
-/** How long unreachable peers are retried. They may have crashed, or run without coordination. */
-const peerRetryMs = 1000;
 
 /** The token that all later fencing tokens must exceed. */
 export class FencingFloor {
@@ -48,7 +41,6 @@ export class FencingFloor {
   /** Numbers the effects, so that the late result of an earlier one is dropped. */
   #step = 0;
   #format: Entry | undefined;
-  #askingSinceMs: number | null = null;
 
   constructor(options: FencingFloorOptions) {
     this.#options = options;
@@ -59,9 +51,8 @@ export class FencingFloor {
       name: 'fencing',
       completions: {
         ERA_READ: ['readEra'],
-        PEERS_RESPONDED: ['pollPeers'],
         WRITTEN: ['writeEra'],
-        FAILED: [['readEra', 'pollPeers', 'writeEra']],
+        FAILED: [['readEra', 'writeEra']],
       },
       core,
       clock,
@@ -72,7 +63,7 @@ export class FencingFloor {
     });
   }
 
-  /** Whether the store may still grant tokens below the floor. It is false while an older node prevents the raise. */
+  /** Whether the store may still grant tokens below the floor. */
   get isRaising(): boolean {
     return this.#isRaising;
   }
@@ -120,42 +111,18 @@ export class FencingFloor {
           [this.#format] = outcome.value.entries;
           send({ type: 'ERA_READ', era: this.#compareEra() });
         });
-      case 'pollPeers':
-        return this.#pollPeers(send);
       case 'writeEra':
         return this.#writeEra(send);
       case 'resumeCallers':
         this.#isRaising = false;
-        this.#askingSinceMs = null;
     }
   }
 
-  #compareEra(): 'sufficient' | 'low' | 'none' {
-    if (this.#format === undefined) return 'none';
+  #compareEra(): 'sufficient' | 'low' {
+    if (this.#format === undefined) return 'low';
     const format = formatRecord.tryDecode(this.#format);
     // A store with an unreadable format grants this node nothing.
     return format === undefined || currentEra(format) >= eraAbove(this.#floor) ? 'sufficient' : 'low';
-  }
-
-  #pollPeers(send: Send): void {
-    const { askSupport, clock, others } = this.#options;
-    const sinceMs = (this.#askingSinceMs ??= clock.nowMs());
-    const nodes = others();
-    const answers: (boolean | null)[] = [];
-    let unreachable: string | undefined;
-    const finish = (): void => {
-      if (answers.length < nodes.length) return;
-      if (answers.includes(null) && clock.nowMs() - sinceMs < peerRetryMs)
-        send({ type: 'FAILED' }, { nodeId: unreachable, reason: 'a peer is unreachable' });
-      else send({ type: 'PEERS_RESPONDED', hasOlderNode: answers.includes(false) });
-    };
-    finish();
-    for (const node of nodes)
-      askSupport(node, (outcome) => {
-        if (!outcome.ok) unreachable = node;
-        answers.push(outcome.ok ? outcome.value : null);
-        finish();
-      });
   }
 
   #writeEra(send: Send): void {

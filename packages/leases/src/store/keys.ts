@@ -140,7 +140,7 @@ export const prunedRecord = new RecordKind('pruned', z.looseObject({}));
 
 /**
  * `lease/<name>/<random part of the node lease>.<number>`: a lock claim. It is written once, so its revision is its
- * position in the wait queue. Older releases ignore these records.
+ * position in the wait queue.
  */
 export const claimRecord = new RecordKind(
   'lease/',
@@ -152,7 +152,7 @@ export const claimRecord = new RecordKind(
 );
 
 /**
- * `once/<name>/<key>.`: the call that runs the job, and the time of day until which the key is kept. Older releases ignore these records.
+ * `once/<name>/<key>.`: the call that runs the job, and the time of day until which the key is kept.
  */
 export const onceRecord = new RecordKind('once/', z.looseObject({ by: z.string(), until: z.number() }));
 

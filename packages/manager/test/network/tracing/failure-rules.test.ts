@@ -21,7 +21,7 @@ const routine: Readonly<Record<string, string>> = {
     'ACQUIRED, CLAIM_FAILED, STOP, RETURNED, LOST, aborting:THREW, after backoff, stopping:THREW, RELEASED',
   'leases.suspicion': 'COMMITTED, REFUSED',
   'leases.nodeLease': 'NEEDED, ACQUIRED, RELEASED, HEARTBEAT_ACKED, releasing:ENDED',
-  'leases.fencingFloor': 'FLOOR_SET, ERA_READ, PEERS_RESPONDED, WRITTEN, after retryPause, after upgradePoll',
+  'leases.fencingFloor': 'FLOOR_SET, ERA_READ, WRITTEN, after retryPause',
   'transactions.coordinator':
     'PREPARE, ABORT, ALL_YES, DECIDED, ALL_ACKNOWLEDGED, committing:LEASE_LOST, aborting:LEASE_LOST, aborting:DEADLINE',
   'transactions.interactive':

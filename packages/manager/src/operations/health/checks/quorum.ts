@@ -4,6 +4,8 @@ import { type ClusterInput, failure, type HealthCheck } from './check.ts';
 
 export interface QuorumInput extends ClusterInput {
   readonly isConnected: (nodeId: string) => boolean;
+  /** Why a node is refused for its release; null if it is not. */
+  readonly releaseProblemOf: (nodeId: string) => string | null;
   /** Whether this process has ever had the report of a voter. */
   readonly hasHeardVoter: boolean;
   /** What to do if the quorum is permanently lost; null otherwise. */
@@ -15,7 +17,9 @@ export interface QuorumInput extends ClusterInput {
 }
 
 /** Nodes that have found only each other have no failed search to report. */
-function searchAdvice({ members, searchProblem, voters }: QuorumInput): string {
+function searchAdvice({ members, releaseProblemOf, searchProblem, voters }: QuorumInput): string {
+  const [outdated] = voters.flatMap((id) => releaseProblemOf(id) ?? []);
+  if (outdated !== undefined) return `; ${outdated}`;
   if (searchProblem !== null) return `; no other node found yet: ${searchProblem}`;
   const unknown = voters.filter((voter) => !members.some(({ id }) => id === voter));
   if (members.length < 2 || unknown.length === 0) return '';
