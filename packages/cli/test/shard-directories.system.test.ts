@@ -162,7 +162,7 @@ test('a new shard does not get the group of another, and a new node starts once 
   await expectRows(await start({ acme: 3, bolt: 4 }));
 });
 
-test('a shard that the settings omit after the restore of a 0.7 backup is retired, and later backups say so', async () => {
+test('a shard of a restored 0.7 backup can be retired, and later backups say so', async () => {
   const cluster = await startCluster([], alone);
   const [file, dataDir] = [cluster.path('backup'), cluster.path('restored')];
   await fill(await cluster.startNode('a', listed(cluster, { acme: 3, bolt: 4 })));
@@ -170,7 +170,9 @@ test('a shard that the settings omit after the restore of a 0.7 backup is retire
   await cluster.node('a').stop();
   await restoreBackup(file, { dataDir, nodeId: 'a', voters: ['a'] });
   for (const path of ['restored/catalogue', 'acme']) rmSync(cluster.path(path), { recursive: true });
-  await (await cluster.startNode('a', { dataDir }, listed(cluster, { acme: 3 }))).backup(file);
+  await (
+    await cluster.startNode('a', { dataDir, retiredShards: [4] }, listed(cluster, { acme: 3 }))
+  ).backup(file);
   const warnings: string[] = [];
   await verifyBackup(file, { onWarning: (message) => void warnings.push(message) });
   expect(warnings).toEqual(['The backup omits the retired shard shard-4 (group 4).']);

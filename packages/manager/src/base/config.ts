@@ -203,6 +203,16 @@ export const managerConfigSchema = z
             'For tests and caches: the data is lost when a majority of the voters stop at the same time.',
         }),
       ),
+    retiredShards: z
+      .array(z.int().min(3).max(65_535))
+      .readonly()
+      .optional()
+      .meta(
+        meta('The Raft groups of former shards of an array, which backups and new voters may omit.', {
+          advice:
+            'Set it on every voter, in place of the shard. It is not needed any more once the shard is retired.',
+        }),
+      ),
     voters: z
       .union([
         z
@@ -218,7 +228,7 @@ export const managerConfigSchema = z
           'The Raft voters: `{ expect: 3 }` bootstraps once three nodes have met and then keeps three voters; a list names the initial voters. The same on every node.',
           {
             advice:
-              'Three voters tolerate one failure, five tolerate two. `{ expect, replaceAfterMs }` replaces a voter that has been down for that long (default 60000). An empty list: a replica that waits for addNode(). Default: this node alone, until it joins a cluster. The stored Raft configuration takes precedence over a list.',
+              'Three voters tolerate one failure, five tolerate two. `{ expect, replaceAfterMs }` replaces a voter that has been down for that long (default 60000). An empty list: a replica that waits for addNode(). Default: a new cluster of nodes with data directories grows to three voters, and any other has one. The stored Raft configuration takes precedence over a list.',
           },
         ),
       ),

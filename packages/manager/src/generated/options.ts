@@ -59,7 +59,9 @@ export type ManagerConfigInput = {
   dataDir?: ManagerConfigInputValues['dataDir'];
   /** Runs a state machine or a database without a data directory. Default: false. For tests and caches: the data is lost when a majority of the voters stop at the same time. */
   inMemory?: ManagerConfigInputValues['inMemory'];
-  /** The Raft voters: `{ expect: 3 }` bootstraps once three nodes have met and then keeps three voters; a list names the initial voters. The same on every node. Three voters tolerate one failure, five tolerate two. `{ expect, replaceAfterMs }` replaces a voter that has been down for that long (default 60000). An empty list: a replica that waits for addNode(). Default: this node alone, until it joins a cluster. The stored Raft configuration takes precedence over a list. */
+  /** The Raft groups of former shards of an array, which backups and new voters may omit. Set it on every voter, in place of the shard. It is not needed any more once the shard is retired. */
+  retiredShards?: ManagerConfigInputValues['retiredShards'];
+  /** The Raft voters: `{ expect: 3 }` bootstraps once three nodes have met and then keeps three voters; a list names the initial voters. The same on every node. Three voters tolerate one failure, five tolerate two. `{ expect, replaceAfterMs }` replaces a voter that has been down for that long (default 60000). An empty list: a replica that waits for addNode(). Default: a new cluster of nodes with data directories grows to three voters, and any other has one. The stored Raft configuration takes precedence over a list. */
   voters?: Exclude<ManagerConfigInputValues['voters'], Exclude<ManagerConfigInputValues['voters'], readonly unknown[] | undefined>> | {
     /** Number of voters to bootstrap with and to keep. 1 to 31. */
     expect: Exclude<ManagerConfigInputValues['voters'], readonly unknown[] | undefined>['expect'];

@@ -187,6 +187,13 @@ export function checkDatabases(
   );
 }
 
+/** @throws ClusterError `MANAGER_CONFIG_INVALID` */
+export function checkRetiredShards(databases: readonly Shard[], { retiredShards = [] }: ManagerConfig): void {
+  for (const { group, name } of databases)
+    if (retiredShards.includes(group))
+      refuse(`retiredShards names group ${group}, but shards has it as ${name}`);
+}
+
 /** @param databases those of `checkDatabases`. */
 export function warnOfShardCount(databases: readonly Shard[], logger: Logger): void {
   const { length } = databases.filter(({ group }) => group !== mainGroup);

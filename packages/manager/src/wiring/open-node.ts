@@ -62,7 +62,7 @@ import { ownMembers } from '../topology/bootstrap/own-members.ts';
 import { acknowledgedBytes, MeasuredPaths, pathProber, trainOver } from '../operations/health/paths.ts';
 import { openQuorum } from '../replication/quorum/open-quorum.ts';
 import { applicationChannels } from '../replication/application-channel-adapter.ts';
-import { warnOfShardCount } from '../replication/databases.ts';
+import { checkRetiredShards, warnOfShardCount } from '../replication/databases.ts';
 import { DiskProblems } from '../replication/disk-problems.ts';
 import { GrowthWatch } from '../replication/growth-watch.ts';
 import { GroupFoundings } from '../replication/founding/group-foundings.ts';
@@ -122,6 +122,7 @@ export function composeNode(parts: NodeParts, ports: NodePorts) {
   const { wallClock } = ports;
   const sleepers = new CallbackList();
   const clock: Clock = wakingClock(ports.clock, sleepers);
+  checkRetiredShards(shards, config);
   warnOfShardCount(shards, logger);
   const diskProblems = new DiskProblems(clock, logger, metrics);
   const eventLoop = new EventLoopWatch(clock, config.stallToleranceMs);
@@ -296,6 +297,7 @@ async function openNode(
     tracer,
     messenger,
     declared,
+    retiring: config.retiredShards,
     file: catalogueFile,
     peerReplicas,
     foundings,

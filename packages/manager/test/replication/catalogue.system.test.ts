@@ -14,6 +14,10 @@ const mismatch = { code: 'MANAGER_SHARDS_MISMATCH' };
 const automatic = { voters: { expect: 3, replaceAfterMs: 3000 } };
 
 class Sharded extends SimulatedCluster {
+  /** That of each node that starts from now on. */
+  retiredShards: readonly number[] = [];
+  readonly #configs = new Map<string, ManagerConfigInput>();
+
   constructor() {
     super(...voters, 'n4', 'n5');
   }
@@ -29,7 +33,8 @@ class Sharded extends SimulatedCluster {
               database: new KvDatabase(),
             })),
     });
-    return this.start(name, config && { join: this.seeds(...voters), ...config });
+    if (config !== undefined) this.#configs.set(name, { join: this.seeds(...voters), ...config });
+    return this.start(name, { ...this.#configs.get(name), retiredShards: this.retiredShards });
   }
 
   async roll(setting: Setting, names = voters): Promise<void> {
@@ -161,11 +166,31 @@ test('a cluster without shards gets a count by a rolling restart', async () => {
   expect(await cluster.backup('n1')).toEqual([0, 3, 4]);
 });
 
-test('a shard is retired once every voter omits it, and returns with its data', async () => {
+test('a shard that every voter omits is missing, until the setting that the errors name retires it', async () => {
+  const cluster = await founded([{ acme: 3, bolt: 4 }]);
+  const addNode = (): Promise<void> => cluster.world.settle(cluster.at('n1').addNode({ id: 'n4' }));
+  await cluster.roll({ bolt: 4 });
+  await cluster.run('n4', { bolt: 4 }, { voters: [] });
+  await cluster.world.pass(5000);
+  const advice = expect.stringContaining('`retiredShards: [3]`');
+  await expect(cluster.backup('n1')).rejects.toMatchObject({ code: 'MANAGER_BACKUP_FAILED', advice });
+  expect((await cluster.failing('n1'))['records']).toEqual(advice);
+  await expect(addNode()).rejects.toThrow('lacks shard acme');
+  cluster.retiredShards = [3];
+  await expect(cluster.run('n3', { acme: 3, bolt: 4 })).rejects.toThrow('retiredShards names group 3');
+  await cluster.roll({ bolt: 4 }, ['n3', 'n2', 'n1']);
+  cluster.retiredShards = [];
+  await cluster.roll({ bolt: 4 });
+  expect([await cluster.backup('n1'), await cluster.failing('n1')]).toEqual([[0, 4], {}]);
+  await addNode();
+});
+
+test('a shard is retired once every voter omits it on request, and returns with its data', async () => {
   const both = { acme: 3, bolt: 4 };
   const cluster = await founded([both], { voters, raft: { snapshotEntries: 20, logTailEntries: 5 } });
   await cluster.sql('n1', 3, 'SET a 1');
   cluster.world.crash('n3');
+  cluster.retiredShards = [3];
   await cluster.roll({ bolt: 4 }, ['n1', 'n2']);
   await expect(cluster.backup('n1')).rejects.toThrow('lacks shard acme');
   await cluster.roll({ bolt: 4 }, ['n3']);
@@ -175,6 +200,7 @@ test('a shard is retired once every voter omits it, and returns with its data', 
   await cluster.world.pass(10_000);
   expect(await cluster.backup('n1')).toEqual([0, 4]);
   expect(cluster.warnings).toContain('n1: the backup omits the retired shard acme (group 3)');
+  cluster.retiredShards = [];
   await expect(cluster.run('n3', { carol: 3, bolt: 4 })).rejects.toThrow('retired shard acme');
   await cluster.roll(both, ['n3', 'n2']);
   expect(await cluster.sql('n2', 3, 'GET a')).toBe(1);
@@ -183,6 +209,7 @@ test('a shard is retired once every voter omits it, and returns with its data', 
 
 test('a spare replaces the dead voter that was the last to list a shard', async () => {
   const cluster = await founded([{ acme: 3, bolt: 4 }], automatic);
+  cluster.retiredShards = [3];
   await cluster.roll({ bolt: 4 }, ['n1', 'n2']);
   cluster.world.crash('n3');
   await cluster.run('n4', { bolt: 4 }, automatic);
@@ -222,6 +249,7 @@ test('a wiped voter that has forgotten the count does not become ready', async (
 
 test('the removal of a voter warns of the retired shards', async () => {
   const cluster = await founded([{ acme: 3 }]);
+  cluster.retiredShards = [3];
   await cluster.roll({});
   await cluster.world.settle(cluster.at('n1').removeNode('n3'));
   expect(cluster.warnings.join()).toContain('may hold a replica of the retired shard acme');

@@ -223,6 +223,8 @@ class Run {
       clock,
       tracer,
       declared,
+      // Also the shard that `n1` keeps: the request alone must not retire it.
+      retiring: [keptGroup, 4, 5],
       log: {
         view: () => {
           if (name === gateway) return null;

@@ -14,6 +14,8 @@ export interface CatalogueEngineOptions {
   readonly tracer: Tracer | undefined;
   /** This node's `shards` setting. */
   readonly declared: Catalogue;
+  /** Its `retiredShards`. */
+  readonly retiring?: readonly number[] | undefined;
   readonly log: Pick<FoundingLog, 'annotate' | 'barrier' | 'view'>;
   /** The catalogue that this node has last adopted as a member, also before a restart. */
   readonly stored: () => CatalogueRecord | null;
@@ -120,7 +122,7 @@ export class CatalogueEngine {
     done: (survey: SettingsSurvey) => void,
     isEnough?: (survey: SettingsSurvey) => boolean,
   ): void {
-    const { ask, declared, stored } = this.#options;
+    const { ask, declared, retiring, stored } = this.#options;
     const recorded = catalogueIn(annotations) ?? stored();
     const founded = foundedShards(annotations);
     const responses = new Map<string, ShardSettings | null>();
@@ -139,7 +141,14 @@ export class CatalogueEngine {
           const report = responses.get(id);
           return report ? [[id, report] as const] : [];
         });
-        const survey = { recorded, founded, voters, own: declared.shards, reports: new Map(reports) };
+        const survey = {
+          recorded,
+          founded,
+          voters,
+          own: declared.shards,
+          retiring,
+          reports: new Map(reports),
+        };
         const isComplete = responses.size === members.length;
         isDone = isComplete || isEnough?.(survey) === true;
         if (isDone) done({ ...survey, ...(isComplete && rollout) });

@@ -21,6 +21,8 @@ export interface SettingsSurvey {
   readonly voters: readonly string[];
   /** This node's setting. It names the shards that no responding voter names. */
   readonly own?: readonly ShardInfo[];
+  /** This node's `retiredShards`. */
+  readonly retiring?: readonly number[] | undefined;
   /** By voter. One that did not respond is missing. */
   readonly reports: ReadonlyMap<string, ShardSettings>;
   /** Present if this node's setting has a number of replicas that is not in effect yet. */
@@ -76,7 +78,7 @@ const namesOf = ({ reports }: SettingsSurvey, group: number): readonly string[] 
 
 /**
  * Every shard that may hold data, whether or not the voters agree. A shard is added once it has entries or a majority lists it. It is
- * retired only when every voter reports a list without it: one that is down may still run it.
+ * retired only on request, and when every voter reports a list without it: one that is down may still run it.
  */
 export function shardsInUse(survey: SettingsSurvey): CatalogueRecord {
   const previous = previousOf(survey);
@@ -91,9 +93,8 @@ export function shardsInUse(survey: SettingsSurvey): CatalogueRecord {
     const before = shardIn(known, group);
     const exists = before !== undefined || started.has(group) || isMajority(survey, hosts.length);
     if (!exists) continue;
-    const isRetired =
-      hosts.length === 0 &&
-      (silentVoters(survey).length === 0 || shardIn(previous.retired, group) !== undefined);
+    const mayRetire = survey.retiring?.includes(group) === true && silentVoters(survey).length === 0;
+    const isRetired = hosts.length === 0 && (mayRetire || shardIn(previous.retired, group) !== undefined);
     const names = namesOf(survey, group);
     const name =
       majorityValue(survey, names) ??

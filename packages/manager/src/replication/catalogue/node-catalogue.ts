@@ -36,12 +36,16 @@ import {
   noShards,
   numberedShard,
   shardIn,
+  type ShardInfo,
   shardsWithout,
 } from './catalogue.ts';
 import { CountRollout } from './count-rollout.ts';
 import type { PeerReplicas } from './peer-replicas.ts';
 import { factsIn, PlacementRecord } from './placement-record.ts';
 import type { CatalogueComponent, CataloguePeers, PlacementFacts } from './ports.ts';
+
+const retirementAdvice = (shards: readonly ShardInfo[]): string =>
+  `To retire a shard, run all voters without it, and with \`retiredShards: [${shards.map(({ group }) => group).join(', ')}]\``;
 
 export interface NodeCatalogueOptions {
   readonly nodeId: string;
@@ -51,6 +55,8 @@ export interface NodeCatalogueOptions {
   readonly messenger: Pick<MessengerComponent, 'handle' | 'isConnected' | 'request'>;
   /** This node's `shards` setting. */
   readonly declared: Catalogue;
+  /** This node's `retiredShards`. */
+  readonly retiring?: readonly number[] | undefined;
   readonly file: CatalogueFile;
   readonly peerReplicas: PeerReplicas;
   readonly foundings: GroupFoundings;
@@ -384,7 +390,9 @@ export class NodeCatalogue implements CatalogueComponent {
     if (conflict !== null) return `this node ${conflict}`;
     if (foundings.mainLog === null) return null;
     const missing = shardsWithout(this.#record?.shards ?? [], declared.shards);
-    return missing.length === 0 ? null : `this node's \`shards\` setting lacks ${describeShards(missing)}`;
+    if (missing.length === 0) return null;
+    const lack = `this node's \`shards\` setting lacks ${describeShards(missing)}`;
+    return this.#record?.count === null ? `${lack}. ${retirementAdvice(missing)}` : lack;
   }
 
   /** Whether this node has kept its shards through a loss or recovery of the main log, and has not joined the main group again yet. */
@@ -454,7 +462,10 @@ export class NodeCatalogue implements CatalogueComponent {
       const listed = [...survey.reports.values()].flatMap(({ shards }) => shards);
       // A shard that is being retired must not prevent the replacement of the last voter that has listed it.
       const missing = shardsWithout(shardsInUse(survey).shards, candidate.shards).filter(
-        ({ group }) => shardIn(listed, group) !== undefined || !isMajority(survey, survey.reports.size),
+        ({ group }) =>
+          survey.retiring?.includes(group) !== true ||
+          shardIn(listed, group) !== undefined ||
+          !isMajority(survey, survey.reports.size),
       );
       if (missing.length > 0) conflict = `lacks ${describeShards(missing)}`;
     }
@@ -494,7 +505,7 @@ export class NodeCatalogue implements CatalogueComponent {
     if (missing.length > 0)
       throw refuse(
         `its \`shards\` setting lacks ${describeShards(missing)}`,
-        'Correct the setting, or take the backup on a node that has every shard. A shard is retired only once all voters run without it.',
+        `Correct the setting, or take the backup on a node that has every shard.${record.count === null ? ` ${retirementAdvice(missing)}.` : ''}`,
       );
     const retired = shardsWithout(record.retired, declared.shards);
     if (!isStale && retired.length > 0 && !isMajority(survey, survey.reports.size))
@@ -629,10 +640,7 @@ export class NodeCatalogue implements CatalogueComponent {
       return;
     const retired = shardsWithout(record.retired, this.#record?.retired ?? []);
     if (retired.length > 0)
-      logger.log(
-        'warn',
-        `retired ${describeShards(retired)}, which no voter lists: the files stay, and backups omit them`,
-      );
+      logger.log('info', `retired ${describeShards(retired)}: the files stay, and backups omit them`);
     const { former } = file;
     const outdated = isMember && this.#hasCaughtUp && former ? generationConflict(former, record) : null;
     if (outdated !== null) return this.#fail(outdated);
@@ -680,7 +688,9 @@ export class NodeCatalogue implements CatalogueComponent {
   async #fetch(): Promise<Catalogue | null> {
     // A mismatch ends the process. A log that is left would then contradict the corrected settings.
     await this.#discarded;
-    const { messenger } = this.#options;
+    const { file, isProvisional, messenger } = this.#options;
+    // The log is closed, and about to be discarded.
+    if (file.confirmed !== null && isProvisional()) return null;
     const connected = this.#otherVoters.filter((id) => messenger.isConnected(id));
     const voters = connected.length > 0 ? connected : this.#otherVoters;
     const to = voters[this.#failedFetches % voters.length];
