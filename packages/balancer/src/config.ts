@@ -126,10 +126,10 @@ const hedging = z.strictObject({
     advice: 'Raise it if endpoints often hang and there is spare capacity.',
   }),
   quantile: z.number().min(0.5).max(0.99).default(0.95).meta({
-    description: 'Quantile of the latencies that `multiplier` refers to.',
+    description: 'Quantile of the latencies that `times` refers to.',
     advice: 'Rarely needs tuning.',
   }),
-  multiplier: z.number().min(1).max(100).default(4).meta({
+  times: z.number().min(1).max(100).default(4).meta({
     description:
       'Hedging delay, as a multiple of the latency quantile. For an endpoint that often hangs, the multiple is 1.',
     advice: 'Use 1 if there is spare capacity and all requests cost about the same.',

@@ -18,7 +18,7 @@ export interface HedgingOptions {
   /** The maximum number of hedged requests per original request. */
   readonly ratio: number;
   readonly quantile: number;
-  readonly multiplier: number;
+  readonly times: number;
   readonly delayMinMs: number;
 }
 
@@ -90,13 +90,13 @@ export class Hedging {
 
   /** How long to wait for this node's response before hedging; null = do not hedge. */
   delayMs(nodeId?: string): number | null {
-    const { ratio, quantile, multiplier, delayMinMs } = this.#options;
+    const { ratio, quantile, times, delayMinMs } = this.#options;
     if (ratio === 0) return null;
     const latencyMs = this.#latencies.quantile(quantile);
     if (latencyMs === null) return null;
-    this.#lateMs = Math.max(delayMinMs, Math.max(lateTimesMin, multiplier) * latencyMs);
+    this.#lateMs = Math.max(delayMinMs, Math.max(lateTimesMin, times) * latencyMs);
     const isSuspect = nodeId !== undefined && this.#lateness?.hangsOften(nodeId) === true;
-    return Math.max(delayMinMs, isSuspect ? latencyMs : multiplier * latencyMs);
+    return Math.max(delayMinMs, isSuspect ? latencyMs : times * latencyMs);
   }
 
   get hasBudget(): boolean {

@@ -37,7 +37,6 @@ export const removedNames: readonly RemovedName[] = [
   { of: 'create()', name: 'balancer.loadMemoryMs', use: 'loadDecayMs' },
   { of: 'create()', name: 'balancer.latencyMemoryMs', use: 'latencyDecayMs' },
   { of: 'create()', name: 'balancer.hotspots.timesMedian', use: 'medianMultiplier' },
-  { of: 'create()', name: 'balancer.hedging.times', use: 'multiplier' },
   { of: 'stateMachine', name: 'images', use: 'snapshots' },
   { of: 'cluster remove', name: '--bar', use: '--revoke' },
   { of: 'cluster wal', name: '--cut', use: '--truncate' },

@@ -99,10 +99,10 @@ export type BalancerConfigInput = {
   hedging?: {
     /** Maximum share of requests that are hedged. Raise it if endpoints often hang and there is spare capacity. Default `0.02`, 0 to 1. */
     ratio?: NonNullable<BalancerConfigInputValues['hedging']>['ratio'];
-    /** Quantile of the latencies that `multiplier` refers to. Rarely needs tuning. Default `0.95`, 0.5 to 0.99. */
+    /** Quantile of the latencies that `times` refers to. Rarely needs tuning. Default `0.95`, 0.5 to 0.99. */
     quantile?: NonNullable<BalancerConfigInputValues['hedging']>['quantile'];
     /** Hedging delay, as a multiple of the latency quantile. For an endpoint that often hangs, the multiple is 1. Use 1 if there is spare capacity and all requests cost about the same. Default `4`, 1 to 100. */
-    multiplier?: NonNullable<BalancerConfigInputValues['hedging']>['multiplier'];
+    times?: NonNullable<BalancerConfigInputValues['hedging']>['times'];
     /** Minimum hedging delay. Set it above typical GC pauses. Default `10` ms, 0 to 3600000. */
     delayMinMs?: NonNullable<BalancerConfigInputValues['hedging']>['delayMinMs'];
   } | undefined;

@@ -113,11 +113,6 @@ export class VoterReports {
     return this.#table.own;
   }
 
-  /** `refresh()`, under the name that the released ports of shard targets and lineages have for it. */
-  get own(): VoterReport {
-    return this.refresh();
-  }
-
   /** The reports of the reachable nodes, and the refreshed one of this node. */
   get all(): ReadonlyMap<string, VoterReport> {
     this.refresh();

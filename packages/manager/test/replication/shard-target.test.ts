@@ -85,7 +85,7 @@ class Group {
     const targets = new ShardTargets({ clock, messenger, catalogue, expectsPlacement: true });
     const { corrupt } = this;
     targets.serve(messenger, {
-      get own() {
+      refresh() {
         return {
           replicas: [{ group: 'shard 3', state: corrupt.has(nodeId) ? 'corrupt' : 'voting' }],
         } as never;

@@ -24,7 +24,7 @@ const afterPercentile = 'all after the 95th percentile itself';
 
 const [plain, hedged] = [ours('adaptive'), ours('adaptive', {}, 'answers', 'hedged', true)];
 // The usual rule: hedge a request as soon as it exceeds the percentile. The cost limit is the same.
-const soon = ours('adaptive', { hedging: { multiplier: 1 } }, 'answers', 'soon', true);
+const soon = ours('adaptive', { hedging: { times: 1 } }, 'answers', 'soon', true);
 
 export function compareHedging(seeds: readonly number[], queries: number): Measured {
   const measured = pools.map((pool) => measure(pool, seeds, queries));

@@ -16,9 +16,9 @@ import { serveHistories } from './history-exchange.ts';
 import { LeaderGate } from './leader-gate.ts';
 import { ReplicaLineage } from './replica-lineage.ts';
 
-/** A part of `VoterReports`. Naming that class would put it, and all that it is built from, into the API report. */
+/** A part of `VoterReports`. */
 interface ReportSource {
-  readonly own: VoterReport;
+  refresh(): VoterReport;
   onReport(listener: (report: VoterReport, from: string) => void): void;
 }
 
@@ -135,7 +135,7 @@ export class ShardLineages {
     });
     // Reading the own report sends it if it has changed.
     // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the getter updates the report
-    this.onChange(() => void reports.own);
+    this.onChange(() => void reports.refresh());
   }
 
   async #recordFloor(request: FloorRequest): Promise<void> {

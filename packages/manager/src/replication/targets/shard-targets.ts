@@ -38,13 +38,14 @@ export class ShardTargets {
     return this.#open.get(group);
   }
 
-  serve(messenger: Pick<MessengerComponent, 'handle'>, reports: { readonly own: VoterReport }): void {
+  serve(messenger: Pick<MessengerComponent, 'handle'>, reports: { refresh(): VoterReport }): void {
     handleControl(messenger, controlMessages.shardTarget, (request) => {
       const target = this.of(request.group);
       return target === undefined ? 'the leader has changed' : target.accept(request);
     });
     handleControl(messenger, controlMessages.voterCheck, (request) => {
-      const isVoting = (): boolean => replicaIn(reports.own, groupName(request.group))?.state === 'voting';
+      const isVoting = (): boolean =>
+        replicaIn(reports.refresh(), groupName(request.group))?.state === 'voting';
       return this.of(request.group)?.confirm(request, isVoting) ?? 'has no open replica';
     });
   }
