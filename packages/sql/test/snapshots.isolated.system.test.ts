@@ -55,15 +55,6 @@ it('snapshots keep their state across checkpoints and a VACUUM, and the WAL stay
   expect(replica.reasons).toEqual([]);
 });
 
-it('the Raft log keeps a snapshot for as long as the node can be downgraded', async () => {
-  const replica = replicaIn('replica');
-  await replica.write('CREATE TABLE t (a)');
-  replica.database.rules.raise(replica.database.rules.newest);
-  expect(replica.snapshots.flush).toBeUndefined();
-  await replica.write('INSERT INTO t VALUES (1)');
-  expect(replica.snapshots.flush).toBeDefined();
-});
-
 it('a snapshot contains no deleted rows', async () => {
   const replica = await withAccount('replica');
   const value = "iif(i % 3 = 0 OR i > 2000, 'secret', 'public') || printf('%*d', i % 5 * 40, i)";

@@ -34,6 +34,10 @@ const literal = (value: SqlValue): string =>
 async function startNode({ sqlite }: SqlVersion): Promise<FuzzSubject> {
   const dir = mkdtempSync(join(tmpdir(), 'fuzz-sql-oracle-'));
   const database = sqlite({ dir, worker: null });
+  // 0.2 has another name for this member.
+  const { stateMachine } = database;
+  if ('images' in stateMachine)
+    Object.assign(stateMachine, { snapshots: stateMachine.images, images: undefined });
   const manager = await ClusterNetworkManager.create({
     database,
     logger: silentLogger,
