@@ -38,6 +38,9 @@ export const removedNames: readonly RemovedName[] = [
   { of: 'create()', name: 'balancer.latencyMemoryMs', use: 'latencyDecayMs' },
   { of: 'create()', name: 'balancer.hotspots.timesMedian', use: 'medianMultiplier' },
   { of: 'stateMachine', name: 'images', use: 'snapshots' },
+  { of: 'create()', name: 'swim.forgottenMax', use: 'tombstonesMax' },
+  { of: 'create()', name: 'swim.metadata.pieceBytesMax', use: 'chunkBytesMax' },
+  { of: 'create()', name: 'quorum.beatPeriodMs', use: 'heartbeatMs' },
   { of: 'cluster remove', name: '--bar', use: '--revoke' },
   { of: 'cluster wal', name: '--cut', use: '--truncate' },
   {

@@ -211,7 +211,7 @@ const shape = z.strictObject({
     .describe(
       'Sends and updates a network coordinate only once another member has sent one. Default: false; in a manager, which needs none, true.',
     ),
-  forgottenMax: whole(0, 100_000, 256)
+  tombstonesMax: whole(0, 100_000, 256)
     .describe(
       'How many addresses of reaped members are still tried every reconnectPeriodMs, so that a partition of any length heals. Beyond it, the oldest is dropped.',
     )
@@ -303,7 +303,7 @@ const shape = z.strictObject({
       totalBytesMax: bytes(65_536, 1 << 30, 64 << 20).describe(
         'Largest size of all maps together. Beyond it, what others write is refused and counted.',
       ),
-      pieceBytesMax: bytes(4096, 64 << 20, 131_072)
+      chunkBytesMax: bytes(4096, 64 << 20, 131_072)
         .describe('Larger responses are sent over TCP in chunks of this size.')
         .meta({ advice: 'Must be above ownerBytesMax: a map is never split.' }),
       tombstoneMs: ms(0, day, 60_000).describe(
@@ -352,16 +352,16 @@ export const swimConfigSchema = shape.superRefine((config, context) => {
       inboundBytesMax: config.pushPullBytesMax,
       pushPullBytesMax: config.inboundBytesMax,
     });
-  const { ownerBytesMax, pieceBytesMax } = config.metadata;
-  if (pieceBytesMax < ownerBytesMax + pieceOverheadBytes)
-    refuse('metadata', `pieceBytesMax must be ${pieceOverheadBytes} above ownerBytesMax (${ownerBytesMax})`, {
-      'metadata.ownerBytesMax': pieceBytesMax - pieceOverheadBytes,
-      'metadata.pieceBytesMax': ownerBytesMax + pieceOverheadBytes,
+  const { ownerBytesMax, chunkBytesMax } = config.metadata;
+  if (chunkBytesMax < ownerBytesMax + pieceOverheadBytes)
+    refuse('metadata', `chunkBytesMax must be ${pieceOverheadBytes} above ownerBytesMax (${ownerBytesMax})`, {
+      'metadata.ownerBytesMax': chunkBytesMax - pieceOverheadBytes,
+      'metadata.chunkBytesMax': ownerBytesMax + pieceOverheadBytes,
     });
-  if (pieceBytesMax > config.userMessageBytesMax)
-    refuse('metadata', `pieceBytesMax must be at most userMessageBytesMax (${config.userMessageBytesMax})`, {
-      userMessageBytesMax: pieceBytesMax,
-      'metadata.pieceBytesMax': config.userMessageBytesMax,
+  if (chunkBytesMax > config.userMessageBytesMax)
+    refuse('metadata', `chunkBytesMax must be at most userMessageBytesMax (${config.userMessageBytesMax})`, {
+      userMessageBytesMax: chunkBytesMax,
+      'metadata.chunkBytesMax': config.userMessageBytesMax,
     });
   if (metadataTag in config.tags) refuse('tags', `${metadataTag} is the tag of metadata.enabled`);
   if (isWildcard(config.bind.host) && config.advertise === undefined)

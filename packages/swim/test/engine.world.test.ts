@@ -121,7 +121,7 @@ describe('a pool', () => {
     const pool = new Pool(4, 5, {
       reapAfterMs: 40_000,
       reconnectPeriodMs: 2000,
-      forgottenMax: 0,
+      tombstonesMax: 0,
       rejoinPeriodMs: 0,
     });
     pool.world.runFor(3000);

@@ -304,7 +304,7 @@ describe('metadata', () => {
   it('that needs more chunks than fit in one response still arrives', () => {
     const net = new Net();
     const owners = Array.from({ length: 30 }, (_, i) => `n${i}`);
-    const more = { metadata: { ownerBytesMax: 2048, pieceBytesMax: 4096 } };
+    const more = { metadata: { ownerBytesMax: 2048, chunkBytesMax: 4096 } };
     for (const name of owners) net.add(name, 1, more);
     for (const name of owners) net.set(name, 'k', 'x'.repeat(1900));
     net.run(10_000);

@@ -555,7 +555,7 @@ describe('the leaf functions', () => {
 
   it.each([
     [{ strategy: 'static-quorum' as const }, /staticQuorum: is required/],
-    [{ beatPeriodMs: 1000, quorumTtlMs: 1500 }, /quorumTtlMs: must be at least twice/],
+    [{ heartbeatMs: 1000, quorumTtlMs: 1500 }, /quorumTtlMs: must be at least twice/],
     [{ quorumTtlMs: 5000, leaseTimeoutMs: 5500 }, /leaseTimeoutMs: must be above/],
   ])('the configuration rejects %j', (config, why) => {
     expect(() => parseQuorumConfig({ name: 'a', ...config })).toThrow(why);

@@ -148,7 +148,7 @@ export async function expectRollingUpgrade(
       database: sqlite({ dir: join(directory, `${nodeId}-sql`) }),
       shards: { count: shardCount, replicas: 3, balanceBy: 'count', open: ({ dir }) => sqlite({ dir }) },
       // A shorter wait than by default, for each restart.
-      ...(hasQuorum && { quorum: { beatPeriodMs: 300, quorumTtlMs: 1500 } }),
+      ...(hasQuorum && { quorum: { quorumTtlMs: 1500 } }),
     });
     onTestFinished(() => node.stop());
     await node.start();

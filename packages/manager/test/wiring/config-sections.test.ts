@@ -28,8 +28,8 @@ describe('a configuration section', () => {
     [{ balancer: { ejections: {} } }, /^BALANCER_CONFIG_INVALID In `balancer`: .*did you mean "ejection"/],
     [{ health: { intervalMs: 'often' } }, /^HEALTH_CONFIG_INVALID In `health`: .*a number \(it is "often"\)/],
     [
-      { quorum: { beatPeriod: 1 }, voters: [] },
-      /^SWIM_QUORUM_CONFIG_INVALID In `quorum`: .*did you mean "beatPeriodMs"/,
+      { quorum: { heartbeat: 1 }, voters: [] },
+      /^SWIM_QUORUM_CONFIG_INVALID In `quorum`: .*did you mean "heartbeatMs"/,
     ],
     [{ bind: 'db.internal:7000' }, /^SWIM_CONFIG_INVALID In `swim`: .*host must be an IP address/],
     [{ raft: { heartbeatMs: 0 } }, /^RAFT_CONFIG_INVALID In `raft`: .*heartbeatMs: must be at least 1/],

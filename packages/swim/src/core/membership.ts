@@ -371,7 +371,7 @@ export class Membership {
       case 'forget':
         // A member that left comes back by itself. A dead member may be cut off, and may have forgotten us as well.
         if (row.state === 'dead')
-          this.forgotten.add(row.name, row.address, this.#context.options.config.forgottenMax);
+          this.forgotten.add(row.name, row.address, this.#context.options.config.tombstonesMax);
         return this.#forget(row.data(), out);
     }
   }

@@ -131,7 +131,7 @@ export class Rejoin {
 
   #perform(action: ActionOf<typeof rejoinMachine>, nowMs: number, out: Out): void {
     if (action.type === 'keepMissing')
-      return this.#members.forgotten.endSearch(this.#context.options.config.forgottenMax);
+      return this.#members.forgotten.endSearch(this.#context.options.config.tombstonesMax);
     if (action.type === 'contactLost') {
       out.emit({ type: 'resolveSeeds' });
       return this.#contact(this.#lostAddresses(), 'search', out);

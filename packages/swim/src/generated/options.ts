@@ -15,7 +15,7 @@ export type QuorumConfigInput = {
   /** keep-oldest: when the oldest member is alone, the others stay active instead. Default `true`. */
   downIfAlone?: QuorumConfigInputValues['downIfAlone'];
   /** Heartbeat interval for grants or lease renewals. Costs n(n-1) small messages per interval. Default `1000` ms, 5 to 60000. */
-  beatPeriodMs?: QuorumConfigInputValues['beatPeriodMs'];
+  heartbeatMs?: QuorumConfigInputValues['heartbeatMs'];
   /** TTL of a grant or lease, measured from the request. A minority stays active for at most this long after a partition. Default `5000` ms, 20 to 600000. */
   quorumTtlMs?: QuorumConfigInputValues['quorumTtlMs'];
   /** Clock drift allowance: other nodes wait this share longer before they treat a grant or lease as expired. Set it above the largest clock drift between two nodes. Default `0.1`, 0.01 to 1. */
@@ -135,7 +135,7 @@ export type SwimConfigInput = {
   /** Sends and updates a network coordinate only once another member has sent one. Default: false; in a manager, which needs none, true. */
   lazyCoordinates?: SwimConfigInputValues['lazyCoordinates'];
   /** How many addresses of reaped members are still tried every reconnectPeriodMs, so that a partition of any length heals. Beyond it, the oldest is dropped. Use 0 if dead machines never come back. Default `256`, 0 to 100000. */
-  forgottenMax?: SwimConfigInputValues['forgottenMax'];
+  tombstonesMax?: SwimConfigInputValues['tombstonesMax'];
   /** How long a member must be dead before its name can be used at another address. After a leave, it can as soon as the old address stops responding. Default `30000` ms, 0 to 2592000000. */
   nameReclaimMs?: SwimConfigInputValues['nameReclaimMs'];
   /** Maximum time that leave() waits for queued user events to be sent, and then for its announcement to spread. Default `5000` ms, 10 to 60000. */
@@ -200,7 +200,7 @@ export type SwimConfigInput = {
     /** Largest size of all maps together. Beyond it, what others write is refused and counted. Default `67108864` bytes, 65536 to 1073741824. */
     totalBytesMax?: NonNullable<SwimConfigInputValues['metadata']>['totalBytesMax'];
     /** Larger responses are sent over TCP in chunks of this size. Must be above ownerBytesMax: a map is never split. Default `131072` bytes, 4096 to 67108864. */
-    pieceBytesMax?: NonNullable<SwimConfigInputValues['metadata']>['pieceBytesMax'];
+    chunkBytesMax?: NonNullable<SwimConfigInputValues['metadata']>['chunkBytesMax'];
     /** How long tombstones of deleted keys are kept. A member that was down for longer gets the whole map. Default `60000` ms, 0 to 86400000. */
     tombstoneMs?: NonNullable<SwimConfigInputValues['metadata']>['tombstoneMs'];
   } | undefined;

@@ -227,7 +227,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
   }
 
   #sendDigest(to: Address, out: Out): void {
-    for (const digest of digests(this.#self, this.#maps.versions(), this.#config.metadata.pieceBytesMax))
+    for (const digest of digests(this.#self, this.#maps.versions(), this.#config.metadata.chunkBytesMax))
       out.emit({ type: 'send', to, message: digest });
   }
 
@@ -268,7 +268,7 @@ export class MetadataCore implements ProtocolCore<MetadataInput, MetadataEffect>
     const deltas = versions
       .map((version) => deltaSince(version.owner, this.#maps.get(version.owner), version))
       .filter((delta) => delta !== null);
-    const all = chunks(deltas, this.#config.metadata.pieceBytesMax);
+    const all = chunks(deltas, this.#config.metadata.chunkBytesMax);
     for (const [at, piece] of all.slice(0, responseChunksMax).entries()) {
       const more = at === responseChunksMax - 1 && all.length > responseChunksMax;
       out.emit({ type: 'send', to, message: { type: 'deltas', from: this.#self, more, deltas: piece } });

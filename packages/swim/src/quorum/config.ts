@@ -26,7 +26,7 @@ const shape = z.strictObject({
     .boolean()
     .default(true)
     .describe('keep-oldest: when the oldest member is alone, the others stay active instead.'),
-  beatPeriodMs: ms(5, 60_000, 1000)
+  heartbeatMs: ms(5, 60_000, 1000)
     .describe('Heartbeat interval for grants or lease renewals.')
     .meta({ advice: 'Costs n(n-1) small messages per interval.' }),
   quorumTtlMs: ms(20, 600_000, 5000)
@@ -79,10 +79,10 @@ export const quorumConfigSchema = shape.superRefine((config, context) => {
   const refuse = refuseSetting.bind(null, context);
   if (config.strategy === 'static-quorum' && config.staticQuorum === undefined)
     refuse('staticQuorum', 'is required by the strategy static-quorum');
-  if (config.quorumTtlMs < 2 * config.beatPeriodMs)
-    refuse('quorumTtlMs', 'must be at least twice beatPeriodMs: one lost message must not cost the quorum', {
-      quorumTtlMs: 5 * config.beatPeriodMs,
-      beatPeriodMs: Math.ceil(config.quorumTtlMs / 5),
+  if (config.quorumTtlMs < 2 * config.heartbeatMs)
+    refuse('quorumTtlMs', 'must be at least twice heartbeatMs: one lost message must not cost the quorum', {
+      quorumTtlMs: 5 * config.heartbeatMs,
+      heartbeatMs: Math.ceil(config.quorumTtlMs / 5),
     });
   if (config.leaseTimeoutMs <= config.quorumTtlMs * (1 + config.clockMargin))
     refuse('leaseTimeoutMs', 'must be above quorumTtlMs and its margin: the other side may hold it so long', {

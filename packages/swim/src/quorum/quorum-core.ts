@@ -197,7 +197,7 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
   }
 
   #heartbeat(nowMs: number, out: Out): void {
-    out.emit({ type: 'setTimer', timer: heartbeatTimer, delayMs: this.#config.beatPeriodMs });
+    out.emit({ type: 'setTimer', timer: heartbeatTimer, delayMs: this.#config.heartbeatMs });
     if (this.#evidence === 'grants') {
       const { roster, excluding } = this.#state;
       if (this.#isRostered()) {
@@ -347,9 +347,9 @@ export class QuorumCore implements ProtocolCore<QuorumInput, QuorumEffect> {
 
   /** Owners release their resources at `QuorumLost`. The next heartbeat may be too late for it: after the other side's takeover. */
   #watchLeaseExpiry(nowMs: number, out: Out): void {
-    const { quorumTtlMs, beatPeriodMs } = this.#config;
+    const { quorumTtlMs, heartbeatMs } = this.#config;
     const delayMs = Math.ceil(quorumTtlMs - (nowMs - this.#state.leaseAskedAtMs));
-    if (delayMs <= beatPeriodMs) out.emit({ type: 'setTimer', timer: leaseExpiryTimer, delayMs });
+    if (delayMs <= heartbeatMs) out.emit({ type: 'setTimer', timer: leaseExpiryTimer, delayMs });
   }
 
   #updateTakeoverTimers(isRegained: boolean, nowMs: number): void {

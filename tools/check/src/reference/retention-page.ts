@@ -53,7 +53,7 @@ const blocks: readonly string[] = [
       ],
       [
         'members that died or left',
-        '`swim.reapAfterMs` (24 h), or until they are removed. The last `swim.forgottenMax` (256) addresses are still redialed',
+        '`swim.reapAfterMs` (24 h), or until they are removed. The last `swim.tombstonesMax` (256) addresses are still redialed',
       ],
       [
         'tombstones of removed nodes',

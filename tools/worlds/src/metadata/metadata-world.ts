@@ -25,7 +25,7 @@ const timings = {
   nameReclaimMs: 3000,
   streamTimeoutMs: 1500,
   reapAfterMs: 5000,
-  metadata: { periodMs: 600, tombstoneMs: 500, ownerBytesMax: 8192, pieceBytesMax: 12_288 },
+  metadata: { periodMs: 600, tombstoneMs: 500, ownerBytesMax: 8192, chunkBytesMax: 12_288 },
 };
 const faultsMs = 9000;
 const rejoinMs = 500;

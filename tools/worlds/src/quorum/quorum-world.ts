@@ -26,7 +26,7 @@ const swimPort = 7946;
 const ttlMs = 500;
 const clockMargin = 0.1;
 const timings = {
-  beatPeriodMs: 100,
+  heartbeatMs: 100,
   quorumTtlMs: ttlMs,
   clockMargin,
   stabilityMs: 700,

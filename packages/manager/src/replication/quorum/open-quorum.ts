@@ -52,7 +52,7 @@ export async function openQuorum(parts: QuorumParts): Promise<QuorumComponent | 
   const { clock, config, data, logs, messenger, nodeId, onError } = parts;
   if (config.quorum === undefined || data === null) return null;
   const settings = quorumSettings(nodeId, config.quorum);
-  const { quorumTtlMs, clockMargin, beatPeriodMs } = settings;
+  const { quorumTtlMs, clockMargin, heartbeatMs } = settings;
   const lease: LoggedLease = new LoggedLease({
     clock,
     outlastMs: quorumTtlMs * (1 + clockMargin),
@@ -81,7 +81,7 @@ export async function openQuorum(parts: QuorumParts): Promise<QuorumComponent | 
   const followers = changesOf(data, 'data');
   const rosterPort = agreedRoster(log, async ({ type, name }, index) => {
     const change = { nodeId: name, becomes: type === 'add' ? 'staged' : 'removed' } as const;
-    const deadline = new Deadline(clock, beatPeriodMs * proposalBeats, undefined);
+    const deadline = new Deadline(clock, heartbeatMs * proposalBeats, undefined);
     await roster.change({ ...change, epoch: index }, deadline);
     await followers.change({ ...change, epoch: null }, deadline);
   });

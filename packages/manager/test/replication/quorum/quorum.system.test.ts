@@ -19,7 +19,7 @@ const cluster = new TestCluster();
 afterEach(() => cluster.stop());
 
 const quorum = {
-  beatPeriodMs: 100,
+  heartbeatMs: 100,
   quorumTtlMs: 800,
   stabilityMs: 200,
   minorityDelayMs: 200,

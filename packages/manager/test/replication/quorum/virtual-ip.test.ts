@@ -129,7 +129,7 @@ describe('the virtual IP address of the guide', () => {
   });
 
   it('is released on time if the lease expires between two heartbeats', async () => {
-    const site = await new Site().start({ beatPeriodMs: 2000, quorumTtlMs: 4100 });
+    const site = await new Site().start({ heartbeatMs: 2000, quorumTtlMs: 4100 });
     const { world } = site;
     world.partition([['n1', 'n2'], [primaryId]]);
     while (site.at(primaryId).quorum?.holdsQuorum === true) await world.pass(10);
