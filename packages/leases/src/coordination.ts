@@ -55,8 +55,6 @@ export interface CoordinationOptions {
   readonly members: () => readonly string[];
   /** Other nodes that are alive. */
   readonly others: () => readonly string[];
-  /** Members of the main database's Raft group. Null if unknown. */
-  readonly dataMembers: () => readonly string[] | null;
   /** Whether this node should be the lease controller, as far as it knows. */
   readonly mayServe: () => boolean;
   /** Called when the lease controller reports that it cannot acknowledge heartbeats because the control store is unreachable. */

@@ -22,7 +22,6 @@ export const localCoordination = ({
     replica: () => null,
     members: () => [],
     others: () => [],
-    dataMembers: () => null,
     mayServe: () => true,
     onBug: (error) => {
       throw error;

@@ -82,7 +82,6 @@ export class TestCluster {
       replica: () => null,
       members: () => this.replicas.filter((other) => other !== name),
       others: () => [...nodes.keys()].filter((other) => other !== name),
-      dataMembers: () => [...nodes.keys()],
       mayServe: () => this.leader === name,
       onBug: (error) => {
         throw error;

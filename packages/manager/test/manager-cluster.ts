@@ -153,7 +153,6 @@ export class ManagerCluster {
       fakeEnvironment(given, async () => {
         await opening;
         const opened = await openCoordination({
-          commandVersion: () => 0,
           isolation: { isIsolated: false, onIsolationChanged: () => undefined },
           ...shared,
           randomId: () => `id${String(++this.#ids).padStart(6, '0')}`,

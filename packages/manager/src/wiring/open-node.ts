@@ -11,7 +11,6 @@ import {
   type Tracer,
 } from '@cluster/core';
 import {
-  askUser,
   CallbackList,
   callUser,
   CancellableClock,
@@ -381,7 +380,6 @@ async function openNode(
     config,
     clock,
     wallClock,
-    commandVersion: () => askUser(logger, 'rules.current()', () => parts.database?.rules?.current()) ?? 0,
     randomId: ports.randomId,
     logger,
     tracer,

@@ -246,7 +246,6 @@ class ManagerRun implements Frame {
       replica: () => store,
       members: () => members,
       others: () => this.names.filter((other) => other !== name),
-      dataMembers: () => this.log.memberNames,
       mayServe: () => store?.leader() === name,
       controllerCore: this.#mutant.controllerCore?.(),
       onBug: (error) => world.fail('no core throws', `${name}: ${String(error)}`),

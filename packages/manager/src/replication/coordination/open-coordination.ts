@@ -29,7 +29,6 @@ import type { MembershipPort, MemberView } from '../../network/membership/ports.
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { ManagerConfig } from '../../base/config.ts';
 import { managerError } from '../../base/errors.ts';
-import { agreedMembers } from '../committed-members.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages, controlTypeIds } from '../../network/messaging/control-messages.ts';
 import { paceMs } from '../../base/cluster-size.ts';
@@ -46,8 +45,6 @@ export interface OpenCoordinationInput {
   readonly tracer: Tracer | undefined;
   readonly clock: Clock;
   readonly wallClock: WallClock;
-  /** The command version that all members of the main group support; 0 if they have not agreed on one. */
-  readonly commandVersion: () => number;
   /** Returns a new alphanumeric ID at each call. */
   readonly randomId: () => string;
   readonly logs: Pick<Logs, 'channelOf' | 'delete' | 'follow' | 'isStored' | 'openBeside'>;
@@ -156,8 +153,6 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     members,
     replica,
     others: () => alive(),
-    // Every release that agrees on command versions reads format 1, so no member has to be asked, and none has to be up.
-    dataMembers: () => (input.commandVersion() > 0 ? [] : data && agreedMembers(data)),
     mayServe: () =>
       etcd === undefined ? !isIsolated() && group?.current()?.leader() === nodeId : candidacy.mayServe(),
     onControllerUnable: () => candidacy.controllerIsUnable(),
