@@ -92,15 +92,18 @@ it.each([
   ['cannot be opened', null, 'unprovable'],
   ['has lost its epochs', { ...log([], 0, 90), isPruned: true }, 'unprovable'],
   ['is intact', log([], 90), 'unsupported'],
-])('at a leader of 0.8, the proof for a replica that %s', async (_name, lineage, proof) => {
-  const request = (): Promise<never> =>
-    Promise.reject(Object.assign(new Error('unknown message'), { code: 'TRANSPORT_UNKNOWN_TYPE' }));
-  const options = { group: 3, clock: systemClock, messenger: { request } };
-  const replica = new ReplicaLineage(options as unknown as ReplicaLineageOptions);
-  if (lineage !== null) {
-    const running = { log: { onEvent: () => undefined }, history: () => ({ log: 'a', term: 1, lineage }) };
-    replica.opened(running as unknown as RunningReplica);
-    replica.closed();
-  }
-  expect(await replica.proofAt('leader')).toBe(proof);
-});
+])(
+  'at a leader without a number of replicas, the proof for a replica that %s',
+  async (_name, lineage, proof) => {
+    const request = (): Promise<never> =>
+      Promise.reject(Object.assign(new Error('unknown message'), { code: 'TRANSPORT_UNKNOWN_TYPE' }));
+    const options = { group: 3, clock: systemClock, messenger: { request } };
+    const replica = new ReplicaLineage(options as unknown as ReplicaLineageOptions);
+    if (lineage !== null) {
+      const running = { log: { onEvent: () => undefined }, history: () => ({ log: 'a', term: 1, lineage }) };
+      replica.opened(running as unknown as RunningReplica);
+      replica.closed();
+    }
+    expect(await replica.proofAt('leader')).toBe(proof);
+  },
+);

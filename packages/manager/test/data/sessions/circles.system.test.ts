@@ -117,12 +117,6 @@ function rejectExtras(): () => void {
   return () => restores.forEach((restore) => restore());
 }
 
-test('a nested call falls back to the old format when the transport reports an unknown type', async () => {
-  await serve(false);
-  rejectExtras();
-  expect(decode((await call('u v w x y z')).value)).toBe('u+ v+ w+ x+ y+ z+ ');
-});
-
 test('end() is retried while the owner reports an unknown type, because it may be starting', async () => {
   await serve(false);
   await call('x');

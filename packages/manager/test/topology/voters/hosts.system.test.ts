@@ -78,7 +78,7 @@ describe('the hosts of placed shards', () => {
     await cluster.untilReady('n3');
     cluster.shards = { count: 1 };
     expect(await cluster.start('n3').catch(String)).toContain('the cluster keeps 3 replicas of each shard');
-    // Like a release before 0.8, n3 announces no number and responds to every Raft message.
+    // n3 announces no number and responds to every Raft message.
     const accepts = Reflect.get(NodeCatalogue.prototype, 'acceptsRaftFrom');
     const spy = vi.spyOn(NodeCatalogue.prototype, 'acceptsRaftFrom').mockImplementation(function (
       this: NodeCatalogue,
