@@ -49,6 +49,10 @@ const badRequests: Record<string, Traffic['requests']> = {
   'all requests': () => ({ isBad: true }),
   'a third of the requests': (_i, prng) => ({ isBad: prng.float() < 0.33 }),
   'every other request': (i) => ({ isBad: i % 2 === 0 }),
+  'every third request': (i) => ({ isBad: i % 3 === 0 }),
+  'every sixth request': (i) => ({ isBad: i % 6 === 0 }),
+  'a key that prefers one endpoint': (_i, prng) =>
+    prng.float() < 0.4 ? { preferred: ['n0'], isBad: true } : {},
   'all requests of one session': ofSessions(4, () => true),
   'half the requests of one session': ofSessions(4, (_i, prng) => prng.float() < 0.5),
   'one session in waves': ofSessions(3, (i) => i % 300 < 100),
@@ -64,6 +68,7 @@ describe.each<[number, StrategyName]>([
   [2, 'round-robin'],
   [3, 'adaptive'],
   [3, 'round-robin'],
+  [6, 'round-robin'],
   [100, 'round-robin'],
 ])('with %i endpoints and %s', (size, strategy) => {
   const start = (): Workbench => workbench(named(size), { strategy, subsetSize: size });
@@ -92,14 +97,48 @@ describe.each<[number, StrategyName]>([
   );
 });
 
-it('an endpoint that returns a common error for every request is skipped, and later ejected', () => {
-  const bench = workbench(named(3), { strategy: 'round-robin' });
-  const errors = send(bench, 60_000, {
-    requests: (_i, prng) => ({ isBad: prng.float() < 0.05 }),
-    errorAt: (nodeId) => (nodeId === 'n0' ? notFound : undefined),
-  });
-  expect(errors).toBeLessThan(20);
-  expect(ejected(bench)).toEqual(['n0']);
+describe.each([2, 3, 10])('among %i endpoints, one that fails', (size) => {
+  it.each([
+    { rate: 1, error: notFound, badShare: 0.05, withinMs: 2000 },
+    { rate: 1, error: notFound, badShare: 0.3, withinMs: 3000 },
+    { rate: 0.35, error: broken, badShare: 0, withinMs: 8000 },
+    { rate: 0.35, error: broken, badShare: 0.3, withinMs: 8000 },
+    { rate: 0.35, error: notFound, badShare: 0.05, withinMs: 10_000 },
+  ])(
+    '$rate of its requests with $error.code, while $badShare of all are bad, is ejected within $withinMs ms',
+    ({ rate, error, badShare, withinMs }) => {
+      const bench = workbench(named(size), { strategy: 'round-robin' });
+      const requests: Traffic['requests'] = (_i, prng) => ({ isBad: prng.float() < badShare });
+      send(bench, 5000, { requests });
+      send(bench, withinMs, {
+        requests,
+        errorAt: (nodeId, prng) => (nodeId === 'n0' && prng.float() < rate ? error : undefined),
+      });
+      expect(ejected(bench)).toEqual(['n0']);
+    },
+  );
+});
+
+it.each([2, 3])('30 sequential requests eject the broken one of %i endpoints', (size) => {
+  const bench = workbench(named(size), { strategy: 'round-robin' });
+  for (let i = 0; i < 30; i++) {
+    const route = bench.balancer.pick();
+    route?.done(route.nodeId === 'n0' ? { ok: false, error: broken } : { ok: true });
+  }
+  expect(bench.events).toMatchObject([{ type: 'Ejected', nodeId: 'n0', cause: 'errors' }]);
+});
+
+it.each([
+  [notFound, 'healthy'],
+  [broken, 'ejected'],
+])('a probe that returns %s leaves a half-open endpoint %s', (error, state) => {
+  const bench = workbench(named(3));
+  bench.pick('n1').done({ ok: false, error: notFound });
+  bench.succeed('n1');
+  bench.fail('n0', 5);
+  bench.clock.advance(5000);
+  bench.pick('n0').done({ ok: false, error });
+  expect(bench.state('n0')).toBe(state);
 });
 
 it('two endpoints with the same fault are both ejected', () => {
@@ -117,9 +156,9 @@ it('a broken endpoint loses its sessions', () => {
   expect([ejected(bench), new Set(movedFrom)]).toEqual([['n0'], new Set(['n0'])]);
 });
 
-it('an endpoint that fails a quarter of its requests is ejected in the second interval', () => {
+it('an endpoint that fails a quarter of its requests is ejected by its error rate', () => {
   const bench = workbench(named(3), { strategy: 'round-robin', ejection: { consecutiveErrors: 100 } });
-  send(bench, 21_000, {
+  send(bench, 5000, {
     requests: () => ({}),
     errorAt: (nodeId, prng) => (nodeId === 'n0' && prng.float() < 0.25 ? broken : undefined),
   });

@@ -22,14 +22,14 @@ import type { EndpointInput, EndpointMode, EndpointStatus, LoadReport } from './
 import { type EjectionCause, type EndpointEvent, endpointMachine } from './endpoint.machine.ts';
 import { drainingMode, EndpointTable, healthyMode, isDrained, probingMode } from './endpoint-table.ts';
 import { canSpare, nextEjection, remainingPool } from './ejection.ts';
-import { divertedMin, ErrorAttribution } from './error-attribution.ts';
+import { ErrorAttribution } from './error-attribution.ts';
 import { type Explanation, explanationLine } from './explanation.ts';
 import type { RouteReason } from './explanation.ts';
 import { Failover } from './failover.ts';
 import { type Arm, Learning, type LearningCheckpoint, learnedArm, untraced } from './learning.ts';
 import type { BalancerEffect, BalancerInput, Restrictions } from './messages.ts';
 import { hangingShare, isLatency, observeLateness, observeLatency, observeLoad } from './observations.ts';
-import { compareEndpoints, type Finding } from './outliers.ts';
+import { takeOutliers } from './outliers.ts';
 import { OpenRoutes, slotIn, routeId, usesIn } from './open-routes.ts';
 import { PickReasons } from './pick-reason.ts';
 import { ProbeDeferral } from './probe-deferral.ts';
@@ -91,6 +91,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   readonly #failingCandidates = new SlotList();
   /** The endpoint whose error the last pick retries; -1 for a first attempt. */
   #retried = -1;
+  /** The endpoint in whose test the last pick takes part; -1 for none. */
+  #tested = -1;
   /** Whether the last pick serves its session elsewhere only for now. */
   #isDetour = false;
   /** The endpoints among which the strategy chooses. */
@@ -111,11 +113,11 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   constructor(config: BalancerConfig, seed: number) {
     this.#config = config;
     this.#failover = new Failover(this.#table, config.ejection);
-    this.#attribution = new ErrorAttribution(this.#table, config.ejection);
     this.#deferral = new ProbeDeferral(this.#table, config.ejection);
     this.#strategy = config.strategy;
     this.#subsetSize = config.subsetSize;
     this.#prng = Prng.fromSeed(seed, 'balancer');
+    this.#attribution = new ErrorAttribution(this.#table, config.ejection, this.#prng);
     this.#view = {
       config,
       nowMs: 0,
@@ -228,15 +230,15 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     if (this.#reason === 'probe') probe[slot] = route + 1;
     if (this.#deferral.isActive) this.#deferral.commit(this.#reason === 'probe' ? slot : -1, nowMs);
     if (this.#retried !== -1) this.#failover.countRetry(this.#retried);
-    if (this.#failing > 0) this.#countFailover(route, slot, restrictions.newSession !== undefined, nowMs);
+    if (this.#failing > 0) this.#countFailover(route, slot, nowMs);
     return route;
   }
 
-  #countFailover(route: number, slot: number, hasSession: boolean, nowMs: number): void {
-    const isProbe = this.#reason === 'probe';
-    this.#failover.countPick(this.#failingCandidates, isProbe ? slot : -1, nowMs);
-    const hasSkipped = this.#failingCandidates.count > 0 && !isProbe && !this.#failover.isFailing(slot);
-    if (hasSkipped && (!hasSession || this.#isDetour)) this.#routes.markAsDiverted(route);
+  #countFailover(route: number, slot: number, nowMs: number): void {
+    this.#failover.countPick(this.#failingCandidates, this.#reason === 'probe' ? slot : -1, nowMs);
+    if (this.#tested === -1) return;
+    this.#attribution.drawProbe(this.#tested);
+    if (slot !== this.#tested) this.#routes.markAsDiverted(route, this.#tested);
   }
 
   /** How often the route's slot has been used. Slot and use count together identify a route. */
@@ -293,7 +295,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   ): boolean {
     const tookMs = isLatency(latencyMs) ? latencyMs : nowMs - this.#routes.openedAtMs(route);
     const usualMs = this.#learn(route, slot, tookMs, nowMs, out, load?.queueDepth);
-    if (this.#failing > 0 && this.#routes.isDiverted(route)) this.#attribution.observeDiverted(true);
+    if (this.#failing > 0) this.#observeTestSuccess(route, slot);
     this.#close(route, slot);
     this.#countResponse(slot, usualMs);
     const isUsable = load === undefined || observeLoad(this.#table, slot, load, nowMs, this.#config, true);
@@ -301,6 +303,16 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#failover.observeResponse(slot, tookMs, nowMs);
     this.#observeLatency(slot, tookMs, nowMs);
     return isUsable;
+  }
+
+  #observeTestSuccess(route: number, slot: number): void {
+    this.#observeDiverted(route, true);
+    if (this.#failover.isTested(slot)) this.#attribution.observeSuccess(slot, !this.isOrdinary(route, slot));
+  }
+
+  #observeDiverted(route: number, ok: boolean): void {
+    const from = this.#routes.divertedFrom(route);
+    if (from !== -1) this.#attribution.observeDiverted(from, ok);
   }
 
   /** Whether the statement usually takes far longer than others. */
@@ -414,7 +426,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       newSession === undefined;
     this.#reason = 'strategy';
     this.#table.preferredMark = 0;
-    this.#retried = -1;
+    this.#retried = this.#tested = -1;
     this.#isDetour = false;
     this.#failingCandidates.clear();
     if (this.#deferral.isActive) this.#deferral.begin(false);
@@ -514,18 +526,27 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return mode[slot] === probingMode && probe[slot] === 0 && this.#table.isPreferred(slot);
   }
 
-  #takesProbe(slot: number, isPanic: boolean, nowMs: number): boolean {
+  #mayProbe(slot: number, isPanic: boolean, nowMs: number): boolean {
     return this.#failover.isProbeDue(slot, isPanic, nowMs) && !this.#deferral.defers(slot, nowMs);
+  }
+
+  /** Whether a request that may probe the endpoint does. It takes part in one test at most, and only if it can be diverted. */
+  #takesProbe(slot: number): boolean {
+    if (!this.#failover.isTested(slot)) return true;
+    if (this.#tested !== -1 || this.#among.slots().includes(slot)) return false;
+    this.#tested = slot;
+    return this.#table.columns.probeInPicks[slot] === 0;
   }
 
   /** A failing candidate whose probe is due, and which the request could get if it were healthy; -1 for none. */
   #failingToProbe(session: number | undefined, pinned: number, isPanic: boolean, nowMs: number): number {
-    if (pinned !== -1 && this.#takesProbe(pinned, isPanic, nowMs)) return pinned;
+    if (pinned !== -1 && this.#mayProbe(pinned, isPanic, nowMs) && this.#takesProbe(pinned)) return pinned;
     const table = this.#table;
     const hasPreferred = !isPanic && this.#among.slots().some((slot) => table.isPreferred(slot));
     for (const slot of this.#failingCandidates.slots()) {
       if (hasPreferred && !table.isPreferred(slot)) continue;
-      if (this.#takesProbe(slot, isPanic, nowMs) && this.#isHome(slot, session)) return slot;
+      if (this.#mayProbe(slot, isPanic, nowMs) && this.#isHome(slot, session) && this.#takesProbe(slot))
+        return slot;
     }
     return -1;
   }
@@ -725,7 +746,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       if (wasProbe) this.#table.forgetLatency(slot);
       isUsable = this.succeed(route, slot, latencyMs, load, nowMs, out);
     } else {
-      if (ok === false && this.#routes.isDiverted(route)) this.#attribution.observeDiverted(false);
+      if (ok === false) this.#observeDiverted(route, false);
       this.#close(route, slot);
       if (load !== undefined) isUsable = observeLoad(this.#table, slot, load, nowMs, this.#config, true);
       const averageMs = this.#table.columns.latencyMs[slot] as number;
@@ -751,16 +772,14 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #skipFrozen(slot: number, wasProbe: boolean, nowMs: number, out: Out): void {
     // A half-open endpoint would otherwise get one probe after another.
     if (wasProbe && this.#table.columns.mode[slot] !== healthyMode) return this.#failProbe(slot, nowMs, out);
-    if (!this.#failover.isFailing(slot)) this.#divert(slot, false, nowMs);
+    if (this.#failover.isFailing(slot) || !this.#canSpare(slot, nowMs)) return;
+    this.#failover.detectOutage(slot, nowMs);
+    this.#failover.mark(slot, false, nowMs);
+    this.#refreshModes();
   }
 
-  /** Marks an endpoint as failing without ejecting it, unless that would overload the others. */
-  #divert(slot: number, isOutlier: boolean, nowMs: number): void {
-    if (!canSpare(remainingPool(this.#table, slot, nowMs, this.#config))) return;
-    this.#failover.detectOutage(slot, nowMs);
-    if (!isOutlier || !this.#attribution.wasOutlier(slot)) this.#attribution.reset(slot);
-    this.#failover.mark(slot, isOutlier, nowMs);
-    this.#refreshModes();
+  #canSpare(slot: number, nowMs: number): boolean {
+    return canSpare(remainingPool(this.#table, slot, nowMs, this.#config));
   }
 
   #failProbe(slot: number, nowMs: number, out: Out): void {
@@ -780,25 +799,36 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     const { ejection, errorLatencyMs } = this.#config;
     const { errorStreak, errors, mode } = this.#table.columns;
     this.#countResponse(slot, tookMs);
-    errors[slot] = (errors[slot] as number) + 1;
+    if (kind === undefined) errors[slot] = (errors[slot] as number) + 1;
     this.#failover.observeError(slot, nowMs);
     this.#observeLatency(slot, Math.max(tookMs, errorLatencyMs), nowMs, true);
-    if (wasProbe && mode[slot] !== healthyMode) return this.#failProbe(slot, nowMs, out);
-    const isRepeated = (errorStreak[slot] as number) >= ejection.consecutiveErrors;
-    // The requests of a draining endpoint cannot be diverted without moving its sessions.
-    if (kind === undefined || mode[slot] !== healthyMode) {
-      if (isRepeated) this.#eject(slot, 'errors', nowMs, out);
+    if (wasProbe && mode[slot] !== healthyMode) {
+      if (kind === undefined || !this.#attribution.isCommon(slot, kind)) this.#failProbe(slot, nowMs, out);
+      else this.#raise(this.#table.nameOf(slot), { type: 'PROBE_SUCCEEDED' }, nowMs, out);
       return;
     }
-    this.#attribution.observeError(slot, kind);
-    if (!isRepeated) return;
-    if (!this.#failover.isFailing(slot)) {
-      this.#divert(slot, false, nowMs);
-      this.#failover.probeAfter(slot, divertedMin);
-    } else if (wasProbe && this.#attribution.failsAlone(slot, kind)) this.#eject(slot, 'errors', nowMs, out);
+    // The requests of a draining endpoint cannot be diverted without moving its sessions.
+    if (kind !== undefined && mode[slot] === healthyMode) {
+      this.#attribution.observeKind(slot, kind);
+      if (!this.#failover.isFailing(slot)) return this.#testIfSuspect(slot, kind, nowMs);
+      if (this.#failover.isTested(slot)) {
+        const cause = wasProbe ? this.#attribution.observeFailedProbe(slot, kind) : null;
+        if (cause !== null) this.#eject(slot, cause, nowMs, out);
+        return;
+      }
+    }
+    if ((errorStreak[slot] as number) >= ejection.consecutiveErrors) this.#eject(slot, 'errors', nowMs, out);
+  }
+
+  #testIfSuspect(slot: number, kind: number, nowMs: number): void {
+    if (!this.#attribution.isSuspect(slot, kind, nowMs) || !this.#canSpare(slot, nowMs)) return;
+    this.#failover.mark(slot, false, nowMs);
+    this.#attribution.beginTest(slot);
+    this.#refreshModes();
   }
 
   #eject(slot: number, cause: EjectionCause, nowMs: number, out: Out): void {
+    if (cause !== 'latency') this.#attribution.reset(slot);
     const next = nextEjection(this.#table, slot, nowMs, this.#config.ejection, cause);
     const remaining = remainingPool(this.#table, slot, nowMs, this.#config);
     this.#failover.detectOutage(slot, nowMs);
@@ -822,17 +852,10 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   /** Compares the endpoints, for as long as there is traffic. */
   #compareEndpoints(nowMs: number, out: Out): void {
     this.#comparisonArmed = false;
-    for (const finding of compareEndpoints(this.#table, this.#config)) this.#actOn(finding, nowMs, out);
+    this.#attribution.expire();
+    for (const { slot, cause } of takeOutliers(this.#table, this.#config))
+      this.#eject(slot, cause, nowMs, out);
     if (this.#routes.size > 0) this.#armComparison(out);
-  }
-
-  #actOn({ slot, outlierBy, errorShare }: Finding, nowMs: number, out: Out): void {
-    const isFailing = this.#failover.isFailing(slot);
-    if (outlierBy === null) return isFailing ? undefined : this.#attribution.reset(slot);
-    if (outlierBy !== 'errorResponses') return this.#eject(slot, outlierBy, nowMs, out);
-    const fault = this.#attribution.faultOfOutlier(slot, errorShare);
-    if (fault === 'endpoint') this.#eject(slot, 'errorShare', nowMs, out);
-    else if (fault === 'unknown' && !isFailing) this.#divert(slot, true, nowMs);
   }
 
   #armComparison(out: Out): void {
@@ -895,7 +918,6 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     switch (action.type) {
       case 'startEjection':
         columns.ejections[slot] = action.params.ejection;
-        this.#attribution.forgetKinds(slot);
         return out.emit({ type: 'notify', event: { type: 'Ejected', nodeId, ...action.params } });
       case 'reportEjectionRefused':
         return out.emit({ type: 'notify', event: { type: 'EjectionRefused', nodeId } });

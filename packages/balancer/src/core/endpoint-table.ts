@@ -52,9 +52,15 @@ const columnNames = [
   /** Consecutive errors, and when the first of them arrived. */
   'errorStreak',
   'errorStreakAtMs',
-  /** A bit for each kind of error that it has returned, and the outcomes of the requests diverted from it (see `ErrorAttribution`). */
+  /** A bit for each kind of error that it has returned, and the kind for which it was last ejected (see `ErrorAttribution`). */
   'errorKinds',
-  'divertedSuccesses',
+  'faultKind',
+  /** 1 while it is failing only for a test of its errors; and the requests and errors on both sides of its tests. */
+  'isTested',
+  'probes',
+  'probeErrors',
+  'uniqueProbeErrors',
+  'diverted',
   'divertedErrors',
   /** Fraction of its recent responses that were errors, the time of the last error, and the recent errors that no pick has retried. */
   'errorRate',
@@ -74,10 +80,9 @@ const columnNames = [
   /** After an outage of the pool: until when an ejection leaves it its sessions, and its first success since (0 = none yet). */
   'keepsSessionsUntilMs',
   'recoveredAtMs',
-  /** Since the last comparison of the endpoints: outcomes, errors among them, errors that it returned, and the sum of the latencies. */
+  /** Since the last comparison of the endpoints: outcomes, errors without a response among them, and the sum of the latencies. */
   'answers',
   'errors',
-  'errorResponses',
   'latencySumMs',
   /** Factor on the cost of the endpoint because of its path; 1 = none. */
   'pathCost',

@@ -35,7 +35,13 @@ const responseAlpha = 0.1;
 /** After an outage, an endpoint has this long to recover, plus the longest ejection. Then its sessions move. */
 const recoveryMaxMs = 600_000;
 
-function errorRateOf({ columns }: EndpointTable, slot: number, intervalMs: number, nowMs: number): number {
+/** The endpoint's recent error rate. */
+export function errorRateOf(
+  { columns }: EndpointTable,
+  slot: number,
+  intervalMs: number,
+  nowMs: number,
+): number {
   return faded(columns.errorRate[slot] as number, columns.errorAtMs[slot] as number, 0, intervalMs, nowMs);
 }
 
@@ -60,6 +66,11 @@ export class Failover {
 
   isFailing(slot: number): boolean {
     return this.#table.columns.failing[slot] !== 0;
+  }
+
+  /** Whether it is marked only for a test of its errors, which schedules its probes (see `ErrorAttribution`). */
+  isTested(slot: number): boolean {
+    return this.isFailing(slot) && this.#table.columns.isTested[slot] === 1;
   }
 
   /** Whether each of these endpoints has enough consecutive errors for an ejection, or as many timeouts. */
@@ -110,13 +121,9 @@ export class Failover {
   /** @param isOutlier by its error rate. Some of its requests succeed, so at first a success does not clear the mark. */
   mark(slot: number, isOutlier: boolean, nowMs: number): void {
     if (this.isFailing(slot)) return;
+    this.#table.columns.isTested[slot] = 0;
     this.#table.columns.outlierUntilMs[slot] = isOutlier ? nowMs + this.#config.baseMs : 0;
     this.#backOff(slot, nowMs);
-  }
-
-  /** Sets the number of picks until the endpoint's next probe. */
-  probeAfter(slot: number, picks: number): void {
-    this.#table.columns.probeInPicks[slot] = picks;
   }
 
   observeError(slot: number, nowMs: number): void {
@@ -174,7 +181,8 @@ export class Failover {
     const { errorRate, errorStreak, failing, outlierUntilMs, recoveredAtMs } = this.#table.columns;
     const rate = errorRate[slot] as number;
     const endsOutage = this.#hasStreak(slot) && this.#allInServiceFail();
-    const recovers = this.isFailing(slot) && nowMs >= (outlierUntilMs[slot] as number);
+    const recovers =
+      this.isFailing(slot) && !this.isTested(slot) && nowMs >= (outlierUntilMs[slot] as number);
     errorRate[slot] = rate < errorRateMin ? 0 : (1 - errorAlpha) * rate;
     errorStreak[slot] = 0;
     if (recoveredAtMs[slot] === 0) recoveredAtMs[slot] = nowMs;
@@ -210,6 +218,7 @@ export class Failover {
     if (best > panicErrorRate) return false;
     candidates.prefer((slot) => {
       if (mode[slot] === healthyMode && !this.isFailing(slot)) return true;
+      if (this.isTested(slot)) return false;
       return this.#hasStreak(slot)
         ? best ** this.#streak(slot) > chanceMin
         : this.#errorRate(slot, nowMs) <= 2 * best;
@@ -236,7 +245,11 @@ export class Failover {
   isProbeDue(slot: number, isPanic: boolean, nowMs: number): boolean {
     const { outlierUntilMs, probe, probeAtMs, probeInPicks } = this.#table.columns;
     if (probe[slot] !== 0 || nowMs < (outlierUntilMs[slot] as number)) return false;
-    return nowMs >= (probeAtMs[slot] as number) || (!isPanic && (probeInPicks[slot] as number) <= 0);
+    return (
+      this.isTested(slot) ||
+      nowMs >= (probeAtMs[slot] as number) ||
+      (!isPanic && (probeInPicks[slot] as number) <= 0)
+    );
   }
 
   /** Counts a pick that had these failing candidates. @param probed the one that it probes, or -1. */
@@ -244,6 +257,7 @@ export class Failover {
     const { probeInPicks } = this.#table.columns;
     for (let i = 0; i < count; i++) {
       const slot = list[i] as number;
+      if (this.isTested(slot)) continue;
       if (slot === probed) this.#backOff(slot, nowMs);
       else probeInPicks[slot] = (probeInPicks[slot] as number) - 1;
     }

@@ -32,8 +32,8 @@ const makeColumns = (size: number) => ({
   expectedMs: new Float64Array(size),
   /** The use of this slot that was last marked as a stream. */
   streamedUse: new Int32Array(size),
-  /** The last use of this slot that was diverted from a failing endpoint. */
-  divertedUse: new Int32Array(size),
+  /** The endpoint from whose test the route was diverted (see `ErrorAttribution`); -1 for none. */
+  divertedFrom: new Int32Array(size),
 });
 
 export class OpenRoutes {
@@ -57,6 +57,7 @@ export class OpenRoutes {
     this.#columns.side[slot] = side;
     this.#columns.expectedMs[slot] = expectedMs;
     this.#columns.endpoint[slot] = endpoint;
+    this.#columns.divertedFrom[slot] = none;
     this.#append(slot, nowMs);
     this.#size++;
     const before = uses[slot] as number;
@@ -101,12 +102,12 @@ export class OpenRoutes {
     return this.#columns.streamedUse[slot] === this.usesOf(slot);
   }
 
-  markAsDiverted(slot: number): void {
-    this.#columns.divertedUse[slot] = this.usesOf(slot);
+  markAsDiverted(slot: number, from: number): void {
+    this.#columns.divertedFrom[slot] = from;
   }
 
-  isDiverted(slot: number): boolean {
-    return this.#columns.divertedUse[slot] === this.usesOf(slot);
+  divertedFrom(slot: number): number {
+    return this.#columns.divertedFrom[slot] as number;
   }
 
   /** Makes an open route the youngest, as if it were opened now. */
