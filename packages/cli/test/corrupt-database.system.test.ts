@@ -1,10 +1,11 @@
 // One bit flips in the SQL file of one node. The wrong value must reach no caller, no other node and no backup.
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import { TestCluster } from '@cluster/manager/testing/cluster';
 import { restoreBackup } from '@cluster/raft/node';
 import { sqlite } from '@cluster/sql';
 import { afterEach, expect, it, vi } from 'vitest';
+import { runCli } from '../src/node/program.ts';
 
 const patiently = { timeout: 60_000, interval: 20 };
 const slow = { timeoutMs: 60_000 };
@@ -61,6 +62,29 @@ it('the node repairs itself, and then serves a lagging node, a wiped node and a 
   await Promise.all(cluster.nodes.map((node) => node.stop()));
   await restoreBackup(backup, { dataDir: cluster.path('m', 'log'), nodeId: 'm', voters: ['m'] });
   expect(await balanceAt(await start('m', ['m']))).toBe('balance=1000');
+}, 240_000);
+
+it('a majority that has lost the end of its Raft log names the command that lets the group continue', async () => {
+  const [a] = [await start('a'), await start('b'), await start('c')];
+  await open(a);
+  await Promise.all(cluster.nodes.map((node) => balanceAt(node)));
+  await Promise.all(cluster.nodes.map((node) => node.stop()));
+  for (const nodeId of ['a', 'b']) {
+    const path = cluster.path(nodeId, 'log', 'wal', '0000000000000001.wal');
+    truncateSync(path, readFileSync(path).indexOf('balance=1000'));
+  }
+  const [refusing] = [await start('a'), await start('b'), await start('c')];
+  await expect
+    .poll(async () => (await refusing.healthCheck()).checks.map(({ detail }) => detail).join(), patiently)
+    .toMatch(/a majority of the voters \(a, b\).*no leader is elected.*`cluster wal <dataDir> --truncate`/);
+
+  const output = { out: () => undefined, err: () => undefined, terminal: null, colour: false };
+  for (const nodeId of ['a', 'b']) {
+    await stop(nodeId);
+    expect(await runCli(['wal', cluster.path(nodeId, 'log'), '--truncate'], output)).toBe(0);
+    await start(nodeId);
+  }
+  for (const nodeId of ['a', 'b', 'c']) expect(await balanceAt(cluster.node(nodeId))).toBe('balance=1000');
 }, 240_000);
 
 it('a single node does not start, and says what to do', async () => {

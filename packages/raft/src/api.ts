@@ -94,6 +94,11 @@ export interface RaftStatus {
    * leader since. Its vote is restricted meanwhile.
    */
   readonly isLogIncomplete?: boolean;
+  /**
+   * At a node with an incomplete log: the voters that have one, if they are a majority. No leader is elected then, because it could
+   * lack acknowledged entries. Restore their data directories, or accept the loss with `cutLog()` on each.
+   */
+  readonly incompleteVoters?: readonly string[];
   /** Set from a restore or recovery until the voters have agreed on the index at which the log continues. Proposals wait. */
   readonly awaitsJump?: boolean;
   /** The consecutive failures of snapshots or flushes, and the latest reason. Absent after a success, or a minute without a failure. */

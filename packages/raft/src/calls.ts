@@ -48,6 +48,8 @@ export interface CallsOptions {
   readonly dispatch: (input: RaftInput) => void;
   /** Whether this node leads and its disk is busy. */
   readonly isWriting: () => boolean;
+  /** The voters whose incomplete logs prevent an election; null if there is no such majority. */
+  readonly incompleteMajority: () => readonly string[] | null;
   /** Runs a function after the current event loop turn. */
   readonly afterTurn: (run: () => void) => void;
   /** Runs a function after everything that has arrived by now has been received. Without it, proposals never wait for others. */
@@ -249,6 +251,10 @@ export class Calls {
       return waiting.done({ ok: true, value: { index, term, result } });
     }
     (isRead ? metrics.readsFailed : metrics.proposalsFailed).add();
+    const incomplete =
+      answer.status === 'timeout' && (isRead || !answer.submitted) && this.#options.incompleteMajority();
+    if (incomplete)
+      return waiting.done({ ok: false, error: errors.majorityLostEnd(config.groupId, incomplete) });
     const error =
       isRead && answer.status === 'timeout'
         ? errors.readTimedOut(config.groupId)

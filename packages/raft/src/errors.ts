@@ -28,6 +28,17 @@ export const logLostEnd = (groupId: number, lastIndex: number): ClusterError =>
     retry: 'useless',
   });
 
+/** The logs of a majority of the voters end before their high-water marks, or are gone. */
+export const majorityLostEnd = (groupId: number, voters: readonly string[]): ClusterError =>
+  new ClusterError({
+    code: 'RAFT_NO_LEADER',
+    fault: 'environment',
+    message: `Raft group ${groupId} elects no leader: a majority of its voters (${voters.join(', ')}) has lost the end of the Raft log, so any leader could lack acknowledged writes.`,
+    advice:
+      'Stop these voters, and restore their data directories from complete copies. To accept the loss and continue with the longest log, run `cluster wal <dataDir> --truncate` or call cutLog(dataDir) on each instead. See "The Raft log" in docs/guides/disk-faults.md.',
+    retry: 'safe',
+  });
+
 /** A snapshot is corrupt. `what` is its file if it is this node's own. */
 export const snapshotDamaged = (what: string, problem: string): ClusterError =>
   new ClusterError({

@@ -192,6 +192,7 @@ export class RaftReplica {
       clock: ports.clock,
       metrics: this.#metrics,
       dispatch: (input) => this.#dispatch(input),
+      incompleteMajority: () => this.core.incompleteMajority,
       isWriting: () => this.#writes > 0 && this.core.role === 'leader',
       afterTurn: this.#afterTurn,
       afterPoll: ports.afterPoll,
@@ -512,9 +513,17 @@ export class RaftReplica {
 
   #storages(): Pick<
     RaftStatus,
-    'log' | 'assignedLog' | 'admission' | 'awaitsJump' | 'isLogIncomplete' | 'strangers' | 'returning'
+    | 'log'
+    | 'assignedLog'
+    | 'admission'
+    | 'awaitsJump'
+    | 'isLogIncomplete'
+    | 'incompleteVoters'
+    | 'strangers'
+    | 'returning'
   > {
     const { core } = this;
+    const { incompleteMajority } = core;
     return {
       log: logName(core.logNumber),
       admission: core.isWaiting ? 'waiting' : 'member',
@@ -522,6 +531,7 @@ export class RaftReplica {
       strangers: core.strangers.map(({ nodeId, log }) => ({ nodeId, log: logName(log) })),
       returning: core.returning,
       ...(core.assignedLog !== 0 && { assignedLog: logName(core.assignedLog) as string }),
+      ...(incompleteMajority && { incompleteVoters: incompleteMajority }),
       ...(core.awaitsJump && { awaitsJump: true }),
     };
   }
@@ -848,6 +858,10 @@ export class RaftReplica {
           log: logName(effect.log),
         });
         return this.#publish(eventBodyOf(effect));
+      case 'electionRefused':
+        return this.#log('error', 'no Raft leader is elected: a majority of the voters has incomplete logs', {
+          error: errors.majorityLostEnd(this.config.groupId, effect.voters).line,
+        });
       case 'storageReplaced': {
         const { nodeId } = effect;
         const level = this.#isNewSuccessor && nodeId === this.config.nodeId ? 'debug' : 'warn';

@@ -72,6 +72,9 @@ const quiescenceLayout = `raft/${labelledVersion}
 // 21 proposedAll: boot u32, count u32, (ref u64, index u64, term u64, result blob)*
 // Nor this one, which a peer may drop:
 // 22 snapshotRequest: index u64
+// Nor this flag. 0.10 drops such a request, so it cannot take the sender's log for a complete one:
+// 1 voteRequest: u8 + 4 if the log is incomplete
+const incompleteFlag = 4;
 
 const hashOf = (text: string): string => crc32c(new TextEncoder().encode(text)).toString(16).padStart(8, '0');
 
@@ -237,7 +240,7 @@ function readLabel(reader: ByteReader): Label {
 function writeFields(writer: ByteWriter, message: RaftMessage): void {
   switch (message.type) {
     case 'voteRequest':
-      writer.u8(message.pre ? 1 : message.invited ? 2 : 0);
+      writer.u8((message.pre ? 1 : message.invited ? 2 : 0) | (message.isIncomplete ? incompleteFlag : 0));
       writer.u64(message.lastIndex);
       return writer.u64(message.lastTerm);
     case 'voteResponse':
@@ -362,10 +365,18 @@ export function decodeMessage(bytes: Uint8Array, bytesMax: number): Decoded {
 function readFields(reader: ByteReader, type: RaftMessage['type'], term: number): RaftMessage {
   switch (type) {
     case 'voteRequest': {
-      const kind = reader.u8();
+      const flags = reader.u8();
+      const kind = flags & ~incompleteFlag;
       if (kind > 2) reader.fail();
-      const invited = kind === 2 ? ({ invited: true } as const) : {};
-      return { type, term, pre: kind === 1, ...invited, lastIndex: reader.u64(), lastTerm: reader.u64() };
+      return {
+        type,
+        term,
+        pre: kind === 1,
+        ...(kind === 2 && { invited: true }),
+        ...(kind !== flags && { isIncomplete: true }),
+        lastIndex: reader.u64(),
+        lastTerm: reader.u64(),
+      };
     }
     case 'voteResponse':
       return { type, term, pre: reader.flag(), granted: reader.flag() };

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { type StorageRecord, withLoss } from '../src/core/storages.ts';
 import { type LogStorage, type RecoveredLog, WriteAheadLog } from '../src/index.ts';
 import { acceptLoss } from '../src/wal/accept-loss.ts';
+import { decodeMessage } from '../src/wire.ts';
 import { changeAndWait, proposeAndWait, TestGroup, type TestNode, valueOf } from './support/group.ts';
 
 const names = ['a', 'b', 'c'];
@@ -113,21 +114,126 @@ describe.each<[string, (disk: Disk) => void]>([
   });
 });
 
-it('a group recovers automatically when every log is truncated, and keeps the entries of the longest', () => {
-  const { group, diskOf, restart } = afterOrders(true);
-  names.forEach((name, at) =>
-    damage(diskOf(name), (bytes) => bytes.subarray(0, bytes.indexOf(`order-${10 + at}-`))),
-  );
-  restart(...names);
-  for (const { ledger } of group.nodes.values()) expect(ledger.lines).toEqual(orders.slice(0, 12));
+const accept = (disk: Disk): unknown => now((done) => runTask(acceptLoss(disk, 'wal'), done));
+const cutAt =
+  (order: number): Damage =>
+  (bytes) =>
+    bytes.subarray(0, bytes.indexOf(`order-${order}-`));
+
+describe('a majority that has lost acknowledged entries', () => {
+  const ledgers = (group: TestGroup): unknown[] =>
+    [...group.nodes.values()].map(({ ledger }) => ledger.lines);
+
+  it.each<[string, Damage]>([
+    ['cut', cutInFrame],
+    ['zeroed', zeroedFromOrder10],
+    ['corrupt', (bytes) => flipAt(bytes, bytes.indexOf('order-10-'))],
+  ])('elects no leader while its logs are %s, says why, and continues with complete copies', (_, change) => {
+    const { group, leader, damaged, diskOf, restart } = afterOrders();
+    const victims = [leader, damaged].toSorted();
+    const copies = victims.flatMap((name) =>
+      [segment, mark].map((path) => [diskOf(name), path, read(diskOf(name), path)] as const),
+    );
+    for (const name of victims) damage(diskOf(name), change);
+    // The first start lowers the high-water marks.
+    for (let starts = 0; starts < 2; starts++) {
+      restart(...names);
+      expect(group.leader).toBeUndefined();
+      for (const name of victims) expect(group.node(name).replica.status().incompleteVoters).toEqual(victims);
+    }
+    expect(proposeAndWait(group, damaged, 'refused').outcome).toMatchObject({
+      error: {
+        code: 'RAFT_NO_LEADER',
+        message: expect.stringContaining(victims.join(', ')) as string,
+        advice: expect.stringMatching(/complete copies.*cluster wal <dataDir> --truncate/) as string,
+      },
+    });
+
+    for (const name of victims) group.crash(name);
+    for (const [disk, path, bytes] of copies) damage(disk, () => bytes, path);
+    restart(...victims);
+    expect(ledgers(group)).toEqual([orders, orders, orders]);
+  });
+
+  it('continues with the longest log once a minority is left that has not accepted its loss', () => {
+    const { group, diskOf, restart } = afterOrders(true);
+    names.forEach((name, at) => damage(diskOf(name), cutAt(10 + at)));
+    restart(...names);
+    for (const name of ['a', 'b']) {
+      expect(group.leader).toBeUndefined();
+      group.crash(name);
+      accept(diskOf(name));
+      restart(name);
+    }
+    expect(ledgers(group)).toEqual(names.map(() => orders.slice(0, 12)));
+    for (const { replica } of group.nodes.values()) expect(replica.status().isLogIncomplete).toBe(false);
+
+    valueOf(proposeAndWait(group, 'a', 'latest'));
+    group.clock.advance(100);
+    for (const name of names) group.crash(name);
+    for (const name of ['a', 'b'])
+      damage(diskOf(name), (bytes) => bytes.subarray(0, bytes.indexOf('latest')));
+    restart(...names);
+    expect(group.leader).toBeUndefined();
+  });
+
+  it('bootstraps no empty log if only its high-water marks are left', () => {
+    const { group, diskOf, restart } = afterOrders(true);
+    for (const name of names) now((done) => diskOf(name).remove(segment, done));
+    for (const name of names) group.replace(name, logOn(diskOf(name)), names);
+    group.clock.advance(20_000);
+    expect(group.leader).toBeUndefined();
+    restart(...names);
+    expect(group.node('a').replica.status().incompleteVoters).toEqual(names);
+  });
+
+  it('includes a wiped voter, and an acceptance keeps all that the intact voter has', () => {
+    const { group, leader, damaged, behind, diskOf, restart } = afterOrders(true);
+    damage(diskOf(damaged), cutInFrame);
+    group.replace(behind, logOn(memoryDisk()));
+    restart(damaged, leader);
+    expect(group.node(damaged).replica.status().incompleteVoters).toEqual([damaged, behind].toSorted());
+    group.crash(damaged);
+    accept(diskOf(damaged));
+    restart(damaged);
+    expect(ledgers(group)).toEqual([orders, orders, orders]);
+  });
 });
 
-it('a node with a truncated log does not wait for a voter that was wiped', () => {
-  const { group, leader, damaged, behind, diskOf, restart } = afterOrders(true);
+describe.each([
+  ['a leader', true],
+  ['a follower', false],
+])('%s of two voters that has lost its end', (_, isLeader) => {
+  it.each(['understands', 'drops'])('heals by itself if its peer %s the report of that loss', (peer) => {
+    const disks = new Map(['a', 'b'].map((name) => [name, memoryDisk()]));
+    const group = new TestGroup(['a', 'b'], { storage: (name) => logOn(disks.get(name) as Disk) });
+    const leader = group.electLeader().name;
+    const follower = leader === 'a' ? 'b' : 'a';
+    for (const order of orders) valueOf(proposeAndWait(group, leader, order));
+    group.crash(follower);
+    // The truncated log of the leader is still the longer one.
+    for (const command of ['pending', 'lost']) {
+      group.propose(leader, command);
+      group.clock.advance(10);
+    }
+    group.crash(leader);
+    if (isLeader) damage(disks.get(leader) as Disk, (bytes) => bytes.subarray(0, bytes.indexOf('lost')));
+    else damage(disks.get(follower) as Disk, cutInFrame);
+    group.network.filter = (_from, _to, bytes) =>
+      peer === 'understands' || !JSON.stringify(decodeMessage(bytes, Infinity)).includes('isIncomplete');
+    for (const [name, disk] of disks) group.replace(name, logOn(disk));
+    group.clock.advance(5000);
+    const expected = [...orders, 'pending', ...(isLeader ? [] : ['lost'])];
+    for (const { ledger } of group.nodes.values()) expect(ledger.lines).toEqual(expected);
+  });
+});
+
+it('a group that is created after a loss of entries has lost nothing', () => {
+  const { damaged, diskOf } = afterOrders();
   damage(diskOf(damaged), cutInFrame);
-  group.replace(behind, logOn(memoryDisk()));
-  restart(damaged, leader);
-  for (const { ledger } of group.nodes.values()) expect(ledger.lines).toEqual(orders);
+  const log = logOn(diskOf(damaged));
+  const losses = [0, 1].map((groupId) => now<RecoveredLog>((done) => log.recover(groupId, done)).loss);
+  expect(losses).toEqual(['entries', undefined]);
 });
 
 describe('a node that has lost every entry, but not the record of its log ID', () => {
@@ -361,8 +467,6 @@ describe('a node that was initially the only voter', () => {
     group.clock.advance(10_000);
     expect(replica.status()).toMatchObject({ voters: ['a'], role: 'learner' });
   });
-
-  const accept = (disk: Disk): unknown => now((done) => runTask(acceptLoss(disk, 'wal'), done));
 
   it.each<[string, Damage, number]>([
     ['ends within a frame', cutInFrame, 10],

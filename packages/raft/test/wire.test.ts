@@ -225,6 +225,20 @@ describe('a message', () => {
 });
 
 describe('the codec’s hash', () => {
+  it('is not changed by the flag of an incomplete log, which 0.10 takes for an invalid kind of request', () => {
+    const message = {
+      type: 'voteRequest',
+      term: 3,
+      pre: true,
+      isIncomplete: true,
+      lastIndex: 4,
+      lastTerm: 2,
+    } as const;
+    const encoded = encodeMessage({ groupId: 7, message });
+    expect(decodeMessage(encoded, Infinity)).toEqual({ groupId: 7, message });
+    expect(encoded[14]).toBe(5);
+  });
+
   it('pins the encoding: both must change together', () => {
     const all = samples.reduce((crc, message) => crc32c(encodeMessage({ groupId: 5, message }), crc), 0);
     expect([raftCodecHash, all.toString(16)]).toEqual(['bffee6a0', '6221822f']);

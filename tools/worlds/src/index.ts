@@ -53,6 +53,7 @@ export {
 } from './raft/mutants.ts';
 export {
   foreignMemberBelieved,
+  incompleteLogUnreported,
   lossTakenForTornWrite,
   lostVoteIgnored,
   olderCopyTrusted,

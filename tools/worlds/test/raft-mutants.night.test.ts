@@ -16,6 +16,7 @@ const {
   inForceAtCommit,
   learnerCounted,
   leaseTrustedAcrossPause,
+  incompleteLogUnreported,
   leftOutForEver,
   leftOutUntold,
   lossTakenForTornWrite,
@@ -106,6 +107,7 @@ describe('planted bugs are found', () => {
   test.each([
     [lossTakenForTornWrite, 'what is durable survives a restart'],
     [lostVoteIgnored, 'what is durable survives a restart'],
+    [incompleteLogUnreported, 'leader completeness'],
     [machineMutants.truncatedNodeVotes, 'leader completeness'],
   ])(
     '$name',

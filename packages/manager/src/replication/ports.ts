@@ -62,6 +62,8 @@ export interface LogStatus {
   readonly repair: { readonly reason: string } | null;
   /** The local Raft log may have lost acknowledged entries, and has not caught up yet. */
   readonly isLogIncomplete: boolean;
+  /** The voters with such a log, if they are a majority. No leader is elected then. */
+  readonly incompleteVoters?: readonly string[];
   /** The size of the entries that have not been compacted. */
   readonly logBytes: number;
 }

@@ -1,5 +1,5 @@
 /** Requesting, granting and counting votes (thesis 3.4, 3.6.1, 9.6). */
-import { jointVoteResult } from './quorum.ts';
+import { jointVoteResult, majorityOf } from './quorum.ts';
 import type { Label } from './label.ts';
 import type { Shared } from './state.ts';
 import type { RaftMessage, VoteRequest, VoteResponse } from './messages.ts';
@@ -12,6 +12,7 @@ export interface ElectionCheckpoint {
   readonly askedMs: number;
   readonly started: number;
   readonly reports?: readonly (readonly [string, VoterReport])[];
+  readonly announcedVoters: number;
 }
 
 export class Election {
@@ -23,6 +24,8 @@ export class Election {
   #preVoteRequestedMs = 0;
   // Kept only while this node's log may be truncated.
   #reports = new Map<string, VoterReport>();
+  // The size of the incomplete majority that was last announced.
+  #announcedVoters = 0;
   /** The leader has asked this node to campaign. Only the next election that this node starts carries the flag. */
   invited = false;
   /** Number of elections that this node has started. */
@@ -35,13 +38,11 @@ export class Election {
   /** @returns whether this node's own vote is a majority. */
   requestPreVotes(nowMs: number, out: RaftOut): boolean {
     this.#preVoteRequestedMs = nowMs;
-    const { config, membership, term, log } = this.#shared;
+    const { config, membership, term } = this.#shared;
     this.#votes = new Map([[config.nodeId, true]]);
     this.#ownVoteSequence = null;
-    const { lastIndex, lastTerm } = log;
-    for (const peer of membership.electorate) {
-      this.#shared.send(out, peer, { type: 'voteRequest', term: term + 1, pre: true, lastIndex, lastTerm });
-    }
+    const request = { type: 'voteRequest', term: term + 1, pre: true, ...this.#ownLog() } as const;
+    for (const peer of membership.electorate) this.#shared.send(out, peer, request);
     return this.#result() === 'won';
   }
 
@@ -53,7 +54,6 @@ export class Election {
     shared.persistHardState(out);
     this.#votes = new Map();
     this.#ownVoteSequence = shared.durability.sequence;
-    const { lastIndex, lastTerm } = shared.log;
     const invited = this.invited ? ({ invited: true } as const) : {};
     this.invited = false;
     for (const peer of shared.membership.electorate) {
@@ -62,10 +62,47 @@ export class Election {
         term: shared.term,
         pre: false,
         ...invited,
-        lastIndex,
-        lastTerm,
+        ...this.#ownLog(),
       });
     }
+  }
+
+  /** A truncated log counts as complete once the other voters' reports prove that it has every committed entry. */
+  #ownLog(): Pick<VoteRequest, 'lastIndex' | 'lastTerm' | 'isIncomplete'> {
+    const { identity, log } = this.#shared;
+    const end = { lastIndex: log.lastIndex, lastTerm: log.lastTerm };
+    const isComplete =
+      !identity.hasUnacceptedLoss || this.#isSafeCandidate({ term: Infinity, ...end }, () => false);
+    return isComplete ? end : { ...end, isIncomplete: true };
+  }
+
+  /**
+   * The voters with incomplete logs if they are a majority, which may have been alone in holding a committed entry; otherwise null.
+   * The outgoing voters do not count: every entry after a joint configuration was committed by the incoming ones too.
+   */
+  get incompleteMajority(): readonly string[] | null {
+    const { config, identity, membership } = this.#shared;
+    if (!identity.restrictsVotes) return null;
+    const { voters } = membership.configuration;
+    const incomplete = voters.filter((id) =>
+      id === config.nodeId
+        ? identity.hasUnacceptedLoss
+        : identity.reportsLoss(id) || this.#reports.get(id)?.isIncomplete === true,
+    );
+    return incomplete.length >= majorityOf(voters.length) ? incomplete : null;
+  }
+
+  /** Called after every input. */
+  announceRefusal(out: RaftOut): void {
+    const voters = this.#shared.leaderId === null ? this.incompleteMajority : null;
+    if (voters !== null && voters.length > this.#announcedVoters)
+      out.emit({ type: 'electionRefused', voters });
+    this.#announcedVoters = voters?.length ?? 0;
+  }
+
+  /** The leader refills the incomplete logs, so the reports become outdated. */
+  leaderFound(): void {
+    this.#reports.clear();
   }
 
   /** Counts this node's own vote once it is on the disk. @returns whether this wins the election. */
@@ -101,13 +138,15 @@ export class Election {
   }
 
   /**
-   * The rule of `truncated-log.ts`. A wiped voter sends no vote requests, and has nothing to protect.
+   * The rule of `truncated-log.ts`. A wiped voter sends no vote requests, and has nothing to protect. A granted vote need not
+   * say whether the voter's log is complete: if it is not, that voter has applied this rule itself.
    *
    * @param supports whether a voter is known to support the candidate, which also proves that its log is not ahead.
    */
   #isSafeCandidate(candidacy: VoterReport, supports: (id: string) => boolean): boolean {
     const { identity, membership } = this.#shared;
     if (!identity.restrictsVotes) return true;
+    if (this.incompleteMajority !== null) return false;
     return membership.electorate.every(
       (id) => supports(id) || identity.isWiped(id) || supersedes(candidacy, this.#reports.get(id)),
     );
@@ -192,10 +231,12 @@ export class Election {
       askedMs: this.#preVoteRequestedMs,
       started: this.started,
       ...(this.#reports.size > 0 && { reports: [...this.#reports] }),
+      announcedVoters: this.#announcedVoters,
     };
   }
 
-  restore({ votes, ownVoteSequence, askedMs, started, reports }: ElectionCheckpoint): void {
+  restore({ votes, ownVoteSequence, askedMs, started, reports, announcedVoters }: ElectionCheckpoint): void {
+    this.#announcedVoters = announcedVoters;
     this.#reports = new Map(reports);
     this.#preVoteRequestedMs = askedMs;
     this.#votes = new Map(votes);

@@ -235,6 +235,8 @@ export type RaftEffect =
   | { readonly type: 'leftOut'; readonly index: number }
   /** A member has a different log ID. `log` is 0 if the member sends none. */
   | { readonly type: 'strangerHeard'; readonly from: string; readonly log: number }
+  /** These voters, a majority, have incomplete logs. So this node supports no candidate. */
+  | { readonly type: 'electionRefused'; readonly voters: readonly string[] }
   /** A member's storage is not the one that its peers rely on: it has lost data. */
   | { readonly type: 'storageReplaced'; readonly nodeId: string }
   /** A member that had lost its storage has been readmitted as a voter. */

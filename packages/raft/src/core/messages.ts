@@ -11,6 +11,8 @@ export interface VoteRequest {
    * 3.10).
    */
   readonly invited?: true;
+  /** The sender's log may lack committed entries that it has acknowledged (see `truncated-log.ts`). */
+  readonly isIncomplete?: true;
   readonly lastIndex: number;
   readonly lastTerm: number;
 }

@@ -161,6 +161,11 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   get strangers(): readonly ForeignMember[] {
     return this.#parts.shared.identity.foreignMembers;
   }
+
+  /** The voters whose incomplete logs prevent an election; null if they are not a majority. */
+  get incompleteMajority(): readonly string[] | null {
+    return this.#parts.shared.leaderId === null ? this.#parts.election.incompleteMajority : null;
+  }
   /** The other nodes have to add or readmit this node, because its storage is not the one that they know. */
   get isWaiting(): boolean {
     return this.#parts.shared.identity.isWaiting;
@@ -655,7 +660,12 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
   }
 
   #announceChanges(nowMs: number, out: Out): void {
-    if (this.#parts.announcements.tell(out)) this.#parts.proposals.leaderFound(nowMs, out);
+    const { announcements, election, proposals } = this.#parts;
+    if (announcements.tell(out)) {
+      election.leaderFound();
+      proposals.leaderFound(nowMs, out);
+    }
+    election.announceRefusal(out);
   }
 
   /** Most of it is the log, which a restarted node has from its first step on. */

@@ -27,6 +27,7 @@ import { majorityOf } from './quorum.ts';
 import {
   drawStart,
   foundersNumber,
+  hasUnacceptedLoss,
   holdsStart,
   isOfFounders,
   lastStart,
@@ -297,7 +298,7 @@ export class StorageIdentity {
   }
 
   /** A leader recorded this start ID after the log was truncated. So with that entry, the log has all that was committed before. */
-  #clearLoss({ loss: _, ...own }: StorageRecord, commitIndex: number): void {
+  #clearLoss({ loss: _, isLossAccepted: _accepted, ...own }: StorageRecord, commitIndex: number): void {
     const recorded = this.#placed.findLast(({ index }) => index <= commitIndex)?.storages;
     if (recorded?.starts.get(this.#config.nodeId) !== this.start) return;
     this.#own = own;
@@ -526,6 +527,11 @@ export class StorageIdentity {
   /** Whether the log may lack acknowledged entries (see `truncated-log.ts`). */
   get restrictsVotes(): boolean {
     return this.#trust !== 'trustStorage' && this.#evidence.isTruncated;
+  }
+
+  /** Whether the log has lost acknowledged entries, and no operator has accepted that. */
+  get hasUnacceptedLoss(): boolean {
+    return hasUnacceptedLoss(this.#own);
   }
 
   /** Whether this node waits for the group to add or readmit it. */

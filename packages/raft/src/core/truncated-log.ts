@@ -6,8 +6,12 @@
  * majority has lost it. So the node supports a candidate only if that candidate is as up to date as every other voter.
  * It learns their logs from the vote requests that all voters send while there is no leader.
  *
- * The node therefore waits for voters that are down, and the group recovers by itself once all are up, even if every
- * log was truncated. See "Protocol-Aware Recovery for Consensus-Based Storage" (Alagappan et al., FAST 2018).
+ * The node therefore waits for voters that are down. If the requests show that a majority has incomplete logs, it supports no
+ * candidate, until those logs are restored or an operator has accepted their loss. See "Protocol-Aware Recovery for Consensus-Based
+ * Storage" (Alagappan et al., FAST 2018).
+ *
+ * Rejected: electing an intact voter whose log reaches the high-water marks of that majority. A mark may lag, so it proves that
+ * entries are lost, but not which were the last. Nor does the last leader prove it: it may commit before its own write is durable.
  */
 import type { VoteRequest } from './messages.ts';
 
@@ -17,12 +21,14 @@ export interface VoterReport {
   readonly term: number;
   readonly lastIndex: number;
   readonly lastTerm: number;
+  readonly isIncomplete?: true | undefined;
 }
 
-export const reportOf = ({ term, pre, lastIndex, lastTerm }: VoteRequest): VoterReport => ({
+export const reportOf = ({ term, pre, lastIndex, lastTerm, isIncomplete }: VoteRequest): VoterReport => ({
   term: pre ? term - 1 : term,
   lastIndex,
   lastTerm,
+  isIncomplete,
 });
 
 /**

@@ -110,6 +110,8 @@ export class WriteAheadLog implements LogStorage {
   #mark: HighWaterMark | null = null;
   // What the log was found to have lost when it was opened.
   #loss: LogLoss | null = null;
+  // The high-water mark proves that `#loss` includes no term.
+  #hasAllTerms = false;
   // The corruption that `recover` reports, and the groups before it. Null if the log is intact.
   #corruption: { readonly error: ClusterError; readonly intact: Groups; readonly loss: LogLoss } | null =
     null;
@@ -268,7 +270,9 @@ export class WriteAheadLog implements LogStorage {
     this.#taken.set(groupId, 'open');
     const finish = (stored: RecoveredLog): void => {
       const log = withoutTombstone(stored);
-      const loss = this.#awareOfLoss.has(groupId) ? null : this.#loss;
+      // A group without a term has acknowledged nothing, unless it may have lost that term too.
+      const isNew = this.#hasAllTerms && log.hardState.term === 0 && log.storage === null;
+      const loss = isNew || this.#awareOfLoss.has(groupId) ? null : this.#loss;
       done({ ok: true, value: loss === null ? log : { ...log, loss } });
     };
     const isOutline = this.#offersOutlines && options?.acceptsOutline === true;
@@ -397,6 +401,7 @@ export class WriteAheadLog implements LogStorage {
     this.#segments = [...recovered.segments];
     this.#current = recovered.current;
     this.#loss = recovered.loss;
+    this.#hasAllTerms = recovered.loss === 'entries' && (mark.value?.state ?? 0) > 0;
     // The first segment's file is created now, so that an unwritable directory is noticed at startup.
     if (this.#current === null) this.#current = yield* this.#makeSegment(1);
     const isMarked = recovered.loss !== null && recovered.groups.markLoss(recovered.loss);

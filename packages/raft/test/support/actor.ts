@@ -94,6 +94,7 @@ export class Actor {
       case 'apply':
       case 'changed':
       case 'dryRunCompaction':
+      case 'electionRefused':
       case 'jumpForgone':
       case 'flushState':
       case 'keepSnapshots':

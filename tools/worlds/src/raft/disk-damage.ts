@@ -1,13 +1,13 @@
 /**
  * Corrupts the Raft files of a minority: bits flip, sectors are zeroed, files are truncated, deleted or rolled back, and writes are
  * lost or misdirected. A corrupt replica has to start, must not help to lose an acknowledged write, and has to become a complete
- * voter again without an operator.
+ * voter again without an operator. A majority with truncated logs must elect no leader until an operator has restored them.
  *
  * Two faults are left out, because no replica can detect them: a log that loses its end without a trace after a power cut has set
  * its high-water mark back, and a rollback of all files and the state machine within one run.
  */
 import type { Prng } from '@cluster/core';
-import { type FileDamage, fileDamages, type World } from '@cluster/sim';
+import { type FileDamage, fileDamages, nemesis, type World } from '@cluster/sim';
 import { pass, type Scenario, until } from '../scenario.ts';
 import { isMinority } from './storage-losses.ts';
 import type { VotersView } from './views.ts';
@@ -17,6 +17,8 @@ const damageEveryMs = 400;
 const downMaxMs = 500;
 /** Long enough for several elections. */
 const temptationMs = 1200;
+const majorityRate = 0.3;
+const refusalMs = 2000;
 const markPath = 'data/wal.mark';
 
 /** The events that have to happen where files are corrupted. */
@@ -27,6 +29,7 @@ export const countedDamage: readonly string[] = [
   'statesRepaired',
   'loss.entries',
   'loss.state',
+  'electionsRefused',
 ];
 
 export interface DiskDamageOptions {
@@ -39,6 +42,9 @@ export interface DiskDamageOptions {
   ) => { readonly lastIndex: number; readonly storedIndex: number } | undefined;
   /** Whether a replica has started, is a voter with everything that is committed, and needs no repair. */
   readonly isWhole: (node: string) => boolean;
+  readonly leaders: () => readonly string[];
+  /** Whether a replica reports that a majority has incomplete logs. */
+  readonly refusesElection: (node: string) => boolean;
   /** @param isReplaced whether its files were replaced with their high-water mark. */
   readonly onDamaged: (node: string, isReplaced: boolean) => void;
   /** Lets clients write for a while, and then stop. */
@@ -101,17 +107,57 @@ export class DiskDamage {
     });
   }
 
-  /** Corrupts one disk after all other faults have ended, and waits until its replica has recovered. */
+  /** Corrupts one disk after all other faults have ended, and sometimes a majority, and waits until the replicas have recovered. */
   *happen(): Scenario {
-    const [node = '', ...others] = this.#options.nodes
+    const [node = '', ...others] = this.#shuffled();
+    if (this.#prng.chance(0.2)) yield* this.#writesBadly(node);
+    else yield* this.#tempts(node, others);
+    yield* this.#heals();
+    if (!this.#prng.chance(majorityRate)) return;
+    yield* this.#truncatesMajority();
+    yield* this.#heals();
+  }
+
+  #shuffled(): readonly string[] {
+    return this.#options.nodes
       .map((name) => ({ name, order: this.#prng.float() }))
       .toSorted((a, b) => a.order - b.order)
       .map(({ name }) => name);
-    if (this.#prng.chance(0.2)) yield* this.#writesBadly(node);
-    else yield* this.#tempts(node, others);
+  }
+
+  *#heals(): Scenario {
     yield* this.#options.writeMore();
     if (yield* until(() => this.damaged.length === 0, healMs)) return;
-    this.#world.fail('a damaged replica heals', `${node} has not: ${this.#options.describe()}`);
+    const detail = `${this.damaged.join(', ')} has not: ${this.#options.describe()}`;
+    this.#world.fail('a damaged replica heals', detail);
+  }
+
+  /** The voters that alone have the latest writes lose the ends of their logs in a power cut. Complete copies replace them later. */
+  *#truncatesMajority(): Scenario {
+    const [world, prng] = [this.#world, this.#prng];
+    const { nodes, leaders, refusesElection, writeMore, describe } = this.#options;
+    const victims = this.#shuffled().slice(prng.below(Math.ceil(nodes.length / 2)));
+    for (const node of nodes) if (!victims.includes(node)) world.crash(node);
+    yield* writeMore();
+    for (const node of victims) world.crash(node);
+    for (const node of victims) {
+      const disk = world.diskOf(node);
+      disk.backUp();
+      this.#note(node, false);
+      disk.damage(disk.names.files().findLast((path) => path.endsWith('.wal')) ?? '', 'truncate');
+    }
+    for (const node of nodes) world.restart(node);
+    world.schedule(nemesis(prng, { nodes, durationMs: refusalMs / 2, everyMs: 250, driftMax: 0 }));
+    if (yield* until(() => leaders().length > 0, refusalMs))
+      world.fail('a majority with truncated logs elects no leader', describe());
+    if (victims.some(refusesElection)) world.counters.add('electionsRefused');
+    for (const node of victims) {
+      world.crash(node);
+      const disk = world.diskOf(node);
+      if (disk.backup) disk.restore(disk.backup);
+      this.#note(node, true);
+    }
+    for (const node of victims) world.restart(node);
   }
 
   /** The worst case: the corrupt replica and those that missed the latest writes are a majority, and start first. */

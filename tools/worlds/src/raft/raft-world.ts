@@ -370,6 +370,8 @@ class RaftRun {
         const status = this.#isWhole(node) ? running(node)?.status() : undefined;
         return status?.isLogIncomplete === false && !status.repair;
       },
+      leaders: () => this.#checker.leaders,
+      refusesElection: (node) => running(node)?.status().incompleteVoters !== undefined,
       onDamaged: (node, isReplaced) => {
         this.#everDamaged.add(node);
         this.#witnesses.get(node)?.damaged();

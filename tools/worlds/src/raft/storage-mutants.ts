@@ -103,3 +103,17 @@ export const lossTakenForTornWrite: Mutant = misreporting('lost frames that are 
 export const lostVoteIgnored: Mutant = misreporting('a lost vote that is taken for lost entries', {
   loss: 'entries',
 });
+
+/** A candidate does not say that its log is incomplete, so the longest of the truncated logs wins. */
+export const incompleteLogUnreported: Mutant = {
+  name: 'an incomplete log that is not reported',
+  channel: (channel) => ({
+    onMessage: (receive) => channel.onMessage(receive),
+    send: (to, bytes) => {
+      const decoded = decodeMessage(bytes, bytes.length);
+      if (!('message' in decoded) || decoded.message.type !== 'voteRequest') return channel.send(to, bytes);
+      Reflect.deleteProperty(decoded.message, 'isIncomplete');
+      channel.send(to, encodeMessage(decoded));
+    },
+  }),
+};

@@ -19,7 +19,7 @@ export const walCommand: MakeCommand = ({ out, err }, done) =>
     .argument('<dataDir>', 'data directory of the node')
     .option(
       '--truncate',
-      'truncate the WAL at the first corrupt frame, save the rest in separate files, and accept the loss of acknowledged writes, so that a sole voter starts. First read "Truncate a corrupt log" in docs/guides/disk-faults.md',
+      'truncate the WAL at the first corrupt frame, save the rest in separate files, and accept the loss of acknowledged writes, so that a sole voter starts, or a majority elects a leader. First read "Truncate a corrupt log" in docs/guides/disk-faults.md',
     )
     .option('--directory <name>', 'subdirectory of the WAL', 'wal')
     .option('--json', 'print one line of JSON at the end; everything else goes to standard error')
@@ -55,7 +55,7 @@ function lines({ segments, afterCorruption, hasLostEnd, problem }: WalReport, tr
     if (hasLostEnd)
       return truncate
         ? 'Accepted that the WAL has lost its end.'
-        : 'The WAL has lost its end. Other voters restore it; a sole voter needs a complete copy, or --truncate to accept the loss.';
+        : 'The WAL has lost its end. An intact majority of the voters repairs it. Otherwise restore a complete copy, or accept the loss with --truncate.';
     return 'The WAL is intact.';
   })();
   return [...found, ...behind, verdict];

@@ -12,21 +12,32 @@ interface CorruptPart {
   readonly error: ClusterError;
 }
 
-const corruptPart = (database: string, part: Part, reason: string): CorruptPart => ({
+const corruptPart = (database: string, part: Part, reason: string, advice?: string): CorruptPart => ({
   part,
   error: managerError(
     'MANAGER_REPLICA_CORRUPT',
     `The ${part === 'log' ? 'Raft log' : 'data'} of this node's replica of ${database} is corrupt: ${reason.replace(/\.$/, '')}.`,
+    advice === undefined ? {} : { advice },
   ),
 });
+
+const incompleteLog = (database: string, voters: LogStatus['incompleteVoters']): CorruptPart =>
+  voters === undefined
+    ? corruptPart(database, 'log', 'it may have lost acknowledged entries')
+    : corruptPart(
+        database,
+        'log',
+        `a majority of the voters (${voters.join(', ')}) may have lost acknowledged entries, so no leader is elected`,
+        'Stop these voters, and restore their data directories from complete copies. To accept the loss instead, run `cluster wal <dataDir> --truncate` on each. See "The Raft log" in docs/guides/disk-faults.md.',
+      );
 
 /** What is corrupt in a replica now. */
 export const corruptParts = (
   database: string,
-  { repair, isLogIncomplete }: LogStatus,
+  { repair, isLogIncomplete, incompleteVoters }: LogStatus,
 ): readonly CorruptPart[] => [
   ...(repair ? [corruptPart(database, 'data', repair.reason)] : []),
-  ...(isLogIncomplete ? [corruptPart(database, 'log', 'it may have lost acknowledged entries')] : []),
+  ...(isLogIncomplete ? [incompleteLog(database, incompleteVoters)] : []),
 ];
 
 /** Publishes each change once. Corruption that Raft found at startup, before anyone listened, is read from the status. */
