@@ -36,6 +36,18 @@ async function host(nodeId = 'a', channel = noPeers, dataDir = directory()) {
   return { store, start, dataDir, files: () => readdirSync(join(dataDir, 'snapshots')) };
 }
 
+it('stop() ends the replay of a sole voter that is still starting', async () => {
+  const first = await host();
+  await (await first.start(0)).propose(text('one'), wait);
+  await first.store.stop();
+  const { store } = await host('a', noPeers, first.dataDir);
+  const applying = Promise.withResolvers<void>();
+  const stateMachine = Object.assign(new Ledger(), { apply: () => applying.resolve() });
+  const starting = store.start({ nodeId: 'a', voters: ['a'] }, { channel: noPeers, stateMachine });
+  await applying.promise;
+  await Promise.all([store.stop(), expect(starting).rejects.toMatchObject({ code: 'RAFT_STORAGE_CLOSED' })]);
+});
+
 describe('a group store with `wal.cacheBytes`', () => {
   it('reads evicted commands back for readApplied() and for a backup without snapshots, also after a restart', async () => {
     const dataDir = directory();

@@ -9,7 +9,12 @@ import { groupInUse, storageClosed } from '../errors.ts';
 import { GroupStorage } from '../group-storage.ts';
 import type { RaftChannel, WithSimpleStateMachine } from '../ports.ts';
 import type { Raft } from '../raft.ts';
-import { type GroupStoreOptions, type OpenDataDirectory, openDataDirectory } from './log-folder.ts';
+import {
+  type GroupStoreOptions,
+  type LogFolder,
+  type OpenDataDirectory,
+  openDataDirectory,
+} from './log-folder.ts';
 import { type AnyPorts, type ReplicaOptions, type StartRaftPorts, startReplica } from './start-replica.ts';
 
 /** The durable log and the snapshots of all groups of one process. */
@@ -112,7 +117,6 @@ class Replicas {
       if (this.#running(groupId) !== undefined) throw groupInUse(groupId);
       await this.#stopReplica(groupId);
       const raft = await this.#startReplica(groupId, config, ports);
-      this.#started.set(groupId, raft);
       if (!this.#isStopping) return raft;
       await raft.stop();
       throw storageClosed();
@@ -180,7 +184,7 @@ class Replicas {
 
   #startReplica(groupId: number, config: ReplicaOptions, ports: AnyPorts): Promise<Raft> {
     const { channel, detach } = detachable(ports.channel);
-    return startReplica(config, { ...ports, channel }, async () => {
+    const open = async (): Promise<LogFolder> => {
       const group = await run(this.#storage.open(groupId));
       const close = async (): Promise<void> => {
         detach();
@@ -191,6 +195,10 @@ class Replicas {
         }
       };
       return { ports: { ...this.#directory.ports, ...group.ports }, close };
+    };
+    return startReplica(config, { ...ports, channel }, open, (raft) => {
+      if (this.#isStopping) throw storageClosed();
+      this.#started.set(groupId, raft);
     });
   }
 

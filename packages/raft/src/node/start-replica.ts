@@ -26,11 +26,15 @@ export interface StartRaftPorts {
 
 export type AnyPorts = StartRaftPorts | WithSimpleStateMachine<StartRaftPorts>;
 
-/** @param open returns the storage, and the function that releases it when this replica stops. */
+/**
+ * @param open returns the storage, and the function that releases it when this replica stops.
+ * @param onRunning gets the replica before a sole voter's replay, which ends if the replica is stopped.
+ */
 export function startReplica(
   options: ReplicaOptions,
   ports: AnyPorts,
   open: () => Promise<LogFolder>,
+  onRunning?: (raft: Raft) => void,
 ): Promise<Raft> {
   const { signal, trace, inspect, ...config } = options;
   const { logger, tracer } = ports;
@@ -39,7 +43,9 @@ export function startReplica(
     const storage = await open();
     const all = { ...ports, ...storage.ports, seed: systemRandom.u32(), ...recordedPorts(recording) };
     const { stateMachine } = ports;
+    const closing = new AbortController();
     const close = async (): Promise<void> => {
+      closing.abort();
       try {
         if (stateMachine instanceof EngineStateMachine) await stateMachine.close();
       } finally {
@@ -52,7 +58,8 @@ export function startReplica(
     let raft: Raft | undefined;
     try {
       raft = await Raft.start(config, all as RaftPorts, close);
-      if (isSoleVoter(raft.status())) await replay(raft, signal);
+      onRunning?.(raft);
+      if (isSoleVoter(raft.status())) await replay(raft, [signal, closing.signal]);
       return raft;
     } catch (error) {
       await (raft?.stop() ?? close());
@@ -75,8 +82,8 @@ const isSoleVoter = ({ admission, configuration, isLogIncomplete, nodeId }: Raft
   configuration.voters.length === 1 &&
   [...configuration.voters, ...configuration.outgoing].every((voter) => voter === nodeId);
 
-/** Waits until the stored entries are applied, or the signal aborts. Rejects with the error that stops the replica meanwhile. */
-async function replay({ replica }: Raft, signal: AbortSignal | undefined): Promise<void> {
+/** Waits until the stored entries are applied, or a signal aborts. Rejects with the error that stops the replica meanwhile. */
+async function replay({ replica }: Raft, signals: readonly (AbortSignal | undefined)[]): Promise<void> {
   const { core } = replica;
   const { lastIndex } = core;
   if (core.appliedIndex >= lastIndex) return;
@@ -84,7 +91,7 @@ async function replay({ replica }: Raft, signal: AbortSignal | undefined): Promi
   const removers = [
     replica.onProgress(() => core.appliedIndex >= lastIndex && resolve()),
     replica.onEvent((event) => event.type === 'Failed' && reject(event.error)),
-    onAbort(signal, () => resolve()),
+    ...signals.map((signal) => onAbort(signal, () => resolve())),
   ];
   if (!replica.isRunning) resolve();
   await promise.finally(() => removers.forEach((remove) => remove?.()));
