@@ -98,13 +98,13 @@ export class FakeLog implements LogPort {
   }
 
   position = (): LogPosition => this.status();
-  applyAtOnce = (): void => undefined;
+  applyNow = (): void => undefined;
   onProgress = (): null => null;
   failCalls = (): void => undefined;
   hasFailed = (): boolean => false;
   hasUnappliedCommands = (): boolean => false;
-  stayAwake = (): void => undefined;
-  restMs = (): number => 0;
+  disableQuiescence = (): void => undefined;
+  quiescentMs = (): number => 0;
   applied: LogPort['applied'] = (nextIndex) => ({ commands: [], nextIndex });
   backup: LogPort['backup'] = () => Promise.reject(failure('MANAGER_BACKUP_FAILED', 'useless'));
 

@@ -76,7 +76,7 @@ export interface RaftStatus {
   /** Members from a different cluster. Their messages are rejected. */
   readonly strangers: readonly StrangerStatus[];
   /** On the leader: members whose data directory was wiped or replaced, and that are not voters again yet. */
-  readonly returning: readonly string[];
+  readonly readmitting: readonly string[];
   /** On the leader: the replication progress of every other member. */
   readonly followers: readonly FollowerStatus[];
   /**

@@ -318,7 +318,7 @@ export class RaftReplica {
    */
   read(done: Done<number>, { timeoutMs, consistency, staleMsMax = 0 }: ReadOptions = {}): () => void {
     if (this.#phase !== 'running') return refuse(done, this.#notRunning);
-    this.applyAtOnce();
+    this.applyNow();
     const byLease = consistency === 'lease';
     if (this.#clockWatch === null || (!byLease && staleMsMax === 0))
       return this.#calls.read(timeoutMs, null, done);
@@ -330,7 +330,7 @@ export class RaftReplica {
    * Signals that a caller waits for `appliedIndex`, so that `applyEveryMs` delays nothing for a second. Proposals and reads do that
    * themselves.
    */
-  applyAtOnce(): void {
+  applyNow(): void {
     if (this.core.role !== 'leader') this.#throttle?.awaited();
   }
 
@@ -345,8 +345,8 @@ export class RaftReplica {
   }
 
   /** Ends quiescence, and disables it while this replica runs. For programs that depend on who the leader is. */
-  stayAwake(): void {
-    if (this.#phase === 'running' && this.core.restMs > 0) this.#dispatch({ type: 'STAY_AWAKE' });
+  disableQuiescence(): void {
+    if (this.#phase === 'running' && this.core.quiescentMs > 0) this.#dispatch({ type: 'STAY_AWAKE' });
   }
 
   /**
@@ -520,7 +520,7 @@ export class RaftReplica {
     | 'isLogIncomplete'
     | 'incompleteVoters'
     | 'strangers'
-    | 'returning'
+    | 'readmitting'
   > {
     const { core } = this;
     const { incompleteMajority } = core;
@@ -529,7 +529,7 @@ export class RaftReplica {
       admission: core.isWaiting ? 'waiting' : 'member',
       isLogIncomplete: this.#isLogIncomplete,
       strangers: core.strangers.map(({ nodeId, log }) => ({ nodeId, log: logName(log) })),
-      returning: core.returning,
+      readmitting: core.readmitting,
       ...(core.assignedLog !== 0 && { assignedLog: logName(core.assignedLog) as string }),
       ...(incompleteMajority && { incompleteVoters: incompleteMajority }),
       ...(core.awaitsJump && { awaitsJump: true }),
@@ -582,7 +582,7 @@ export class RaftReplica {
   /** Stops immediately, like a crash. Pending calls fail with RAFT_STOPPED. The log stays open for its owner. */
   stop(): void {
     // Its node's keepalives continue, so the followers must be told to expect heartbeats.
-    if (this.core.config.quiescesEagerly === true && this.core.role === 'leader') this.stayAwake();
+    if (this.core.config.quiescesEagerly === true && this.core.role === 'leader') this.disableQuiescence();
     this.#end(null);
   }
 
@@ -745,7 +745,7 @@ export class RaftReplica {
 
   #propose(draft: Draft, timeoutMs: number | undefined, done: Done<ProposalResult>): () => void {
     if (this.#phase !== 'running') return refuse(done, this.#notRunning);
-    this.applyAtOnce();
+    this.applyNow();
     return this.#calls.propose(draft, timeoutMs, done);
   }
 

@@ -43,7 +43,7 @@ describe('a follower with applyEveryMs', () => {
   it.each<[string, (replica: TestNode['replica']) => unknown]>([
     ['reads', (replica) => replica.read(() => undefined)],
     ['proposes', (replica) => replica.propose(new Uint8Array(1), {}, () => undefined)],
-    ['says that it waits', (replica) => replica.applyAtOnce()],
+    ['says that it waits', (replica) => replica.applyNow()],
   ])('applies immediately only on the node where a caller %s', (_, call) => {
     const { group, leader, follower, other, write } = setUp(1000);
     group.clock.advance(1000);

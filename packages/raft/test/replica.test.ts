@@ -93,7 +93,7 @@ describe('a replica', () => {
       admission: 'member',
       isLogIncomplete: false,
       strangers: [],
-      returning: [],
+      readmitting: [],
       followers: [],
       majorityHeardMsAgo: null,
     });

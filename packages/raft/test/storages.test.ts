@@ -236,11 +236,11 @@ describe('a voter that restarts with wiped or replaced storage', () => {
     group.clock.advance(100);
     group.replace(lost, new MemoryLogStorage());
     group.clock.advance(2000);
-    expect(leader.replica.status().returning).toEqual([lost]);
+    expect(leader.replica.status().readmitting).toEqual([lost]);
     expect(group.node(lost).replica.status().admission).toBe('waiting');
     leader.replica.changeMembers([{ nodeId: lost, becomes: 'staged' }], (outcome) => valueOf({ outcome }));
     group.clock.advance(1000);
-    expect([leader.replica.status().returning, leader.replica.status().voters]).toEqual([[], three]);
+    expect([leader.replica.status().readmitting, leader.replica.status().voters]).toEqual([[], three]);
   });
 
   it('is recognised by its log if the storage has no identity record', () => {

@@ -66,8 +66,6 @@ export interface NodeContext {
   readonly seedsOf?: ((join: readonly string[]) => Promise<readonly string[]>) | undefined;
 }
 
-export type CompleteContext = NodeContext;
-
 /** The deadline of a call, `queryTimeoutMs` by default. @throws ClusterError if it has expired or was aborted already. */
 export function queryDeadline(
   { clock, config }: Pick<NodeContext, 'clock' | 'config'>,

@@ -78,7 +78,7 @@ export class Freshness {
   get #isLeaderLongGone(): boolean {
     const { leaderlessMs } = this;
     const { log, maxStalenessMs } = this.#options;
-    return leaderlessMs !== null && leaderlessMs + log.restMs() > maxStalenessMs;
+    return leaderlessMs !== null && leaderlessMs + log.quiescentMs() > maxStalenessMs;
   }
 
   /** Whether the replica has caught up since its start or its last disconnection, and since then applies committed entries in time. */

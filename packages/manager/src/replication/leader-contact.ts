@@ -19,7 +19,7 @@ export interface ContactSource {
   readonly core: {
     readonly contactMs: number;
     readonly isQuiescent: boolean;
-    readonly restMs: number;
+    readonly quiescentMs: number;
     readonly config?: { readonly quiescesEagerly?: boolean };
   };
   onMessageHandled(listener: () => void): void;
@@ -113,7 +113,7 @@ export class LeaderContact {
     const beforeMs = this.#heardMs;
     const gapMs = gapHeartbeats * config.heartbeatMs;
     this.#heardMs = heardMs;
-    if (heardMs - beforeMs > core.restMs + config.electionTimeoutMinMs) this.#gaps++;
+    if (heardMs - beforeMs > core.quiescentMs + config.electionTimeoutMinMs) this.#gaps++;
     if (this.needsProof) return this.#requestProof();
     const isOnSchedule = core.isQuiescent && core.config?.quiescesEagerly !== true;
     if (heardMs - beforeMs > gapMs && !isOnSchedule) {

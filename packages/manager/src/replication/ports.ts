@@ -41,7 +41,7 @@ export interface LogStatus {
   /** Members from a different cluster, which are ignored. The log ID is null for an older release, which has no log IDs. */
   readonly strangers: readonly { readonly nodeId: string; readonly log: string | null }[];
   /** At the leader: members that returned with a wiped or replaced data directory, and have no vote yet. */
-  readonly returning: readonly string[];
+  readonly readmitting: readonly string[];
   /** At the leader: the progress of each other member. */
   readonly followers: readonly {
     readonly nodeId: string;
@@ -67,8 +67,6 @@ export interface LogStatus {
   /** The size of the entries that have not been compacted. */
   readonly logBytes: number;
 }
-
-export type CompleteStatus = LogStatus;
 
 export type LogPosition = Pick<LogStatus, 'appliedIndex' | 'commitIndex' | 'standing' | 'voters'>;
 
@@ -169,7 +167,7 @@ export interface LogPort {
   /** The cheap part of the status, which every read needs. */
   position(): LogPosition;
   /** Signals that a caller is waiting for `appliedIndex` to rise. */
-  applyAtOnce(): void;
+  applyNow(): void;
   /**
    * Calls the listener when `appliedIndex` has risen, and when the log stops. @returns a function that removes the listener; null if
    * notifications are unavailable now.
@@ -185,9 +183,9 @@ export interface LogPort {
    */
   hasUnappliedCommands(options?: { readonly exceptOwn: boolean }): boolean;
   /** Disables quiescence, so that a leader change is detected as early as possible. */
-  stayAwake(): void;
+  disableQuiescence(): void;
   /** How much later this node may notice a partition because the group is quiesced. */
-  restMs(): number;
+  quiescentMs(): number;
   /**
    * The commands that were applied from this index on, as many as are available and fit into a response. `nextIndex`: where to
    * continue.
@@ -243,8 +241,6 @@ export interface LogPort {
   /** Whether this replica of a placed shard is known to lack committed entries, as a fork does: `lineage/replica-lineage.ts`. */
   isSuperseded?(): boolean;
 }
-
-export type CompleteLog = LogPort;
 
 /** Changes the members of a Raft group, whichever node is its leader. */
 export interface RosterComponent {

@@ -65,7 +65,7 @@ export function logComponent(
       const standing = standingOf(raft.replica.config.nodeId, isLeftOut, configuration);
       return { appliedIndex, commitIndex, standing, voters: configuration.voters };
     },
-    applyAtOnce: () => raft.replica.applyAtOnce(),
+    applyNow: () => raft.replica.applyNow(),
     onProgress: (listener) => raft.replica.onProgress(listener),
     failCalls: (error) => raft.replica.failCalls(error),
     commitBarrier: (options) => raft.barrier(options),
@@ -81,8 +81,8 @@ export function logComponent(
       }
       return false;
     },
-    stayAwake: () => raft.replica.stayAwake(),
-    restMs: () => raft.replica.core.restMs,
+    disableQuiescence: () => raft.replica.disableQuiescence(),
+    quiescentMs: () => raft.replica.core.quiescentMs,
     applied: (fromIndex) => raft.applied(fromIndex),
     readApplied: (fromIndex) => raft.readApplied(fromIndex),
     backup: (options) => raft.backup(options),

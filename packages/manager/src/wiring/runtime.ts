@@ -249,7 +249,7 @@ export class Runtime {
   /** The application may act on leadership changes, so it must learn of them promptly. An explicit `raft.quiesce` takes precedence. */
   disableQuiescence(): void {
     this.#isQuiescenceDisabled = this.#environment.config.raft['quiesce'] === undefined;
-    if (this.#isQuiescenceDisabled) this.node?.replicas.openLog?.stayAwake();
+    if (this.#isQuiescenceDisabled) this.node?.replicas.openLog?.disableQuiescence();
   }
 
   get #mainLog(): LogPort | null {

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { LeaderContact } from '../../src/replication/leader-contact.ts';
 
 /** A replica that has just applied a read index. */
-async function setUp(restMs = 0) {
+async function setUp(quiescentMs = 0) {
   const clock = new ManualClock();
   const wall = { offsetMs: 0, nowMs: (): number => clock.nowMs() + wall.offsetMs };
-  const core = { contactMs: -Infinity, isQuiescent: false, restMs, config: { quiescesEagerly: false } };
+  const core = { contactMs: -Infinity, isQuiescent: false, quiescentMs, config: { quiescesEagerly: false } };
   const reads: { resolve: (index: number) => void; reject: (error: Error) => void }[] = [];
   let handled = (): void => undefined;
   const contact = new LeaderContact({

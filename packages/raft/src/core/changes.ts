@@ -80,7 +80,7 @@ export class Changes {
     if (!this.#isReady()) return refuse('notReady');
     const { configuration } = membership;
     const isLost = ({ nodeId, becomes }: MemberChange): boolean =>
-      becomes === 'staged' && this.#registration.returning.includes(nodeId);
+      becomes === 'staged' && this.#registration.readmitting.includes(nodeId);
     const changes = asked.flatMap((change) => (isLost(change) ? readmission(change.nodeId) : [change]));
     const changed = ((): Changed => {
       if (transition === 'leave') return leaveJoint(configuration);

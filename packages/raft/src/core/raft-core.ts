@@ -175,8 +175,8 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     return this.#parts.shared.awaitsJump;
   }
   /** At a leader: members that have lost their storage and are not voters again yet. */
-  get returning(): readonly string[] {
-    return this.#parts.registration.returning;
+  get readmitting(): readonly string[] {
+    return this.#parts.registration.readmitting;
   }
   /** At a leader: its followers, and the last time when a majority, including the leader, had been heard from. */
   contacts(nowMs: number): Contacts {
@@ -200,7 +200,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
     return this.#hasFailed;
   }
   /** How much later this node may notice a partition because its group quiesces; 0 if it never quiesces. */
-  get restMs(): number {
+  get quiescentMs(): number {
     return this.#parts.shared.mayQuiesce ? quiescentMsMax(this.config) : 0;
   }
   /** At a leader: until when its followers need keepalives, to notice its silence as soon as heartbeats would. */

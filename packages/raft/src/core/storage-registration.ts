@@ -25,7 +25,7 @@ export interface StorageRegistrationCheckpoint {
   readonly isOpen: boolean;
   readonly version: number;
   readonly wasCommitted: boolean;
-  readonly returning: readonly string[];
+  readonly readmitting: readonly string[];
   readonly wallOffsetMs?: number;
 }
 
@@ -41,7 +41,7 @@ export class StorageRegistration {
   #version = -1;
   #wasCommitted = false;
   // Voters that have lost their storage and do not have their vote back yet.
-  #returning: readonly string[] = [];
+  #readmitting: readonly string[] = [];
   readonly #readmissions: MachineTable<typeof readmissionMachine, RaftEffect>;
   // Those of them whose machine has requested a demotion.
   readonly #toDemote = new Set<string>();
@@ -61,8 +61,8 @@ export class StorageRegistration {
   }
 
   /** Members whose storage is not the one in the log, as far as this leader knows. */
-  get returning(): readonly string[] {
-    return this.#returning;
+  get readmitting(): readonly string[] {
+    return this.#readmitting;
   }
 
   start(seed: number, wallOffsetMs: number | undefined): void {
@@ -82,9 +82,9 @@ export class StorageRegistration {
 
   end(out: Out): void {
     this.#mayHaveUpdates = false;
-    for (const id of this.#returning) this.#readmissions.remove(id, out);
+    for (const id of this.#readmitting) this.#readmissions.remove(id, out);
     this.#toDemote.clear();
-    this.#returning = [];
+    this.#readmitting = [];
   }
 
   /** Called after every input while this node leads. */
@@ -135,7 +135,7 @@ export class StorageRegistration {
   /** A voter that has to lose its vote before its new storage can be recorded; undefined if there is none. */
   get lostVoter(): string | undefined {
     const { configuration } = this.#shared.membership;
-    return this.#returning.find((id) => this.#toDemote.has(id) && configuration.voters.includes(id));
+    return this.#readmitting.find((id) => this.#toDemote.has(id) && configuration.voters.includes(id));
   }
 
   /** Whether the log holds a learner's present storage, so that the learner counts as soon as it gets its vote. */
@@ -221,11 +221,11 @@ export class StorageRegistration {
     const members = membersOf(membership.configuration);
     for (const id of members)
       if (!readmissions.has(id) && this.#isReplaced(id)) readmissions.add(id, nowMs, out);
-    for (const id of this.#returning) {
+    for (const id of this.#readmitting) {
       readmissions.send(id, this.#eventOf(id, members), nowMs, out);
       if (readmissions.state(id) === 'ended') readmissions.remove(id, out);
     }
-    this.#returning = members.filter((id) => readmissions.has(id));
+    this.#readmitting = members.filter((id) => readmissions.has(id));
   }
 
   #eventOf(id: string, members: readonly string[]): ReadmissionEvent {
@@ -250,24 +250,24 @@ export class StorageRegistration {
       isOpen: this.#mayHaveUpdates,
       version: this.#version,
       wasCommitted: this.#wasCommitted,
-      returning: this.#returning,
+      readmitting: this.#readmitting,
       ...(this.#wallOffsetMs !== undefined && { wallOffsetMs: this.#wallOffsetMs }),
     };
   }
 
   restore(from: StorageRegistrationCheckpoint): void {
-    const { seed, isOpen, version, wasCommitted, returning } = from;
+    const { seed, isOpen, version, wasCommitted, readmitting } = from;
     this.#wallOffsetMs = from.wallOffsetMs;
     this.#seed = seed;
     this.#mayHaveUpdates = isOpen;
     this.#version = version;
     this.#wasCommitted = wasCommitted;
-    this.#returning = returning;
+    this.#readmitting = readmitting;
     // The state of each machine follows from the configuration, so checkpoints do not store it.
     const { configuration } = this.#shared.membership;
     this.#toDemote.clear();
-    for (const id of returning) if (hasVote(configuration, id)) this.#toDemote.add(id);
-    const states = returning.map((id) => [id, this.#toDemote.has(id) ? 'demoting' : 'catchingUp'] as const);
+    for (const id of readmitting) if (hasVote(configuration, id)) this.#toDemote.add(id);
+    const states = readmitting.map((id) => [id, this.#toDemote.has(id) ? 'demoting' : 'catchingUp'] as const);
     this.#readmissions.restore({ states, timers: [] });
   }
 }

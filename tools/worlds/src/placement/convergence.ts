@@ -27,7 +27,7 @@ function replicationProblem(fleet: Fleet, group: number): string | null {
       status.isLogIncomplete === true ||
       status.term !== leader.term ||
       status.appliedIndex < leader.configurationIndex ||
-      leader.returning.includes(id)
+      leader.readmitting.includes(id)
     );
   });
   if (lagging !== undefined) return `${has}, but ${lagging} is down or has not caught up`;

@@ -86,7 +86,7 @@ export class Churn {
     const before = core.configuration;
     const nodeId = this.#repeats.pick([...before.voters, ...before.staging]) ?? '';
     // A voter that has lost its storage does give up its vote.
-    if (core.returning.includes(nodeId)) return;
+    if (core.readmitting.includes(nodeId)) return;
     leader.changeMembers(this.#asked([{ nodeId, becomes: 'staged' }]), ({ ok }) => {
       if (ok) this.#world.counters.add('changesRepeated');
     });

@@ -164,7 +164,7 @@ export class ShardTarget {
     const { clock, messenger } = this.#options;
     if (clock.nowMs() < this.#nextOpeningMs) return;
     for (const { heardMsAgo, nodeId } of followers) {
-      const isSilent = (heardMsAgo ?? Infinity) > silentMs + this.#log.restMs();
+      const isSilent = (heardMsAgo ?? Infinity) > silentMs + this.#log.quiescentMs();
       if (!isSilent || this.#opening.has(nodeId) || !messenger.isConnected(nodeId) || !this.#isRecorded(log))
         continue;
       this.#nextOpeningMs = clock.nowMs() + silentMs;

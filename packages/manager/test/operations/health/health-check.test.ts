@@ -149,7 +149,7 @@ describe('a node is ready', () => {
             ...status,
             commitIndex: 20_000,
             followers: [{ nodeId: 'n2', matchIndex: 5, heardMsAgo: 10 }],
-            returning: ['n3'],
+            readmitting: ['n3'],
           },
         },
       },

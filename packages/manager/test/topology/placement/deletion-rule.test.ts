@@ -16,7 +16,7 @@ const leader: LeaderStatus = {
   voters,
   learners: [],
   outgoing: [],
-  returning: [],
+  readmitting: [],
 };
 const empty = { isEmpty: true, log: null, commitIndex: 0, lastTerm: 0, term: 9 };
 
@@ -58,7 +58,7 @@ it.each<[string, ReturnType<typeof verdictOn>, Change]>([
   ['the host has campaigned in a later term', 'higherTerm', { replica: { term: 6 } }],
   ['only a majority has applied the barrier', 'fewVoters', { applied: ['a', 'b'] }],
   ['the third replica is a learner', 'fewVoters', { leader: { learners: ['d'] }, applied: ['a', 'b', 'd'] }],
-  ['a voter returns wiped meanwhile', 'fewVoters', { after: { returning: ['c'] } }],
+  ['a voter returns wiped meanwhile', 'fewVoters', { after: { readmitting: ['c'] } }],
   ['the shard has fewer voters than replicas', 'fewVoters', { catalogue: { replicas: 5, log: 'L' } }],
   ['the replica is empty', 'confirmed', { replica: empty, applied: [] }],
   ['an empty replica is staged', 'listed', { replica: empty, leader: { learners: ['h'] } }],

@@ -229,7 +229,7 @@ export class LocalReads {
       if (!hasWaited) {
         hasWaited = true;
         this.#options.metrics.add('reads_waited');
-        replica?.log.applyAtOnce();
+        replica?.log.applyNow();
         continue;
       }
       if (

@@ -156,7 +156,7 @@ export function logIdChecks({ log }: RaftInput): HealthCheck[] {
 
 export function followerChecks({ isInMemory, log }: RaftInput): HealthCheck[] {
   if (log === null) return [];
-  const { commitIndex, followers, returning } = log.status;
+  const { commitIndex, followers, readmitting } = log.status;
   const behind = followers.filter(
     ({ heardMsAgo, matchIndex }) =>
       (heardMsAgo ?? 0) > silentMsMax || commitIndex - matchIndex > entriesBehindMax,
@@ -167,7 +167,7 @@ export function followerChecks({ isInMemory, log }: RaftInput): HealthCheck[] {
       ? `${nodeId} has not responded${Number.isFinite(heardMsAgo) ? ` for ${formatDuration(heardMsAgo, 's')}` : ''}`
       : `${nodeId} is ${commitIndex - matchIndex} entries behind`,
   );
-  const back = returning.map(
+  const back = readmitting.map(
     (nodeId) =>
       `${nodeId} returned with ${isInMemory ? 'an empty Raft log' : 'a wiped or replaced data directory'}, and cannot vote yet`,
   );

@@ -27,7 +27,15 @@ export type Refusal = keyof typeof refusals;
 
 export type LeaderStatus = Pick<
   LogStatus,
-  'commitIndex' | 'learners' | 'log' | 'membersIndex' | 'outgoing' | 'returning' | 'role' | 'term' | 'voters'
+  | 'commitIndex'
+  | 'learners'
+  | 'log'
+  | 'membersIndex'
+  | 'outgoing'
+  | 'readmitting'
+  | 'role'
+  | 'term'
+  | 'voters'
 >;
 
 export interface DeletionEvidence {
@@ -68,7 +76,7 @@ export function verdictOn(evidence: DeletionEvidence): Refusal | 'confirmed' {
   if (replica.log !== after.log && !isOfOrigin) return 'otherLog';
   // The barrier itself must not count towards the host's commit index.
   if (replica.commitIndex > before.commitIndex || replica.lastTerm > before.term) return 'ahead';
-  const healthy = after.voters.filter((id) => applied.includes(id) && !after.returning.includes(id));
+  const healthy = after.voters.filter((id) => applied.includes(id) && !after.readmitting.includes(id));
   if (healthy.length < catalogue.replicas) return 'fewVoters';
   return replica.term > before.term ? 'higherTerm' : 'confirmed';
 }

@@ -45,7 +45,7 @@ export function serveHostReports(options: PlannerOptions): void {
       // Raft counts an election as a contact.
       isSilent:
         !messenger.isConnected(nodeId) ||
-        (heardMsAgo ?? Infinity) > silentMs + log.restMs() ||
+        (heardMsAgo ?? Infinity) > silentMs + log.quiescentMs() ||
         (matchIndex === 0 && !snapshot),
       entries: Math.max(0, commitIndex - matchIndex),
       snapshotBytes: snapshot && snapshot.phase !== 'preparing' ? snapshot.totalBytes - snapshot.bytes : null,
