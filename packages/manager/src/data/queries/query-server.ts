@@ -71,7 +71,9 @@ interface Forwarding {
 
 const released: Forwarding = { client: null, isShortened: false };
 
-const rejectLinearizable = (error: unknown): Promise<never> => Promise.reject(withWeakerLevels(error));
+const rejectLinearizable = (error: unknown): never => {
+  throw withWeakerLevels(error);
+};
 
 /** Runs a query in its group. A failed statement is an ordinary response. */
 export async function serveQuery(
@@ -362,7 +364,8 @@ export class QueryServer {
     const logId = meant === undefined ? null : (replicas.mainLog?.status().log ?? null);
     if (logId === null || logId === meant) return null;
     return managerError(
-      'MANAGER_NO_ENDPOINT',
+      // With this code, a read tries the other replicas until its deadline.
+      'MANAGER_REPLICA_BEHIND',
       `${context.nodeId} belongs to a different cluster: its log ID is ${logId}, and the query is for ${meant}.`,
       { advice: 'After a restore or recovery, stop the nodes of the former cluster.', retry: 'safe' },
     );

@@ -16,6 +16,8 @@ const reportedForMs = 3000;
 export class KnownVoters {
   /** Set by replication. `gateway`: the node has no Raft log, or is outside its configuration. */
   role: 'replica' | 'gateway' | 'failed' = 'gateway';
+  /** Whether a voter has reported a leader. Bootstrap sets it. */
+  reportsLeader = (_voter: string): boolean => false;
   readonly #nodeId: string;
   readonly #listed: readonly string[];
   readonly #log: MainLog | undefined;
@@ -25,6 +27,9 @@ export class KnownVoters {
   /** The log ID that the listed or followed voters have announced. */
   #followedLogId: string | null = null;
   #advertisedLogId: string | null = null;
+  /** The log IDs of the live voters of any cluster that is not fenced, according to gossip. */
+  #logIds: ReadonlyMap<string, string> = new Map();
+  #pinnedLogId: string | undefined;
   #reported = { logId: '', untilMs: -Infinity };
   readonly #clock: Clock;
   readonly #listeners: (() => void)[] = [];
@@ -53,18 +58,33 @@ export class KnownVoters {
     return this.role === 'replica' ? this.all() : this.all().filter((id) => id !== this.#nodeId);
   }
 
-  /** On a gateway: the log ID of the cluster to which it forwards queries. Undefined on a replica, and while it is unknown. */
+  /** On a gateway: the log ID of the cluster to which it forwards queries. Undefined on a replica, and until it has seen a leader. */
   get logId(): string | undefined {
     if (this.role === 'replica') return undefined;
     if (this.#clock.nowMs() < this.#reported.untilMs) return this.#reported.logId;
-    return (this.#followsList ? this.#followedLogId : this.#advertisedLogId) ?? undefined;
+    return this.#liveLogId() ?? this.#pinnedLogId;
   }
 
-  /** Records the log ID that a gateway has told a client. Its queries must not reach another cluster before it has asked again. */
-  reported(logId: string): void {
-    const nowMs = this.#clock.nowMs();
-    if (logId === this.#reported.logId || nowMs >= this.#reported.untilMs)
+  /**
+   * The log ID that a gateway tells a client; undefined if that cluster is down. The client's queries then reach no other cluster before
+   * it has asked again.
+   */
+  reportLogId(): string | undefined {
+    const [logId, nowMs] = [this.#liveLogId(), this.#clock.nowMs()];
+    if (logId !== undefined && (logId === this.#reported.logId || nowMs >= this.#reported.untilMs))
       this.#reported = { logId, untilMs: nowMs + reportedForMs };
+    return logId;
+  }
+
+  /** Like a client, a gateway stays with its cluster while a voter of it is alive. One without a leader may be left over from a restore. */
+  #liveLogId(): string | undefined {
+    const voters = this.all();
+    const pinned = this.#pinnedLogId;
+    if (pinned !== undefined && voters.some((id) => this.#logIds.get(id) === pinned)) return pinned;
+    const next = this.#followsList ? this.#followedLogId : this.#advertisedLogId;
+    const isLed =
+      next !== null && voters.some((id) => this.#logIds.get(id) === next && this.reportsLeader(id));
+    return isLed ? (this.#pinnedLogId = next) : undefined;
   }
 
   get #followsList(): boolean {
@@ -80,7 +100,8 @@ export class KnownVoters {
    * Called by bootstrap after each survey. A gateway follows the configuration changes that gossip shows, but never to a different cluster.
    * Gossip can skip the configurations in which old and new voters overlap, so the log ID also identifies the cluster.
    */
-  surveyed(advertised: readonly string[], logId: string | null): void {
+  surveyed(advertised: readonly string[], logId: string | null, logIds: ReadonlyMap<string, string>): void {
+    this.#logIds = logIds;
     const isNew = !plainEqual(advertised, this.#advertised);
     this.#advertised = advertised;
     this.#advertisedLogId = logId;

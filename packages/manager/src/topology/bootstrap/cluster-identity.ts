@@ -9,7 +9,7 @@ import type { Bootstrap } from './node-bootstrap.ts';
 
 export interface IdentifiedNode {
   readonly bootstrap: Pick<Bootstrap, 'isFenced' | 'logId'>;
-  readonly knownVoters: Pick<KnownVoters, 'all' | 'reported'>;
+  readonly knownVoters: Pick<KnownVoters, 'all' | 'reportLogId' | 'reportsLeader'>;
   readonly replicas: Pick<Replicas, 'mainLog'>;
   readonly reports: Pick<VoterReports, 'all'>;
 }
@@ -22,12 +22,14 @@ export function serveClusterIdentity(
     const report = reports.all.get(voter);
     return typeof report === 'object' && report.hasLeader;
   };
+  knownVoters.reportsLeader = reportsLeader;
   handleControl(messenger, controlMessages.clusterIdentity, () => {
     const status = replicas.mainLog?.status();
     // The clients of a fenced cluster must find the one that has won.
-    const logId = bootstrap.isFenced ? null : (status?.log ?? bootstrap.logId);
+    const logId = bootstrap.isFenced
+      ? null
+      : ((status === undefined ? knownVoters.reportLogId() : status.log) ?? bootstrap.logId);
     if (status !== undefined) return { logId, hasLeader: status.leaderId !== null };
-    if (logId !== null) knownVoters.reported(logId);
     return { logId, hasLeader: knownVoters.all().some(reportsLeader), isGateway: true };
   });
 }

@@ -539,7 +539,10 @@ export class NodeBootstrap {
   #shareVoters(): void {
     const { situation } = this.#engine;
     const voters = votersOf(situation);
-    this.#options.knownVoters.surveyed(voters, followedLogId(situation, voters));
+    const logIds = situation.peers.flatMap(({ claim, id, state }) =>
+      state === 'alive' && claim?.type === 'kept' && claim.log !== null ? [[id, claim.log] as const] : [],
+    );
+    this.#options.knownVoters.surveyed(voters, followedLogId(situation, voters), new Map(logIds));
   }
 
   #setTag(name: string, value: string): void {

@@ -45,7 +45,7 @@ test.each<object>([
       () => node.transactions.run((one) => one.query('ADD a 1'), options),
     );
   for (const call of calls)
-    expect((await cluster.outcome(Promise.try(call))).code, String(call)).toBe(invalid);
+    expect([String(call), (await cluster.outcome(Promise.try(call))).code]).toEqual([String(call), invalid]);
   expect(await cluster.query('n1', 'GET a')).toBeNull();
 });
 

@@ -30,7 +30,8 @@ async function expectCause({ world }: SimulatedCluster, calls: Calls, text: stri
     expect(`${name}: ${error.message}`).toContain(text);
     const [line, weakerLevels] = error.line.split('If older data will do');
     expect(`${name}: ${line}`).not.toMatch(/maxStalenessMs|longer timeout/);
-    if (name === 'read' || name === 'write') expect(weakerLevels !== undefined, name).toBe(name === 'read');
+    // rows() has the advice only where it falls back to read().
+    expect([name, weakerLevels !== undefined && name !== 'rows']).toEqual([name, name.startsWith('read')]);
     // The explanation does not delay the error of a query.
     const limitMs = name === 'read' || name === 'write' ? timeoutMs + 50 : Infinity;
     expect(world.nowMs - beganMs).toBeLessThan(limitMs);

@@ -122,7 +122,6 @@ class Session {
   readonly #open = new Map<number, OpenStream>();
   readonly #cursors = new Map<number, Cursor>();
   #login: Login | null = null;
-  #isClosed = false;
   #executing = 0;
   readonly #waiting = new Fifo<() => void>();
 
@@ -181,7 +180,6 @@ class Session {
       void this.#channel.send({ type: 'hello_error', error: streams.rejection(error) });
       this.#channel.close();
     }
-    this.#isClosed = true;
   }
 
   async #respond(requestId: number, request: { readonly type: string }, login: Login): Promise<void> {
@@ -315,7 +313,6 @@ class Session {
   }
 
   #close(): void {
-    this.#isClosed = true;
     for (const cursor of this.#cursors.values()) void closeCursor(cursor);
     for (const { stream } of this.#open.values()) void this.#options.streams.end(stream, true);
     this.#open.clear();
