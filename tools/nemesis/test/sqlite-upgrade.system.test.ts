@@ -223,7 +223,9 @@ describe.skipIf(!(await historyHas(released)))(
       );
       await node.call('query', fill);
       await node.call('query', keepNewestTen);
-      const contents = 'SELECT *, typeof(value), typeof(extra), hex(extra) FROM t ORDER BY id';
+      // 0.10 returns text only up to its first NUL character.
+      const contents = `SELECT id, value, text, iif(typeof(extra) = 'text', NULL, extra), typeof(value), typeof(extra), hex(extra)
+        FROM t ORDER BY id`;
       const expected = await node.call('query', contents);
       expect(expected.length).toBeGreaterThanOrEqual(16);
       await node.stop();

@@ -17,7 +17,7 @@ export interface VoterSet {
 
 export type Link = readonly [string, string];
 
-/** A peer's latest report. `unknown`: it runs a release that sends none, and is assumed to be healthy. */
+/** A peer's latest report. `unknown`: it has sent none, and is assumed to be healthy. */
 export type PeerReport = VoterReport | 'unknown';
 
 export type ReportedReplica = VoterReport['replicas'][number] & { readonly nodeId: string };

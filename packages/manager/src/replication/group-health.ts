@@ -4,11 +4,11 @@
  * reports that it has no usable replica. One that is catching up can vote. A node says that the view is its own if it is on
  * the minority side, or if the group may be serving beyond a network partition.
  */
+import type { VoterReport } from '../network/messaging/control-schemas.ts';
 import {
   hasData,
   mainGroupName,
   majorityOf,
-  type PeerReport,
   replicaIn,
   type ReportedPlacement,
   type VoterSet,
@@ -40,7 +40,7 @@ export interface GroupHealthInput {
   readonly nodeId: string;
   /** Those of the main group first. */
   readonly sets: readonly [VoterSet, ...VoterSet[]];
-  readonly reports: ReadonlyMap<string, PeerReport>;
+  readonly reports: ReadonlyMap<string, VoterReport>;
   readonly placement: ReportedPlacement | null;
   /** The voters of each group when it last had a quorum. */
   readonly remembered: ReadonlyMap<string, readonly string[]>;
@@ -54,7 +54,7 @@ const severity: Readonly<Record<GroupHealth['state'], number>> = { whole: 0, deg
 function runningNodes({ nodeId, reports }: GroupHealthInput): ReadonlySet<string> {
   const running = new Set(reports.keys());
   for (const [from, report] of reports) {
-    if (from === nodeId || report === 'unknown' || report.disconnected === undefined) continue;
+    if (from === nodeId || report.disconnected === undefined) continue;
     const peers = report.placement?.hosts ?? replicaIn(report, mainGroupName)?.voters ?? [];
     for (const id of peers) if (!report.disconnected.includes(id)) running.add(id);
   }
@@ -64,10 +64,7 @@ function runningNodes({ nodeId, reports }: GroupHealthInput): ReadonlySet<string
 export function clusterHealthOf(input: GroupHealthInput): ClusterHealth {
   const { isFounded, nodeId, placement, remembered, reports, sets } = input;
   const running = runningNodes(input);
-  const reportOf = (id: string): Exclude<PeerReport, 'unknown'> | undefined => {
-    const report = reports.get(id);
-    return typeof report === 'object' ? report : undefined;
-  };
+  const reportOf = (id: string): VoterReport | undefined => reports.get(id);
   const misses = (id: string, peer: string): boolean => reportOf(id)?.disconnected?.includes(peer) === true;
 
   const ofVoters = (group: string, voters: readonly string[]): GroupHealth => {

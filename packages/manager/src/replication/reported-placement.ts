@@ -1,12 +1,7 @@
 /** Where the replicas of placed shards are, according to the voter reports. A gateway needs neither settings nor the catalogue for this. */
 import type { VoterReport } from '../network/messaging/control-schemas.ts';
 import { countedShards } from './catalogue/catalogue.ts';
-import {
-  groupName,
-  type PeerReport,
-  type ReportedPlacement,
-  type ReportedReplica,
-} from './fault-tolerance.ts';
+import { groupName, type ReportedPlacement, type ReportedReplica } from './fault-tolerance.ts';
 
 /** The main log that most nodes with a leader report, or else most nodes; null if none has an ID. */
 function prevailingLog(reports: readonly VoterReport[]): string | null {
@@ -24,13 +19,13 @@ function prevailingLog(reports: readonly VoterReport[]): string | null {
  */
 export function placementOf(
   trusted: readonly string[],
-  reports: ReadonlyMap<string, PeerReport>,
+  reports: ReadonlyMap<string, VoterReport>,
   ownLog: string | null,
 ): ReportedPlacement | null {
   const reportsOf = (ids: readonly string[]) =>
     ids.flatMap((nodeId) => {
       const report = reports.get(nodeId);
-      return typeof report === 'object' ? { nodeId, ...report } : [];
+      return report !== undefined ? { nodeId, ...report } : [];
     });
   const ofTrusted = reportsOf(trusted);
   const log = ownLog ?? prevailingLog(ofTrusted);

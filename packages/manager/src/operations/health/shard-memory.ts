@@ -30,8 +30,7 @@ export class ShardMemory {
   /** Notes the current reports, and sends the requests that are due. */
   observe({ nodeId, placement, reports, wasReady }: ShardReadinessInput): RememberedShards {
     const own = reports.get(nodeId);
-    for (const replica of typeof own === 'object' ? own.replicas : [])
-      if (hasData(replica)) this.#held.add(replica.group);
+    for (const replica of own?.replicas ?? []) if (hasData(replica)) this.#held.add(replica.group);
     let isAnyUnreported = false;
     for (const [group, replicas] of placement.shards) {
       const newest = newestOf(replicas);

@@ -4,11 +4,11 @@
  * shards out of service. The exception is a host that has started without its data of such a shard: the next host may have the last replica.
  * One entry can stop all replicas of a shard, so a shard that is stuck or has failed everywhere does not count either.
  */
+import type { VoterReport } from '../../network/messaging/control-schemas.ts';
 import {
   hasData,
   majorityOf,
   newestOf,
-  type PeerReport,
   replicaIn,
   type ReportedPlacement,
   type ReportedReplica,
@@ -31,7 +31,7 @@ export interface ShardReadiness {
 export interface ShardReadinessInput {
   readonly nodeId: string;
   readonly placement: ReportedPlacement;
-  readonly reports: ReadonlyMap<string, PeerReport>;
+  readonly reports: ReadonlyMap<string, VoterReport>;
   /** By group: why this node's replica has failed. */
   readonly failures?: ReadonlyMap<string, { readonly code: string }>;
   /** Whether that node's replica has spent seconds on one batch, as far as this node knows. */
@@ -54,10 +54,7 @@ export function shardReadiness(
   { failures, isStuck = () => false, nodeId, placement, reports, wasReady }: ShardReadinessInput,
   { awaited, held, listing }: RememberedShards,
 ): ShardReadiness {
-  const reportOf = (id: string) => {
-    const report = reports.get(id);
-    return typeof report === 'object' ? report : undefined;
-  };
+  const reportOf = (id: string) => reports.get(id);
   const reaches = (host: string, peer: string): boolean =>
     reportOf(host)?.placement?.hosts.includes(peer) === true &&
     reportOf(host)?.disconnected?.includes(peer) === false;

@@ -1,5 +1,6 @@
 /** The shards in `status()`. Voters and margins come from the voter reports, and leaders and sizes from one request to each replica's node. */
 import type { CallOptions, MetricsRegistry } from '@cluster/core';
+import type { VoterReport } from '../../network/messaging/control-schemas.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import type { NodeActivity, ShardRates, ShardReport } from '../../network/messaging/health-schemas.ts';
 import { tryControl } from '../../network/messaging/peer-support.ts';
@@ -9,7 +10,6 @@ import { mainGroup } from '../../replication/durable-state.ts';
 import {
   groupName,
   marginOf,
-  type PeerReport,
   newestOf,
   replicaIn,
   type ReportedPlacement,
@@ -113,7 +113,7 @@ export interface ShardSurvey {
   /** The other responsive nodes with replicas. */
   readonly peers: readonly string[];
   readonly sets: readonly [VoterSet, ...VoterSet[]];
-  readonly reports: ReadonlyMap<string, PeerReport>;
+  readonly reports: ReadonlyMap<string, VoterReport>;
   readonly messenger: Pick<MessengerComponent, 'request'>;
   readonly pace: Pace;
   readonly placement: ReportedPlacement | null;
@@ -179,7 +179,7 @@ function statusOf(
   const label = groupName(group);
   const reported = sets.filter((set) => set.group === label);
   // No reachable voter reports the shard.
-  const assumed = { ...sets[0], available: sets[0].voters.filter((id) => reports.get(id) === 'unknown') };
+  const assumed = { ...sets[0], available: [] };
   const inEffect = reported.length > 0 ? reported : [assumed];
   const voters = inEffect.flatMap((set) => set.voters);
   // A replica that was removed, or is of another generation, may not know that yet.
@@ -191,7 +191,7 @@ function statusOf(
   const failed = (placed ?? []).flatMap(({ nodeId, state }) => (state === 'failed' ? nodeId : []));
   const stateOf = (id: string): ShardHost['state'] => {
     const report = reports.get(id);
-    const state = report === 'unknown' ? 'voting' : (replicaIn(report, label)?.state ?? 'none');
+    const state = replicaIn(report, label)?.state ?? 'none';
     if (state !== 'none') return state;
     if (!voters.includes(id)) return 'learner';
     return report === undefined ? 'unreachable' : 'missing';

@@ -6,7 +6,6 @@ import {
   groupLabel,
   majorityOf,
   marginOf,
-  type PeerReport,
   replicaIn,
   type ReportedPlacement,
   shardGroupOf,
@@ -14,6 +13,7 @@ import {
   weakestOf,
 } from '../../replication/fault-tolerance.ts';
 import type { NodeInfo } from '../../base/types.ts';
+import type { VoterReport } from '../../network/messaging/control-schemas.ts';
 import { type Contacts, linkAdvice } from './link-diagnosis.ts';
 
 /** The effect of losing one datacenter. */
@@ -49,15 +49,13 @@ interface Voter {
 /** The voters of the main group, by their reports. */
 export function votersOf(
   { group, voters, available }: VoterSet,
-  reports: ReadonlyMap<string, PeerReport>,
+  reports: ReadonlyMap<string, VoterReport>,
   nodes: readonly NodeInfo[] = [],
 ): readonly Voter[] {
   const stateOf = (id: string): string | undefined => replicaIn(reports.get(id), group)?.state;
   // A leader readmits a voter that has lost its data. And before the bootstrap, no voter has any.
   const mayBeLost =
-    !available
-      .map((id) => reports.get(id))
-      .some((report) => typeof report === 'object' && report.hasLeader) &&
+    !available.map((id) => reports.get(id)).some((report) => report?.hasLeader === true) &&
     voters.some((id) => (stateOf(id) ?? 'none') !== 'none');
   return voters.map((id) => {
     const isWiped = mayBeLost && (stateOf(id) === 'wiped' || stateOf(id) === 'none');
@@ -69,7 +67,7 @@ export function votersOf(
 /** What the queried node knows besides the voter sets. */
 export interface Observations {
   readonly nodeId: string;
-  readonly reports: ReadonlyMap<string, PeerReport>;
+  readonly reports: ReadonlyMap<string, VoterReport>;
   readonly contacts: Contacts;
   /** The nodes whose certificate has expired. */
   readonly expired: readonly string[];
@@ -147,7 +145,7 @@ const resets: Readonly<Record<string, string>> = {
 /** Like {@link recoveryAdvice}, for the other Raft groups. */
 export function lostGroupAdvice(
   sets: VoterSets,
-  reports: ReadonlyMap<string, PeerReport>,
+  reports: ReadonlyMap<string, VoterReport>,
   isInMemory: boolean,
   placement: ReportedPlacement | null = null,
 ): string | null {
@@ -156,12 +154,12 @@ export function lostGroupAdvice(
     // While a group is being founded, most of its voters have no replica either.
     const hasLostLeader = voters.some((id) => {
       const report = reports.get(id);
-      return typeof report === 'object' && report.leaderless?.includes(group) === true;
+      return report?.leaderless?.includes(group) === true;
     });
     // A wiped host opens no replica of a placed shard until that shard's leader asks for one.
     const isHosting = (id: string): boolean => {
       const report = reports.get(id);
-      return isPlaced && typeof report === 'object' && report.placement !== undefined;
+      return isPlaced && report?.placement !== undefined;
     };
     const wiped = voters.filter((id) => {
       const state = replicaIn(reports.get(id), group)?.state;
@@ -181,9 +179,8 @@ export function lostGroupAdvice(
 
 /** Whether a voter that has sent no report is known to run: its datagrams arrive, or another voter is connected to it. */
 function isRunning(id: string, { nodeId, contacts, reports }: Observations): boolean {
-  const isConnected = ([from, report]: readonly [string, PeerReport]): boolean =>
+  const isConnected = ([from, report]: readonly [string, VoterReport]): boolean =>
     from !== nodeId &&
-    report !== 'unknown' &&
     report.disconnected?.includes(id) === false &&
     report.replicas.some(({ voters }) => voters.includes(id));
   return (contacts(nodeId, id) ?? 'silent') !== 'silent' || [...reports].some(isConnected);

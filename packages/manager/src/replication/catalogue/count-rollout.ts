@@ -2,17 +2,18 @@
  * Recognizes the rolling restart that gives a cluster its first shards. They are founded only once enough voters have the count, so a
  * restarted node has to be ready without them. That is safe only while no shard has ever existed: the next node may have its last replica.
  */
-import { mainGroupName, type PeerReport, replicaIn, shardGroupOf } from '../fault-tolerance.ts';
+import type { VoterReport } from '../../network/messaging/control-schemas.ts';
+import { mainGroupName, replicaIn, shardGroupOf } from '../fault-tolerance.ts';
 
 export interface RolloutEvidence {
   readonly voters: readonly string[];
-  readonly reports: ReadonlyMap<string, PeerReport>;
+  readonly reports: ReadonlyMap<string, VoterReport>;
 }
 
-const shardsOf = (report: PeerReport | undefined): readonly { readonly state: string }[] =>
-  typeof report === 'object' ? report.replicas.filter(({ group }) => shardGroupOf(group) !== null) : [];
+const shardsOf = (report: VoterReport | undefined): readonly { readonly state: string }[] =>
+  report !== undefined ? report.replicas.filter(({ group }) => shardGroupOf(group) !== null) : [];
 
-const isPlacing = (report: PeerReport): boolean => report !== 'unknown' && report.placement !== undefined;
+const isPlacing = (report: VoterReport): boolean => report.placement !== undefined;
 
 export class CountRollout {
   /** `inProgress` lasts while the last voter without shards restarts. */
@@ -25,7 +26,7 @@ export class CountRollout {
   isInProgress(knowsOfShard: () => boolean, evidence: () => RolloutEvidence): boolean {
     if (this.#state === 'over') return false;
     const { reports, voters } = evidence();
-    const hasReplica = (report: PeerReport): boolean =>
+    const hasReplica = (report: VoterReport): boolean =>
       isPlacing(report) || shardsOf(report).some(({ state }) => state !== 'none');
     const runsWithoutShards = (id: string): boolean =>
       replicaIn(reports.get(id), mainGroupName)?.state === 'voting' && shardsOf(reports.get(id)).length === 0;

@@ -210,7 +210,7 @@ export class Reconfiguration {
     const roster = requireRoster('addNode');
     if (await bootstrap.isRunningForeign(change.nodeId)) throw twoClusters([change.nodeId]);
     const report = reports.all.get(change.nodeId);
-    if (typeof report === 'object' && report.replicas.length === 0) throw configuredAsGateway(change.nodeId);
+    if (report?.replicas.length === 0) throw configuredAsGateway(change.nodeId);
     if (this.#options.catalogue.replicas !== null) await this.drains.cancel(change.nodeId, deadline);
     await roster.add(change.nodeId, change.voter, deadline).catch(async (error: unknown) => {
       // The caller may not have known of the revocation yet.

@@ -1,8 +1,8 @@
 /** What all health checks share: their names, their result, and the input that most of them read. */
 import type { ClusterError } from '@cluster/core';
-import type { PeerReport } from '../../../replication/fault-tolerance.ts';
 import type { LogStatus } from '../../../replication/ports.ts';
 import type { NodeInfo } from '../../../base/types.ts';
+import type { VoterReport } from '../../../network/messaging/control-schemas.ts';
 
 export const healthCheckNames = [
   'lifecycle',
@@ -80,7 +80,7 @@ export interface ClusterInput {
   /** The voters, as far as this node knows. */
   readonly voters: readonly string[];
   /** The voter reports of this node and of the reachable ones. */
-  readonly reports: ReadonlyMap<string, PeerReport>;
+  readonly reports: ReadonlyMap<string, VoterReport>;
   /** This node has no data directory. */
   readonly isInMemory: boolean;
   /** Why the other nodes were not found at their addresses; null otherwise. */

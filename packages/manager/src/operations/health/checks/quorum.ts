@@ -70,7 +70,7 @@ export function quorumChecks(input: QuorumInput): HealthCheck[] {
   const hasLeader = reachable.some((id) => {
     const report = reports.get(id);
     // The report of a new connection may not have arrived yet.
-    return typeof report === 'object' ? report.hasLeader : reachable.length >= majority;
+    return report?.hasLeader ?? reachable.length >= majority;
   });
   return check(hasLeader, hasLeader ? detail : `${detail}, but none of them has a leader`);
 }
