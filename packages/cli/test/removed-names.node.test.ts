@@ -62,13 +62,15 @@ describe.each(removedFrom('create()'))('the setting $name', (removed) => {
   it('is refused in the options of settings()', async () => {
     await expect(settings({ env: {}, options: { [name]: '1' } })).rejects.toThrow(refusal(removed));
   });
-
-  if ('use' in removed)
-    it('has a new name that is a setting', async () => {
-      const variable = variableOf(name.replace(/[^.]+$/, removed.use));
-      expect(await settings({ env: { [variable]: '1' } })).not.toEqual({});
-    });
 });
+
+it.each(removedFrom('create()').filter((one) => 'use' in one))(
+  '$use, the new name of $name, is a setting',
+  async ({ name, use }) => {
+    const variable = variableOf(name.replace(/[^.]+$/, use));
+    expect(await settings({ env: { [variable]: '1' } })).not.toEqual({});
+  },
+);
 
 it('refuses a removed setting in a section that an environment variable gives as JSON', async () => {
   await expect(settings({ env: { CLUSTER_RAFT: '{"rests":true}' } })).rejects.toThrow(
@@ -95,7 +97,7 @@ it.each(removedNames.filter(isFlag))('$of refuses the flag $name', async (remove
     });
   const { said: help } = await cluster(command, '--help');
   expect(help).not.toContain(removed.name);
-  if ('use' in removed) expect(help).toContain(removed.use);
+  expect(help).toContain('use' in removed ? removed.use : command);
 });
 
 const unused = (): never => expect.unreachable();

@@ -139,7 +139,7 @@ export class GroupLocator {
   /** A learner has no election timeout, so only the connection tells that it has lost its leader. */
   #reachableLeader({ isCutOff, leaderId }: LogStatus): string | null {
     const { messenger, nodeId } = this.#options;
-    if (leaderId === null || isCutOff === true) return null;
+    if (leaderId === null || isCutOff) return null;
     return leaderId === nodeId || messenger.isConnected(leaderId) ? leaderId : null;
   }
 

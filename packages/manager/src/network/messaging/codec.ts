@@ -7,7 +7,6 @@ import { checkInput, failureSchema } from '@cluster/core/support';
 import * as z from 'zod';
 import { managerError } from '../../base/errors.ts';
 import {
-  type ClusterMessage,
   type ClusterMessageInput,
   loadSchema,
   type MessageKind,

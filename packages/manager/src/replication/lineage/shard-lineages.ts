@@ -134,7 +134,6 @@ export class ShardLineages {
       }
     });
     // Reading the own report sends it if it has changed.
-    // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the getter updates the report
     this.onChange(() => void reports.refresh());
   }
 
