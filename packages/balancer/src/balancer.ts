@@ -10,13 +10,11 @@ import type { HotKey } from './heavy-hitters.ts';
 import {
   type Clock,
   ClusterError,
-  describeError,
   Driver,
   type DumpTraceOptions,
   EventHub,
   type EventsOverflow,
   type Logger,
-  noRecording,
   type Recording,
   type Tracer,
 } from '@cluster/core';
@@ -25,9 +23,11 @@ import {
   addCallerFrames,
   argumentError,
   askUser,
+  describeError,
   guardedLogger,
   loggerWithoutCredentials,
   metricsWithoutCredentials,
+  noRecording,
   rateLimitedLogger,
   rules,
 } from '@cluster/core/support';

@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import { parseConfig, refuseSetting } from '@cluster/core';
+import { parseConfig } from '@cluster/core';
+import { refuseSetting } from '@cluster/core/support';
 
 /** The strategies a balancer can route by; see `core/strategies` for one file on each. */
 export const strategyNames = [

@@ -1,6 +1,7 @@
 /** @packageDocumentation The balancer on Node, with the system's clock and a random seed. */
 import type { TelemetryOptions, TraceOptions } from '@cluster/core';
-import { systemClock, systemRandom, withRecording } from '@cluster/core/node';
+import { systemClock, systemRandom } from '@cluster/core/node';
+import { withRecording } from '@cluster/core/node/support';
 import { nodeIdIn, recordedPorts, splitTelemetry, startWithSignal } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import { Balancer } from './balancer.ts';

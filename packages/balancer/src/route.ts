@@ -48,7 +48,7 @@ export class Route {
   /** The latency of a stream. */
   #firstByteMs: number | undefined;
 
-  /** @param close all routes of a balancer share it, so it gets the slot and use count of the route that ends. */
+  /** @param close all routes of a balancer share it, so it gets the slot and use count of the route that ends. @internal */
   constructor(
     nodeId: string,
     reason: RouteReason,

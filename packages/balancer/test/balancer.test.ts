@@ -1,8 +1,11 @@
 import * as fc from 'fast-check';
-import { ListRecorder, MetricsRegistry, plainEqual, replay, Tracer, unpackPlain } from '@cluster/core';
+import { ListRecorder, MetricsRegistry, replay, Tracer, unpackPlain } from '@cluster/core';
+import { plainEqual } from '@cluster/core/support';
 import { describe, expect, it } from 'vitest';
-import { Balancer, parseBalancerConfig, type Route, strategyNames } from '../src/index.ts';
-import { BalancerCore, hedgingOf } from '../src/internal.ts';
+import { parseBalancerConfig, strategyNames } from '../src/config.ts';
+import { Balancer, type Route } from '../src/index.ts';
+import { BalancerCore } from '../src/core/balancer-core.ts';
+import { hedgingOf } from '../src/internal.ts';
 import { workbench } from './support/bench.ts';
 import { VirtualClock } from '@cluster/sim';
 

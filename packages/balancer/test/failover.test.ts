@@ -1,6 +1,7 @@
 // The world `balancer-failover` sweeps strategies, affinity and the share of dead endpoints. These are the situations that it lacks.
 import { describe, expect, it } from 'vitest';
-import { type BalancerConfigInput, strategyNames } from '../src/index.ts';
+import { strategyNames } from '../src/config.ts';
+import type { BalancerConfigInput } from '../src/index.ts';
 import { distribution, type Workbench, workbench } from './support/bench.ts';
 
 const named = (prefix: string, length: number): string[] => Array.from({ length }, (_, i) => `${prefix}${i}`);

@@ -1,6 +1,7 @@
 /** The README's guarantees while weights and endpoints change, and across a restart. */
 import { describe, expect, it } from 'vitest';
-import { type Balancer, strategyNames } from '../src/index.ts';
+import { strategyNames } from '../src/config.ts';
+import type { Balancer } from '../src/index.ts';
 import { distribution, workbench } from './support/bench.ts';
 
 const sessions = Array.from({ length: 10_000 }, (_, i) => `user-${i}`);

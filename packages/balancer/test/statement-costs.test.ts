@@ -1,8 +1,11 @@
 /** What adaptive learns of statements, and when it chooses by that. */
-import { ListRecorder, plainEqual, Prng, replay, Tracer, unpackPlain } from '@cluster/core';
+import { ListRecorder, Prng, replay, Tracer, unpackPlain } from '@cluster/core';
+import { plainEqual } from '@cluster/core/support';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { explanationLine, type LoadReport, parseBalancerConfig } from '../src/index.ts';
-import { BalancerCore } from '../src/internal.ts';
+import { parseBalancerConfig } from '../src/config.ts';
+import { explanationLine } from '../src/core/explanation.ts';
+import type { LoadReport } from '../src/index.ts';
+import { BalancerCore } from '../src/core/balancer-core.ts';
 import { StatementCosts } from '../src/core/statement-costs.ts';
 import { Learning } from '../src/core/learning.ts';
 import { workbench } from './support/bench.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type BalancerConfigInput, type EndpointInput, strategyNames } from '../src/index.ts';
+import { strategyNames } from '../src/config.ts';
+import type { BalancerConfigInput, EndpointInput } from '../src/index.ts';
 import { distribution, workbench } from './support/bench.ts';
 
 const over = (endpoints: readonly EndpointInput[], config: BalancerConfigInput) => {

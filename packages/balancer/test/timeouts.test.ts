@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type RunOptions, strategyNames } from '../src/index.ts';
+import { strategyNames } from '../src/config.ts';
+import type { RunOptions } from '../src/index.ts';
 import { distribution, type Workbench, workbench } from './support/bench.ts';
 
 const nodes = ['a', 'b', 'c'];

@@ -1,4 +1,5 @@
-import type { ClusterStatus, ShardMove, ShardStatus } from '@cluster/manager';
+import type { ClusterStatus, ShardStatus } from '@cluster/manager';
+import type { ShardMove } from '@cluster/manager/support';
 import { expect, it } from 'vitest';
 import { removeWithProgress } from '../src/node/drain-progress.ts';
 

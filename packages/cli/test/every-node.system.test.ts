@@ -1,6 +1,6 @@
 // A call gives the same result on every node: each entry point, with each input, on real nodes with a placed SQLite shard.
 import { join } from 'node:path';
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
 import { crashable, TestCluster } from '@cluster/manager/testing/cluster';
 import { libsqlClient, sqlite } from '@cluster/sql';

@@ -1,4 +1,4 @@
-import type { NodePath } from '@cluster/manager';
+import type { NodePath } from '@cluster/manager/support';
 import { expect, it } from 'vitest';
 import { matrixText } from '../src/node/commands/paths.ts';
 

@@ -1,4 +1,5 @@
-import type { NodeActivity, NodeStatus, ShardStatus } from '@cluster/manager';
+import type { NodeStatus, ShardStatus } from '@cluster/manager';
+import type { NodeActivity } from '@cluster/manager/support';
 import { expect, it } from 'vitest';
 import { hostSizesLine, hotLine, shardTable } from '../src/node/shard-text.ts';
 import { statusText } from '../src/node/commands/operate.ts';

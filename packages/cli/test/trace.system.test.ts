@@ -10,7 +10,8 @@ import {
 } from 'node:fs';
 import { basename, join } from 'node:path';
 import { createGzip, gunzipSync, type Gzip, gzipSync } from 'node:zlib';
-import { decodeTrace, diskError, encodeTrace, traceHeader } from '@cluster/core';
+import { decodeTrace, diskError, encodeTrace } from '@cluster/core';
+import { traceHeader } from '@cluster/core/internal';
 import { askRunning, type ClusterNetworkManager, saveCrashTrace } from '@cluster/manager/node';
 import { TestCluster } from '@cluster/manager/testing/cluster';
 import { WriteAheadLog } from '@cluster/raft';

@@ -2,8 +2,8 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, truncateSync, writ
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runCli } from '../src/node/program.ts';
-import { toPromise } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
+import { toPromise } from '@cluster/core/support';
 import { type RecoveredLog, WriteAheadLog } from '@cluster/raft';
 import { startRaft } from '@cluster/raft/node';
 import { afterEach, beforeEach, expect, it } from 'vitest';

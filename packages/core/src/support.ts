@@ -1,5 +1,13 @@
 /** @packageDocumentation Helpers for the other @cluster packages. This entry is not public API, and may change with each release. */
 export { abortable, interruptible, onAbort, withFirstAbort } from './abort.ts';
+export { assert, describeError, unreachable, withReason } from './errors.ts';
+export type { Coalescing } from './events.ts';
+export type { StateColumn } from './machine-table.ts';
+export { normalizePath } from './memory-disk.ts';
+export { plainDifference, plainEqual } from './plain-equality.ts';
+export { parsePlain, stringifyPlain } from './plain.ts';
+export type { MarkShared } from './ports.ts';
+export { printable, printableText } from './printable.ts';
 export { snapshotsOf } from './snapshots-of.ts';
 export { isLogger } from './any-logger.ts';
 export { argumentCheck, argumentError, callOptions, callOptionSchemas } from './arguments.ts';
@@ -23,7 +31,6 @@ export { CancellableClock } from './cancellable-clock.ts';
 export type { CheckpointOf } from './checkpoint.ts';
 export { chunkSource, type ChunkSource, readChunks, rechunk } from './chunk-source.ts';
 export {
-  clientRulesSchema,
   clientsSchema,
   type ClientWish,
   missingRight,
@@ -35,7 +42,7 @@ export { ClockWatch } from './clock-watch.ts';
 export { complete, isPromise } from './complete.ts';
 export { loggerWithoutCredentials, metricsWithoutCredentials, withoutCredentials } from './credentials.ts';
 export { Deadline, notBegun, wakingClock } from './deadline.ts';
-export { valueAt } from './derived-defaults.ts';
+export { type DerivedDefaults, refuseSetting, valueAt } from './derived-defaults.ts';
 export { diskSpaceOf, type FileSystemStats } from './disk-space.ts';
 export { type Due, DueTimes } from './due-times.ts';
 export { formatDuration } from './duration.ts';
@@ -56,7 +63,6 @@ export { guardedLogger, rateLimitedLogger } from './loggers.ts';
 export { definitionOf } from './machine-definition.ts';
 export { actionNames, eventName, guardName } from './machine-names.ts';
 export { decodeMsgpack } from './msgpack-decode.ts';
-export { scanMsgpack } from './msgpack-scan.ts';
 export { NumberedTable } from './numbered-table.ts';
 export { priorities, type Priority, PriorityQueue, type QueueLink, rankOf } from './priority-queue.ts';
 export {
@@ -82,10 +88,28 @@ export { StallMeter } from './stall-meter.ts';
 export { splitTelemetry, toAddress } from './start-options.ts';
 export { type StartSignal, startWithSignal } from './start-signal.ts';
 export { StatementTimes } from './statement-times.ts';
+export type { MachineStep } from './stepper.ts';
 export { closestName } from './suggestion.ts';
+export { runTask, type Task, toPromise, wait } from './task.ts';
 export { Ticket, ticketOf, withTicket } from './ticket.ts';
 export { TimerLag } from './timer-lag.ts';
-export { TokenBuckets } from './token-buckets.ts';
+export { type RateLimit, TokenBuckets } from './token-buckets.ts';
+export {
+  decodeTraceRecord,
+  decodeTraceStart,
+  encodeTraceRecord,
+  type MessageFate,
+  networkCore,
+  type PackedStep,
+  type TraceBreak,
+  type TraceFate,
+  traceFormat,
+  type TraceMessage,
+  type TraceSubject,
+  traceVersion,
+  type TraceView,
+} from './trace.ts';
+export type { Completions } from './tracing/completions.ts';
 export {
   type Failure,
   type FailureDetails,
@@ -96,7 +120,7 @@ export {
 export { type FailureRule, failureRulesOf, failures, findFailureRule } from './tracing/failure-rules.ts';
 export { liveState } from './tracing/live-state.ts';
 export { recordingLogger } from './tracing/logged-steps.ts';
-export { isSharedTrace, nodeIdIn, recordedPorts } from './tracing/recording.ts';
+export { isSharedTrace, nodeIdIn, noRecording, recordedPorts } from './tracing/recording.ts';
 export { askUser, callUser } from './user-callback.ts';
 export { emptyView, OwnValues } from './view-difference.ts';
 export { type StateMachineOverrides, wrapStateMachine } from './wrap-state-machine.ts';

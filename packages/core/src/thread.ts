@@ -1,9 +1,8 @@
 /**
- * @packageDocumentation What worker threads use: errors, plain data and seeded random numbers. The main entry also loads xstate and zod,
- * and each thread has a copy of what it loads.
+ * @packageDocumentation What the worker threads of the other @cluster packages use. It is not public API. The other entries also load
+ * xstate and zod, and each thread has a copy of what it loads.
  */
 export { assert, ClusterError, describeError } from './errors.ts';
 export { decodeMsgpack } from './msgpack-decode.ts';
-export { scanMsgpack } from './msgpack-scan.ts';
-export { packPlain, stringifyPlain, unpackPlain } from './plain.ts';
+export { packPlain, unpackPlain } from './plain.ts';
 export { Prng } from './prng.ts';

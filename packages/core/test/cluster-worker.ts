@@ -1,8 +1,10 @@
 /** Starts two node:cluster workers. Each binds a free TCP and UDP port and locks one directory; the primary prints their results. */
 import cluster from 'node:cluster';
 import { once } from 'node:events';
-import { type ClusterError, type DatagramSocket, type DuplexListener, toPromise } from '@cluster/core';
-import { lockFolder, tcpStreams, udpDatagrams } from '@cluster/core/node';
+import type { ClusterError, DatagramSocket, DuplexListener } from '@cluster/core';
+import { tcpStreams, udpDatagrams } from '@cluster/core/node';
+import { lockFolder } from '@cluster/core/node/support';
+import { toPromise } from '@cluster/core/support';
 
 if (cluster.isPrimary) {
   const workers = [cluster.fork(), cluster.fork()];

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { assert, ClusterError, describeConfig, describeError, parseConfig, unreachable } from '@cluster/core';
+import { ClusterError, describeConfig, parseConfig } from '@cluster/core';
+import { assert, describeError, unreachable } from '@cluster/core/support';
 
 const schema = z.strictObject({
   periodMs: z

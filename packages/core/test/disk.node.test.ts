@@ -13,8 +13,9 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { type Disk, type DiskFile, type Done, memoryDisk, toPromise } from '@cluster/core';
+import { type Disk, type DiskFile, type Done, memoryDisk } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
+import { toPromise } from '@cluster/core/support';
 
 const ask = <T>(start: (done: Done<T>) => void): Promise<T> => toPromise(start);
 const open = (disk: Disk, path: string, create = true): Promise<DiskFile> =>

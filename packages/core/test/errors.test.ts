@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ClusterError, type ClusterErrorClass, type ClusterErrorOptions, withReason } from '../src/index.ts';
+import { withReason } from '../src/errors.ts';
+import { ClusterError, type ClusterErrorClass, type ClusterErrorOptions } from '../src/index.ts';
 
 const options = (code: string): ClusterErrorOptions => ({
   code,

@@ -15,7 +15,7 @@ import { Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { type FolderLock, lockFolder } from '@cluster/core/node';
+import { type FolderLock, lockFolder } from '@cluster/core/node/support';
 
 let folder = '';
 const processes: ChildProcess[] = [];

@@ -1,15 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  decodeTrace,
-  encodeTrace,
-  type MachineStep,
-  notableOf,
-  RingRecorder,
-  type TraceEvent,
-  traceHeader,
-  type TraceStep,
-} from '../src/index.ts';
+import { decodeTrace, encodeTrace, RingRecorder, type TraceEvent, type TraceStep } from '../src/index.ts';
+import type { MachineStep } from '../src/stepper.ts';
+import { traceHeader } from '../src/trace.ts';
+import { notableOf } from '../src/tracing/notable.ts';
 
 type Parts = Partial<Omit<TraceStep, 'input' | 'effects'>> & { input?: object; effects?: object[] };
 

@@ -6,8 +6,8 @@ import { mkdtemp, readdir, realpath, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { lockFolder, socketDirectory, withoutAsyncContext } from '@cluster/core/node/support';
 import { interruptible } from '@cluster/core/support';
-import { lockFolder, socketDirectory, withoutAsyncContext } from '@cluster/core/node';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 
 let directory: string;

@@ -1,13 +1,7 @@
 // The server and its readers are real, on loopback. Time is not.
 import { type IncomingMessage, request, type RequestOptions } from 'node:http';
-import {
-  decodeTrace,
-  RingRecorder,
-  silentLogger,
-  Tracer,
-  type TraceStep,
-  type TraceView,
-} from '@cluster/core';
+import { decodeTrace, RingRecorder, silentLogger, Tracer, type TraceStep } from '@cluster/core';
+import type { TraceView } from '@cluster/core/support';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nameHash } from '../src/node/name-hash.ts';
 import { InspectServer } from '../src/node/inspect-server.ts';

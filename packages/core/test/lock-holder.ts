@@ -1,6 +1,6 @@
 // A process that locks a directory, prints the outcome, and stays until it is killed.
-import { describeError } from '@cluster/core';
-import { lockFolder } from '@cluster/core/node';
+import { lockFolder } from '@cluster/core/node/support';
+import { describeError } from '@cluster/core/support';
 
 const [folder = '', owner = ''] = process.argv.slice(2);
 try {

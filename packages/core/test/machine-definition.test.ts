@@ -18,11 +18,11 @@ import {
   ListRecorder,
   MachineCore,
   RingRecorder,
-  traceHeader,
   type TraceRecord,
   Tracer,
   type Typed,
 } from '../src/index.ts';
+import { traceHeader } from '../src/trace.ts';
 import { definitionOf } from '../src/support.ts';
 import { nameHash } from '../src/node/name-hash.ts';
 import { LiveReader } from '../src/tracing/live-reader.ts';

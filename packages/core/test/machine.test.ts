@@ -4,20 +4,19 @@ import { describe, expect, it } from 'vitest';
 import {
   type ActionOf,
   effect,
-  inState,
   type InstanceCheckpoint,
   MachineInstance,
-  type MachineStep,
   MachineTable,
   packPlain,
   type Sink,
   type Step,
-  stateName,
   Stepper,
   type TableCheckpoint,
   type TimerEffect,
   unpackPlain,
 } from '@cluster/core';
+import { inState, stateName } from '@cluster/core/internal';
+import type { MachineStep } from '@cluster/core/support';
 import { buildMachine, machinePlan, randomEvent } from './random-machine.ts';
 
 const electionMachine = setup({

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { histogramBounds, MetricsRegistry, seriesMax } from '@cluster/core';
+import { MetricsRegistry } from '@cluster/core';
+import { histogramBounds, seriesMax } from '@cluster/core/internal';
 
 interface Sample {
   readonly name: string;

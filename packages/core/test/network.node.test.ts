@@ -8,9 +8,9 @@ import {
   type DuplexHandlers,
   type DuplexListener,
   formatAddress,
-  toPromise,
 } from '@cluster/core';
 import { resolveAddress, tcpStreams, udpDatagrams } from '@cluster/core/node';
+import { toPromise } from '@cluster/core/support';
 
 /** Many containers have no IPv6. */
 const hasIpv6 = Object.values(networkInterfaces())

@@ -1,15 +1,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { ClusterError, packPlain, unpackPlain } from '@cluster/core';
 import {
-  ClusterError,
-  packPlain,
+  fromBase64,
   parsePlain,
   plainDifference,
   plainEqual,
   stringifyPlain,
-  unpackPlain,
-} from '@cluster/core';
-import { fromBase64, toBase64 } from '@cluster/core/support';
+  toBase64,
+} from '@cluster/core/support';
 
 const tagLike = fc.constantFrom(
   '$bytes',

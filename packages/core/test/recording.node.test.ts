@@ -6,15 +6,16 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import {
   decodeTrace,
-  notableOf,
   type TraceStep,
   ListRecorder,
-  type PackStep,
   type Recording,
   type TraceOptions,
   Tracer,
 } from '../src/index.ts';
-import { createRecording, recordingChannel, startTrace, withRecording } from '../src/node.ts';
+import type { PackStep } from '../src/trace.ts';
+import { notableOf } from '../src/tracing/notable.ts';
+import { startTrace } from '../src/node.ts';
+import { createRecording, recordingChannel, withRecording } from '../src/node/recording.ts';
 
 const source = { nodeId: 'a', code: 'RAFT_CONFIG_INVALID' };
 

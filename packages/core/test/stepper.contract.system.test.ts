@@ -2,7 +2,8 @@
 import * as fc from 'fast-check';
 import { type AnyMachineSnapshot, type AnyStateMachine, initialTransition, transition } from 'xstate';
 import { describe, expect, it } from 'vitest';
-import { Stepper, type StepAction, stateName } from '@cluster/core';
+import { Stepper } from '@cluster/core';
+import { type StepAction, stateName } from '@cluster/core/internal';
 import { PlannedSteps } from '../src/planned-steps.ts';
 import { type NamedTransition, transitionName } from '../src/transition-name.ts';
 import {

@@ -1,15 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MessageChannel } from 'node:worker_threads';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import {
-  jsonLogger,
-  lineLogger,
-  makeSystemClock,
-  pinoLogger,
-  systemClock,
-  systemRandom,
-  systemWallClock,
-} from '@cluster/core/node';
+import { pinoLogger } from '@cluster/core/internal';
+import { jsonLogger, lineLogger, systemClock, systemRandom, systemWallClock } from '@cluster/core/node';
+import { makeSystemClock } from '@cluster/core/node/support';
 
 describe('the system clock', () => {
   it('never fires a timer early, and never fires a cancelled one', async () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ClusterError, type Done, type Outcome, runTask, type Task, toPromise, wait } from '@cluster/core';
+import { ClusterError, type Done, type Outcome } from '@cluster/core';
+import { runTask, type Task, toPromise, wait } from '@cluster/core/support';
 
 const failure = new ClusterError({ code: 'X_FAILED', fault: 'environment', message: 'No.', advice: 'Wait.' });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { decodeText } from '@cluster/core/node';
+import { decodeText } from '@cluster/core/node/support';
 
 it('rejects a file whose encoding would lose characters, and explains how to save it', () => {
   const inWindows1252 = Buffer.from('{"rack": "Zürich"}', 'latin1');

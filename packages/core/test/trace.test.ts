@@ -1,10 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import {
   decodeTrace,
-  decodeTraceRecord,
   Driver,
   encodeTrace,
-  encodeTraceRecord,
   ListRecorder,
   replay,
   RingRecorder,
@@ -15,6 +13,7 @@ import {
   type TraceSink,
   type TraceStep,
 } from '@cluster/core';
+import { decodeTraceRecord, encodeTraceRecord } from '@cluster/core/support';
 import { LampCore, type LampEffect, type LampInput } from './toy.ts';
 import { VirtualClock } from './virtual-clock.ts';
 

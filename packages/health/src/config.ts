@@ -1,4 +1,5 @@
-import { parseConfig, refuseSetting } from '@cluster/core';
+import { parseConfig } from '@cluster/core';
+import { refuseSetting } from '@cluster/core/support';
 import * as z from 'zod';
 
 const ms = (value: number, description: string, advice: string, min = 1) =>

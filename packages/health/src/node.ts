@@ -1,6 +1,7 @@
 /** @packageDocumentation Health monitoring on Node, with TCP and HTTP probes, the system's clock and a random seed. */
 import type { TelemetryOptions, TraceOptions } from '@cluster/core';
-import { systemClock, systemRandom, withRecording } from '@cluster/core/node';
+import { systemClock, systemRandom } from '@cluster/core/node';
+import { withRecording } from '@cluster/core/node/support';
 import {
   argumentError,
   nodeIdIn,

@@ -2,7 +2,8 @@
 import { Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { PacketLoss } from '../src/core/packet-loss.ts';
-import { RollingHistogram, scoreOf } from '../src/internal.ts';
+import { RollingHistogram } from '../src/core/rolling-histogram.ts';
+import { scoreOf } from '../src/core/score.ts';
 
 describe('the one-minute histogram', () => {
   it('reports percentiles within 2.2 % at any magnitude', () => {

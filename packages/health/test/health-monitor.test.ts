@@ -1,8 +1,10 @@
-import { type Done, ListRecorder, plainEqual, replay, Tracer, unpackPlain } from '@cluster/core';
+import { type Done, ListRecorder, replay, Tracer, unpackPlain } from '@cluster/core';
+import { plainEqual } from '@cluster/core/support';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { HealthMonitor, parseHealthConfig, type Prober } from '../src/index.ts';
-import { HealthCore } from '../src/internal.ts';
+import { parseHealthConfig } from '../src/config.ts';
+import { HealthMonitor, type Prober } from '../src/index.ts';
+import { HealthCore } from '../src/core/health-core.ts';
 import { unreachable, workbench } from './support/bench.ts';
 import { VirtualClock } from '@cluster/sim';
 

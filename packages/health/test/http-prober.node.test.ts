@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { MetricsRegistry, toPromise } from '@cluster/core';
+import { MetricsRegistry } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { rejection, until } from '@cluster/sim/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Prober } from '../src/index.ts';

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { SampleWindow, scoreOf } from '../src/internal.ts';
+import { SampleWindow } from '../src/core/sample-window.ts';
+import { scoreOf } from '../src/core/score.ts';
 
 const outcome = fc.option(
   fc.oneof(fc.integer({ min: 0, max: 20 }), fc.double({ min: 0, max: 1e6, noNaN: true })),

@@ -1,7 +1,8 @@
 import dns from 'node:dns';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, isIP } from 'node:net';
-import { decodeTrace, toPromise } from '@cluster/core';
+import { decodeTrace } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { rejection, until } from '@cluster/sim/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Prober } from '../src/index.ts';

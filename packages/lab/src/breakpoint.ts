@@ -1,5 +1,6 @@
 /** Breakpoints on recorded steps. The browser page and the terminal stepper share this syntax. */
-import { ClusterError, type MachineStep, type TraceStep } from '@cluster/core';
+import { ClusterError, type TraceStep } from '@cluster/core';
+import type { MachineStep } from '@cluster/core/support';
 
 /** Matches the steps that meet all of its conditions. */
 export interface Breakpoint {

@@ -8,13 +8,12 @@
  */
 import {
   ClusterError,
-  networkCore,
-  stringifyPlain,
   type TraceEvent,
   type TraceHeader,
   type TraceRecord,
   type TraceStep,
 } from '@cluster/core';
+import { networkCore, stringifyPlain } from '@cluster/core/support';
 import { joinDumps, markRestarts } from './join-dumps.ts';
 
 /** A unique message may appear to arrive this much earlier than it was sent. */

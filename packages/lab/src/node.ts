@@ -1,6 +1,5 @@
-/** @packageDocumentation The subcommands of `cluster-lab`, for embedding in another command line. */
-export type { CommandContext } from './node/command-context.ts';
-export { embedModules, type ModuleResolution } from './node/embed-modules.ts';
+/** @packageDocumentation The subcommands of `cluster-lab`, for the tools of this repository. They may change in any release. */
+export { embedModules } from './node/embed-modules.ts';
 export { labCommand } from './node/lab-command.ts';
 export { stepCommand } from './node/step-command.ts';
-export { type PageSource, pageDataMarker } from './node/write-page.ts';
+export { pageDataMarker } from './node/write-page.ts';

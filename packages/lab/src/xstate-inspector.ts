@@ -2,7 +2,8 @@
  * Turns recorded steps into xstate inspection events. Our machines run without actors, so each machine instance is represented by a
  * stand-in with the members that inspectors read.
  */
-import { ClusterError, type MachineStep, type TraceRecord } from '@cluster/core';
+import { ClusterError, type TraceRecord } from '@cluster/core';
+import type { MachineStep } from '@cluster/core/support';
 import type {
   AnyMachineSnapshot,
   AnyStateMachine,

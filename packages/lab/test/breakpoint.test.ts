@@ -1,6 +1,6 @@
 import type { TraceStep } from '@cluster/core';
 import { expect, it } from 'vitest';
-import { formatBreakpoint, hitsBreakpoint, parseBreakpoint } from '../src/index.ts';
+import { formatBreakpoint, hitsBreakpoint, parseBreakpoint } from '../src/breakpoint.ts';
 
 function stepOf(
   from: string,

@@ -1,5 +1,5 @@
 import { Driver, MachineCore, silentLogger, type Typed } from '@cluster/core';
-import { createRecording } from '@cluster/core/node';
+import { createRecording } from '@cluster/core/node/support';
 import { VirtualClock } from '@cluster/sim';
 import { createInspector, type StatelyInspectionEvent } from '@statelyai/inspect';
 import { expect, it } from 'vitest';

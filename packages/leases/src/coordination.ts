@@ -82,10 +82,11 @@ export class Coordination {
   readonly controlStore: RestoreGuard;
   readonly records: RecordsView;
   readonly lease: LeaseKeeper;
+  /** @internal */
   readonly controller: LeaseController;
   /** Distributed locks. */
   readonly leases: Leases;
-  /** Keeps the locks' fencing tokens rising across control stores. */
+  /** Keeps the locks' fencing tokens rising across control stores. @internal */
   readonly fencing: FencingFloor;
   readonly #options: CoordinationOptions;
   readonly #onceExpiry: OnceExpiry;

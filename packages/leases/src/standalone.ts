@@ -9,8 +9,8 @@
  * etcd keeps every renewal until it is compacted. So a process that only waits renews at half the rate, since a late
  * renewal costs it only its position in the queue, and an idle process ends its lease.
  */
-import { type AnyLogger, type Clock, describeError, type Done, type WallClock } from '@cluster/core';
-import { guardedLogger, withCallerFrames } from '@cluster/core/support';
+import type { AnyLogger, Clock, Done, WallClock } from '@cluster/core';
+import { describeError, guardedLogger, withCallerFrames } from '@cluster/core/support';
 import { formatVersion } from './coordination.ts';
 import { Leases } from './locks/leases.ts';
 import { randomId } from './locks/node-jobs.ts';

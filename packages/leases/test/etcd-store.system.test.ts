@@ -1,7 +1,7 @@
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { toPromise } from '@cluster/core';
 import { systemClock, systemWallClock } from '@cluster/core/node';
+import { toPromise } from '@cluster/core/support';
 import { describe, expect, test, vi } from 'vitest';
 import { etcdHttps } from '../src/node/etcd-https.ts';
 import { StandaloneLeases } from '../src/standalone.ts';

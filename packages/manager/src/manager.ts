@@ -16,7 +16,7 @@ import {
   type SqlValue,
   Transactions,
 } from '@cluster/transactions';
-import { hasShardKey, withCapturedParams, withNumbers, withRowsAs } from '@cluster/transactions/database';
+import { hasShardKey, withCapturedParams, withNumbers, withRowsAs } from '@cluster/transactions/support';
 import { calls, certificateName } from './network/arguments.ts';
 import type { AllMetrics } from './base/metrics.ts';
 import type { ChangeOptions } from './data/changes/change-feed.ts';

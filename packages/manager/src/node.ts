@@ -1,6 +1,6 @@
 /** @packageDocumentation The manager on Node: `ClusterNetworkManager.create()`, `ClusterClient.connect()`. */
 export { ClusterError, type ClusterErrorCode } from './base/cluster-error.ts';
-export { askRunning, queryRunning, restartRunning, type RestartCalls } from './node/admin-client.ts';
+export { askRunning } from './node/admin-client.ts';
 export { ClusterClient, type ConnectOptions } from './node/connect.ts';
 export {
   ClusterNetworkManager,
@@ -9,25 +9,14 @@ export {
   type SimpleCreateOptions,
 } from './node/create.ts';
 export type { BackupOptions } from './recovery/backup/backup.ts';
-export { backupOfRunning, type RunningBackupOptions, writeBackupFile } from './node/backup-file.ts';
 export { engineDatabase, type EngineDatabaseOptions, type QueryEngine } from './node/engine-database.ts';
 export type { EngineRequest, EngineResult } from './node/engine-codec.ts';
 export { dataFolderAt } from './node/data-folder.ts';
 export { databaseDirectoriesOf } from './node/database-directories.ts';
 export { planRecovery, type RecoveredNode, type RecoveryPlan } from './node/recovery-plan.ts';
 export { type RestoredHost, restoreHost, type RestoreHostOptions } from './node/restore-host.ts';
-/** @internal */
-export { type CollectedTrace, type CollectedTraces, collectTraces } from './node/traces/collect-traces.ts';
 export { saveCrashTrace } from './node/traces/trace-saver.ts';
-/** @internal */
-export { saveTrace } from './node/traces/trace-saver.ts';
 export type { TlsInput } from './node/tls.ts';
-export {
-  type GivenSetting,
-  givenSettings,
-  settings,
-  type SettingsSources,
-} from './node/gathered-settings.ts';
-export { completeAddress } from './node/short-addresses.ts';
+export { settings, type SettingsSources } from './node/gathered-settings.ts';
 export type { ClusterMetadata } from './network/membership/cluster-metadata.ts';
 export type * from './wiring/public-types.ts';

@@ -11,13 +11,13 @@ import {
   MetricsRegistry,
   Prng,
   type Tracer,
-  toPromise,
   type WallClock,
 } from '@cluster/core';
-import { TimerLag } from '@cluster/core/support';
+import { TimerLag, toPromise } from '@cluster/core/support';
 import { SnapshotFiles, WriteAheadLog } from '@cluster/raft';
-import type { AsyncContext } from '@cluster/sessions';
-import { diskIncarnations, diskKeys, diskPeers, Swim } from '@cluster/swim';
+import type { AsyncContext } from '@cluster/sessions/support';
+import { Swim } from '@cluster/swim';
+import { diskIncarnations, diskKeys, diskPeers } from '@cluster/swim/support';
 import type { StateMachine } from '@cluster/transactions';
 import { Transport } from '@cluster/transport';
 import type { NodePorts } from './wiring/node-ports.ts';
@@ -39,6 +39,8 @@ import type { ManagerConfigInput } from './generated/options.ts';
 import { PortableManager } from './manager.ts';
 import type { Tracing } from './network/tracing/tracing.ts';
 import type { ReplicaMap } from './base/types.ts';
+
+export type { PortableManager };
 
 /** The ports of a process in a simulated world: `NodePorts` of `@cluster/sim`. */
 export interface SimulatedPorts {

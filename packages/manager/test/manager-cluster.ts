@@ -3,7 +3,8 @@
  * other components are fakes.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { noRecording, RingRecorder, silentLogger, Tracer } from '@cluster/core';
+import { RingRecorder, silentLogger, Tracer } from '@cluster/core';
+import { noRecording } from '@cluster/core/support';
 import { type ControlStore, type EtcdStore, MemoryStore, type News } from '@cluster/leases';
 import { CountingClock, failure } from '@cluster/sim/testing';
 import type { Participant } from '@cluster/transactions';

@@ -2,8 +2,8 @@
 import type { Address, DatagramPort } from '@cluster/core';
 import { HealthMonitor } from '@cluster/health';
 import { type NodePorts, World } from '@cluster/sim';
-import { parseSwimConfig } from '@cluster/swim';
 import { SwimEngine } from '@cluster/swim/internal';
+import { parseSwimConfig } from '@cluster/swim/support';
 import { expect, it } from 'vitest';
 
 /** Datagrams between the two, and those that arrived. */

@@ -1,5 +1,6 @@
 // Real sockets on loopback: sessions of three managers in this process, called by them and by a client, also while all are restarted.
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { counter } from '@cluster/sessions/testing';
 import { decode, encode } from '@cluster/sim/testing';
 import { KvDatabase } from '@cluster/transactions/testing';

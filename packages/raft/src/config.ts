@@ -1,5 +1,5 @@
 /** All settings of this package, with their defaults, limits and advice. */
-import { type DerivedDefaults, refuseSetting } from '@cluster/core';
+import { type DerivedDefaults, refuseSetting } from '@cluster/core/support';
 import * as z from 'zod';
 import { maxFrameBytes } from './wal/format.ts';
 

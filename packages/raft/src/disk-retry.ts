@@ -1,5 +1,6 @@
 /** Waits out a full disk or a lack of file descriptors, for operations that are safe to retry. A failed flush never is. */
-import { type Clock, ClusterError, type Task, wait } from '@cluster/core';
+import { type Clock, ClusterError } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 
 const retryMs = 250;
 

@@ -57,7 +57,7 @@ export class ElectionPacer {
   readonly #failovers = new Slots();
   readonly #retries = new Slots();
 
-  /** A timer that fires only with a slot. A retry keeps its slot until the election has ended or timed out. */
+  /** A timer that fires only with a slot. A retry keeps its slot until the election has ended or timed out. @internal */
   timerOf(core: Pick<RaftCore, 'leaderId' | 'role'>, clock: Pick<Clock, 'setTimer'>): PacedTimer {
     let held: Slots | null = null;
     let expiry: TimerHandle | undefined;

@@ -1,5 +1,6 @@
 /** The errors of this package. Their codes are stable. */
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { ApplyBatch } from './ports.ts';
 
 /** How to recover a node whose data is unusable. */

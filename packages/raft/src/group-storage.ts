@@ -7,7 +7,8 @@
  * A successor's state machine may open its files before its group is opened, so opening a group never removes those. Whether a deletion
  * has finished is known only in memory: after a restart, every deletion is repeated before the application gets the store.
  */
-import { type Done, type Task, wait } from '@cluster/core';
+import type { Done } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 import { deletionUnfinished } from './errors.ts';
 import { originDigits, originOf } from './core/origin.ts';
 import { logName } from './event-bodies.ts';

@@ -1,6 +1,6 @@
 /** Wraps ports that the application may implement, so that an exception or a rejected promise never escapes. */
-import { type ClusterError, describeError, type Done, type Logger } from '@cluster/core';
-import { isPromise } from '@cluster/core/support';
+import type { ClusterError, Done, Logger } from '@cluster/core';
+import { describeError, isPromise } from '@cluster/core/support';
 import { logFailed, storageFailed } from './errors.ts';
 import type { LogStorage, RaftChannel, SnapshotStorage } from './ports.ts';
 

@@ -5,7 +5,8 @@
  * storage record keeps it from relying on its log until then (see `LogLoss`). A sole voter discards nothing by itself, and
  * starts only once an operator has accepted the loss.
  */
-import { type Outcome, type Task, wait } from '@cluster/core';
+import type { Outcome } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 import type { RaftConfig } from './config.ts';
 import { type LogLoss, worstLoss } from './core/storages.ts';
 import type { SnapshotMeta } from './core/types.ts';

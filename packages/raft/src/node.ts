@@ -1,7 +1,8 @@
 /** @packageDocumentation Raft on Node: a durable log in a data directory, and the system clock. */
-import { type Disk, runTask, type Task, type TelemetryOptions, toPromise } from '@cluster/core';
-import { checkUnlocked, fileDisk, lockFolder } from '@cluster/core/node';
-import { splitTelemetry } from '@cluster/core/support';
+import type { Disk, TelemetryOptions } from '@cluster/core';
+import { fileDisk } from '@cluster/core/node';
+import { checkUnlocked, lockFolder } from '@cluster/core/node/support';
+import { runTask, splitTelemetry, type Task, toPromise } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { WalConfigInput } from './generated/options.ts';
 import { dataNotTaken } from './errors.ts';
@@ -24,7 +25,7 @@ export {
   openGroupStore,
   type StoredGroup,
 } from './node/group-store.ts';
-export { type GroupStoreOptions, type LogFolder, openLogFolder } from './node/log-folder.ts';
+export type { GroupStoreOptions } from './node/log-folder.ts';
 export type { ReplicaOptions, StartRaftPorts } from './node/start-replica.ts';
 export { EngineStateMachine };
 export { importEngine, type ImportEngineOptions } from './node/engine/import-engine.ts';
@@ -36,32 +37,22 @@ export type {
   SnapshotRecord,
   StorageEngine,
 } from './node/engine/storage-engine.ts';
-export type { NewLogOwner } from './node/new-data-directory.ts';
 export {
   type RecoveredPlace,
   type RecoverOptions,
   recoverLogs,
   type SurvivingStateMachine,
 } from './node/recover.ts';
-export type { SkippedEntry } from './node/skipped-entry.ts';
-export {
-  type LogContents,
-  type LogPlace,
-  readSurvivingLog,
-  survivingGroups,
-  type SurvivingLog,
-} from './node/surviving-logs.ts';
+export type { LogPlace } from './node/surviving-logs.ts';
 export { channelOver } from './transport-channel.ts';
-export type { WalReport, WalSegmentReport } from './wal/repair.ts';
+export type { WalReport } from './wal/repair.ts';
 export {
   type BackupInput,
   type BackupLog,
-  type BackupReadOptions,
   type BackupVerifyOptions,
-  snapshotInBackup,
   verifyBackup,
 } from './node/backup-reader.ts';
-export { restoreBackup, type RestoredLog, type RestoreOptions, type RestoreShare } from './node/restore.ts';
+export { restoreBackup, type RestoredLog, type RestoreOptions } from './node/restore.ts';
 
 /** The settings of a replica, and its data directory. */
 export interface StartRaftConfig extends ReplicaOptions {

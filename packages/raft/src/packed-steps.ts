@@ -2,7 +2,8 @@
  * The steps of a busy replica as bytes, for the ring buffer of a live node's trace. Such a step has several objects for each of
  * hundreds of proposals. If the ring kept those, they would be promoted to the old generation, and only a major GC would free them.
  */
-import type { PackedStep, TimerEffect, TimerInput } from '@cluster/core';
+import type { TimerEffect, TimerInput } from '@cluster/core';
+import type { PackedStep } from '@cluster/core/support';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import type { RaftEffect, RaftInput } from './core/inputs-and-effects.ts';
 import type { AppliedProposal, ForwardedDraft } from './core/messages.ts';

@@ -5,7 +5,6 @@ import type {
   ByteSource,
   Clock,
   Done,
-  MarkShared,
   Metrics,
   Recording,
   SnapshotPort,
@@ -13,6 +12,7 @@ import type {
   Tracer,
   WallClock,
 } from '@cluster/core';
+import type { MarkShared } from '@cluster/core/support';
 import type { Entry, HardState, LogBase, SessionKey, SnapshotId, SnapshotMeta } from './core/types.ts';
 import type { LogLoss, StorageRecord } from './core/storages.ts';
 import type { LogCache } from './log-cache.ts';

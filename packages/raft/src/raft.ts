@@ -1,16 +1,13 @@
 /** A replica with promises, AbortSignals and async iteration. */
+import { type ClusterError, type Done, type DumpTraceOptions, EventHub, type Recording } from '@cluster/core';
 import {
-  type ClusterError,
   describeError,
-  type Done,
-  type DumpTraceOptions,
-  EventHub,
   noRecording,
-  type Recording,
+  onAbort,
+  toCallPromise,
   toPromise,
   withReason,
-} from '@cluster/core';
-import { onAbort, toCallPromise } from '@cluster/core/support';
+} from '@cluster/core/support';
 import { type AppliedCommands, AppliedLog } from './applied-commands.ts';
 import { calls } from './arguments.ts';
 import type { RaftConfigInput } from './generated/options.ts';
@@ -91,7 +88,7 @@ export class Raft {
     return raft;
   }
 
-  /** The callback-based replica, for inspection. */
+  /** The callback-based replica, for inspection. @internal */
   get replica(): RaftReplica {
     return this.#replica;
   }

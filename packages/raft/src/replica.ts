@@ -10,12 +10,17 @@ import {
   type LogLevel,
   parseConfig,
   Prng,
+} from '@cluster/core';
+import {
+  CallbackList,
+  callUser,
+  ClockWatch,
+  guardedLogger,
   runTask,
   type Task,
   toPromise,
   wait,
-} from '@cluster/core';
-import { CallbackList, callUser, ClockWatch, guardedLogger } from '@cluster/core/support';
+} from '@cluster/core/support';
 import { ApplyThrottle } from './apply-throttle.ts';
 import { calls } from './arguments.ts';
 import { integerMax } from './bytes.ts';

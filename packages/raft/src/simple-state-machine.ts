@@ -4,8 +4,7 @@
  * The adapter reports an empty state at every start. The replica then installs its latest snapshot, which also holds
  * the client sessions, and replays the Raft log after it. So the application stores neither an index nor sessions.
  */
-import { runTask, type Task, wait } from '@cluster/core';
-import { complete, isPromise, refuseRemoved, rules } from '@cluster/core/support';
+import { complete, isPromise, refuseRemoved, rules, runTask, type Task, wait } from '@cluster/core/support';
 import { stateMachineFailed } from './errors.ts';
 import type { ApplyBatch, ByteSource, SimpleStateMachine, StateImages, StateMachine } from './ports.ts';
 

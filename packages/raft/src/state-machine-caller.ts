@@ -2,18 +2,12 @@
  * Calls the application's state machine. Any failure there (an exception, a rejected promise, a result of the wrong type) becomes an
  * error that names the state machine and the entries that it was given. A call that takes long is logged.
  */
-import {
-  type Clock,
-  ClusterError,
-  describeError,
-  type Done,
-  type Logger,
-  type TimerHandle,
-} from '@cluster/core';
+import { type Clock, ClusterError, type Done, type Logger, type TimerHandle } from '@cluster/core';
 import {
   askUser,
   callRestore,
   callUser,
+  describeError,
   detached,
   formatDuration,
   isPromise,

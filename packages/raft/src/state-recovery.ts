@@ -2,7 +2,8 @@
  * Brings the state machine and the log together at startup. The state machine must hold everything that the log has
  * dropped. If it does not, or is corrupt, the latest local snapshot replaces it; without one, it needs a repair.
  */
-import { type ClusterError, type Task, wait } from '@cluster/core';
+import type { ClusterError } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 import { votersOnly } from './core/configuration.ts';
 import type { LogBase, SnapshotId, SnapshotMeta } from './core/types.ts';
 import * as errors from './errors.ts';

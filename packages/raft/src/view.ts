@@ -1,5 +1,5 @@
 /** The replica state that is shown at every step of a trace. */
-import type { TraceView } from '@cluster/core';
+import type { TraceView } from '@cluster/core/support';
 import type { LogView } from './core/log.ts';
 import type { RaftCore } from './core/raft-core.ts';
 

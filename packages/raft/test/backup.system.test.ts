@@ -11,12 +11,13 @@ import {
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { HeldState } from '../src/backup/backup.ts';
 import { batchesOf } from '../src/backup/batches.ts';
 import type { Entry } from '../src/core/types.ts';
-import { isRestoredFrom, type Raft, type RaftChannel, type StateMachine } from '../src/index.ts';
+import { isRestoredFrom } from '../src/core/origin.ts';
+import type { Raft, RaftChannel, StateMachine } from '../src/index.ts';
 import { recoverLogs, restoreBackup, verifyBackup, startRaft } from '../src/node.ts';
 import { Ledger, text } from './support/ledger.ts';
 import { StoredLedger } from './support/stored-ledger.ts';

@@ -2,7 +2,8 @@
 import { memoryDisk } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { groupChannels, type RaftChannel, WriteAheadLog } from '../src/index.ts';
-import { decodeMessage, encodeMessage, type RaftMessage, RaftReplica } from '../src/internal.ts';
+import type { RaftMessage } from '../src/core/messages.ts';
+import { decodeMessage, encodeMessage, RaftReplica } from '../src/internal.ts';
 import { encodeTogether } from '../src/wire.ts';
 import { ManualClock } from './support/clock.ts';
 import { Ledger } from './support/ledger.ts';

@@ -1,12 +1,5 @@
-import {
-  type Disk,
-  diskError,
-  type DiskFile,
-  type Done,
-  memoryDisk,
-  type Outcome,
-  toPromise,
-} from '@cluster/core';
+import { type Disk, diskError, type DiskFile, type Done, memoryDisk, type Outcome } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { describe, expect, it } from 'vitest';
 import { type ByteSource, SnapshotFiles, WriteAheadLog } from '../src/index.ts';
 import { ManualClock } from './support/clock.ts';

@@ -1,7 +1,8 @@
 /** A follower's read request counts as its confirmation of the leader: one test for each step of the proof in `read-rounds.ts`. */
 import { describe, expect, it } from 'vitest';
 import type { Label } from '../src/core/label.ts';
-import type { CoreConfig, RaftMessage } from '../src/internal.ts';
+import type { RaftMessage } from '../src/core/messages.ts';
+import type { CoreConfig } from '../src/internal.ts';
 import { Bench, BenchCluster, log, type Past } from './support/bench.ts';
 
 type Keep = NonNullable<Parameters<BenchCluster['pass']>[1]>;

@@ -4,11 +4,12 @@ import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { toPromise } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
+import { toPromise } from '@cluster/core/support';
 import { expect, it, onTestFinished } from 'vitest';
 import { SnapshotFiles } from '../src/index.ts';
-import { restoreBackup, snapshotInBackup, startRaft, verifyBackup } from '../src/node.ts';
+import { restoreBackup, startRaft, verifyBackup } from '../src/node.ts';
+import { snapshotInBackup } from '../src/node/backup-reader.ts';
 import { metaAt } from './support/snapshot-conformance.ts';
 
 const result = new Uint8Array(5 * 2 ** 20).fill(7);

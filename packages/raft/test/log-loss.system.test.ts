@@ -1,5 +1,6 @@
 /** A node whose write-ahead log is corrupt, or has lost acknowledged entries at its end. */
-import { type Disk, type DiskFile, type Done, memoryDisk, type Outcome, Prng, runTask } from '@cluster/core';
+import { type Disk, type DiskFile, type Done, memoryDisk, type Outcome, Prng } from '@cluster/core';
+import { runTask } from '@cluster/core/support';
 import { describe, expect, it } from 'vitest';
 import { type StorageRecord, withLoss } from '../src/core/storages.ts';
 import { type LogStorage, type RecoveredLog, WriteAheadLog } from '../src/index.ts';

@@ -1,5 +1,6 @@
 /** Released results, for a state machine that stores its own client sessions. */
-import { type Logger, toPromise } from '@cluster/core';
+import type { Logger } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { expect, it, onTestFinished } from 'vitest';
 import { lostResult } from '../src/core/sessions.ts';
 import type { Entry } from '../src/core/types.ts';

@@ -6,7 +6,7 @@ import {
   jointVoteResult,
   majorityOf,
   voteResult,
-} from '../src/internal.ts';
+} from '../src/core/quorum.ts';
 import { vectorFolder } from './support/vectors.ts';
 
 describe('a majority', () => {

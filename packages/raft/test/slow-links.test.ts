@@ -1,7 +1,8 @@
 /** What the core does with link measurements, and how the monitor derives them from a channel. */
 import { ManualClock } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
-import type { RaftInput, RaftMessage } from '../src/internal.ts';
+import type { RaftMessage } from '../src/core/messages.ts';
+import type { RaftInput } from '../src/internal.ts';
 import { LinkMonitor } from '../src/link-monitor.ts';
 import { Bench, defaults, log } from './support/bench.ts';
 

@@ -1,8 +1,9 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Disk, type DiskFile, type Done, memoryDisk, Prng, toPromise } from '@cluster/core';
+import { type Disk, type DiskFile, type Done, memoryDisk, Prng } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
+import { toPromise } from '@cluster/core/support';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { SnapshotFiles, type SnapshotId, type StoredSnapshot } from '../src/index.ts';
 import type { FlushPurpose } from '../src/internal.ts';

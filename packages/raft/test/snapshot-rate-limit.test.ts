@@ -1,6 +1,7 @@
 /** `snapshotBytesPerSecondTotalMax`, with six groups whose leaders share a limiter. */
 import { describe, expect, it } from 'vitest';
-import { type RaftConfigInput, SnapshotRateLimiter } from '../src/index.ts';
+import type { RaftConfigInput } from '../src/index.ts';
+import { SnapshotRateLimiter } from '../src/snapshots/rate-limiter.ts';
 import { decodeMessage } from '../src/internal.ts';
 import { ManualClock } from './support/clock.ts';
 import { StoredGroup } from './support/stored-group.ts';

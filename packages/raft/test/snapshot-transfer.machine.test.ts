@@ -1,7 +1,7 @@
 /** Every transition of `raft.snapshotTransfer`, seen from what a leader reads and sends. */
 import { describe, expect, it } from 'vitest';
 import type { SnapshotId } from '../src/index.ts';
-import type { RaftMessage } from '../src/internal.ts';
+import type { RaftMessage } from '../src/core/messages.ts';
 import { Bench, log } from './support/bench.ts';
 import { snapshotOf } from './support/snapshots.ts';
 

@@ -2,7 +2,8 @@
 import { systemClock } from '@cluster/core/node';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Raft } from '../src/index.ts';
-import { openLogFolder, startRaft } from '../src/node.ts';
+import { startRaft } from '../src/node.ts';
+import { openLogFolder } from '../src/node/log-folder.ts';
 import { ManualClock } from './support/clock.ts';
 import { directory } from './support/node-fixtures.ts';
 

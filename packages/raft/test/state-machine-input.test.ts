@@ -1,5 +1,5 @@
 /** What a state machine is given must not depend on the role of its replica, and its shape must fit an interface. */
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { expect, it } from 'vitest';
 import type { ApplyBatch, StateMachine } from '../src/index.ts';
 import { StateMachineCaller } from '../src/state-machine-caller.ts';

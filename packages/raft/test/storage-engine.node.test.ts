@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type ByteSource, channelOver, type SessionRecord, type SnapshotMeta } from '../src/index.ts';
 import {

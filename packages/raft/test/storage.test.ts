@@ -1,8 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Disk, memoryDisk, toPromise } from '@cluster/core';
+import { type Disk, memoryDisk } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
+import { toPromise } from '@cluster/core/support';
 import { afterEach, describe, it } from 'vitest';
 import { type LogStorage, MemoryLogStorage } from '../src/index.ts';
 import { SimulatedMachine } from './support/simulated-machine.ts';

@@ -2,13 +2,8 @@
 import { Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { votersOnly } from '../src/core/configuration.ts';
-import {
-  type LogStorage,
-  MemoryLogStorage,
-  raftConfigSchema,
-  type RaftEvent,
-  type RecoveredLog,
-} from '../src/index.ts';
+import { raftConfigSchema } from '../src/config.ts';
+import { type LogStorage, MemoryLogStorage, type RaftEvent, type RecoveredLog } from '../src/index.ts';
 import { decodeMessage, encodeConfiguration, encodeMessage, encodeStorages } from '../src/internal.ts';
 import { openStorage } from '../src/storage-validation.ts';
 import {

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { ClockWatch } from '@cluster/core/support';
 import { votersOnly } from '../src/core/configuration.ts';
 import { encodeConfiguration } from '../src/core/membership.ts';
-import { RaftCore, type RaftMessage } from '../src/internal.ts';
+import type { RaftMessage } from '../src/core/messages.ts';
+import { RaftCore } from '../src/internal.ts';
 import { Bench, type defaults, log } from './support/bench.ts';
 import { TestGroup } from './support/group.ts';
 

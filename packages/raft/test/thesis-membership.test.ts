@@ -1,7 +1,8 @@
 /** Membership changes, by section of the thesis, including every transition of `raft.configuration` and of a learner's role. */
 import { describe, expect, it } from 'vitest';
 import { type Configuration, type Entry } from '../src/index.ts';
-import { RaftCore, type RaftMessage } from '../src/internal.ts';
+import type { RaftMessage } from '../src/core/messages.ts';
+import { RaftCore } from '../src/internal.ts';
 import { votersOnly } from '../src/core/configuration.ts';
 import { encodeConfiguration } from '../src/core/membership.ts';
 import { Bench, BenchCluster, defaults, log } from './support/bench.ts';

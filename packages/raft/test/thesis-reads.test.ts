@@ -1,6 +1,7 @@
 /** Linearizable reads without an entry in the log: one test per claim of thesis section 6.4, and what the core adds to it. */
 import { describe, expect, it } from 'vitest';
-import { RaftCore, type RaftMessage } from '../src/internal.ts';
+import type { RaftMessage } from '../src/core/messages.ts';
+import { RaftCore } from '../src/internal.ts';
 import { Bench, defaults, log, type Past } from './support/bench.ts';
 
 function leader(past: Past = {}, config: Partial<typeof defaults> = {}): Bench {

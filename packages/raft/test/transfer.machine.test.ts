@@ -1,6 +1,7 @@
 /** Leadership transfer (thesis 3.10): its transitions in `raft.role`, and what the core does around them. */
 import { describe, expect, it } from 'vitest';
-import { RaftCore, type RaftInput, type RaftMessage } from '../src/internal.ts';
+import type { RaftMessage } from '../src/core/messages.ts';
+import { RaftCore, type RaftInput } from '../src/internal.ts';
 import { Bench, BenchCluster, log } from './support/bench.ts';
 
 const heartbeat = (term: number, entries = log()): RaftMessage => ({

@@ -1,5 +1,6 @@
 /** Reading entries back from a write-ahead log that is written, copied forward and recycled meanwhile. */
-import { type Disk, diskError, memoryDisk, type Outcome, Prng, toPromise } from '@cluster/core';
+import { type Disk, diskError, memoryDisk, type Outcome, Prng } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { describe, expect, it } from 'vitest';
 import { type Entry, type RecoveredLog, WriteAheadLog } from '../src/index.ts';
 import { entriesIn } from '../src/recovered-log.ts';

@@ -1,7 +1,8 @@
-import { type Disk, type DiskFile, memoryDisk, toPromise, runTask, type Task } from '@cluster/core';
+import { type Disk, type DiskFile, memoryDisk } from '@cluster/core';
+import { toPromise, runTask, type Task } from '@cluster/core/support';
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '../src/bytes.ts';
-import { cutWal, inspectWal } from '../src/internal.ts';
+import { cutWal, inspectWal } from '../src/wal/repair.ts';
 import { writeFrame, writeSegmentHeader } from '../src/wal/format.ts';
 import { entry, openWal, put, recovered, recoveryError } from './support/wal.ts';
 

@@ -1,7 +1,10 @@
 import { Prng } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
-import { raftCodecHash, raftLabelCodecHash, raftRestCodecHash } from '../src/index.ts';
-import { crc32c, decodeMessage, encodeMessage, type Envelope, type RaftMessage } from '../src/internal.ts';
+import { raftCodecHash } from '../src/index.ts';
+import { raftLabelCodecHash, raftRestCodecHash } from '../src/wire.ts';
+import type { RaftMessage } from '../src/core/messages.ts';
+import { crc32c } from '../src/crc32c.ts';
+import { decodeMessage, encodeMessage, type Envelope } from '../src/internal.ts';
 import { encodeConfiguration } from '../src/core/membership.ts';
 import type { Entry } from '../src/core/types.ts';
 import { encodeStorages } from '../src/storages-codec.ts';

@@ -2,15 +2,10 @@
  * Sessions on one node: those it owns, its backup replicas, and the calls that it makes or forwards. The engine uses
  * only callbacks (decision 0002); `service.ts` adds promises.
  */
-import type { Clock, ClusterError, Done, Logger, MarkShared, Tracer, WallClock } from '@cluster/core';
-import {
-  type Cancellable,
-  type ControlStore,
-  type NodeLease,
-  nodeLeaseRecord,
-  nodeOfLease,
-  type RecordsView,
-} from '@cluster/leases';
+import type { Clock, ClusterError, Done, Logger, Tracer, WallClock } from '@cluster/core';
+import type { MarkShared } from '@cluster/core/support';
+import type { Cancellable, ControlStore, NodeLease, RecordsView } from '@cluster/leases';
+import { nodeLeaseRecord, nodeOfLease } from '@cluster/leases/support';
 import type { AsyncContext } from './async-context.ts';
 import { Caller, type CallListener, type OutgoingCall } from './calls/caller.ts';
 import { BatchedRequests, isBatched, type SendMessage } from './calls/batched-calls.ts';
@@ -118,9 +113,13 @@ const none: readonly CallingRequest[] = [];
 
 /** Serves this node's slots and stores backup replicas for other nodes. */
 export class SessionEngine {
+  /** @internal */
   readonly table: SlotTable;
+  /** @internal */
   readonly usage: Usage;
+  /** @internal */
   readonly caller: Caller;
+  /** @internal */
   readonly slots: Slots;
   readonly #running: RunningRequests;
   readonly #options: SessionEngineOptions;
@@ -203,7 +202,7 @@ export class SessionEngine {
     return this.#open !== null;
   }
 
-  /** The requests that wait for a call that is made now, because it is made by the handler of the last one. */
+  /** The requests that wait for a call that is made now, because it is made by the handler of the last one. @internal */
   get callers(): readonly CallingRequest[] {
     return this.#running.caller()?.chain ?? none;
   }

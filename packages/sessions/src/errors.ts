@@ -1,6 +1,6 @@
 import type { ClusterError } from '@cluster/core';
 import { type ErrorKind, errorMaker } from '@cluster/core/support';
-import { leasesErrors } from '@cluster/leases';
+import { leasesErrors } from '@cluster/leases/support';
 
 /** The error codes of this package, each with its fault and advice. */
 export const sessionsErrors = {

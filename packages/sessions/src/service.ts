@@ -1,14 +1,8 @@
 /** `manager.sessions`: the engine with promises, AbortSignals and checked arguments. */
-import { type CallOptions, type Clock, type Done, toPromise } from '@cluster/core';
-import { Deadline } from '@cluster/core/support';
-import {
-  type ControlStore,
-  type Held,
-  type NodeLeaseRecord,
-  nodeLeaseRecord,
-  nodeOfLease,
-  type RecordsView,
-} from '@cluster/leases';
+import type { CallOptions, Clock, Done } from '@cluster/core';
+import { Deadline, toPromise } from '@cluster/core/support';
+import type { ControlStore, RecordsView } from '@cluster/leases';
+import { type Held, type NodeLeaseRecord, nodeLeaseRecord, nodeOfLease } from '@cluster/leases/support';
 import { noOptions, sessionCalls } from './calls/call-arguments.ts';
 import { type KnownSessionStore, randomCaller } from './calls/call-numbers.ts';
 import type { CallListener } from './calls/caller.ts';

@@ -1,5 +1,5 @@
 /** Sessions move to the datacenter from which they are called most. */
-import { nodeOfLease } from '@cluster/leases';
+import { nodeOfLease } from '@cluster/leases/support';
 import { expect, test } from 'vitest';
 import type { SessionLimits } from '../src/limits.ts';
 import { type HomePolicy, moveSlots } from '../src/slots/home-placement.ts';

@@ -1,5 +1,6 @@
 import { Prng } from '@cluster/core';
-import { nodeLeaseRecord, recordLimits, type RecordsView, restartRecord } from '@cluster/leases';
+import type { RecordsView } from '@cluster/leases';
+import { nodeLeaseRecord, recordLimits, restartRecord } from '@cluster/leases/support';
 import { ManualClock } from '@cluster/sim/testing';
 import { describe, expect, test } from 'vitest';
 import { pausesAfterCrashes } from '../src/slots/crashes.ts';

@@ -3,14 +3,8 @@
  * messages that take a millisecond.
  */
 import { ClusterError, type Done } from '@cluster/core';
-import {
-  failoverRecord,
-  nodeLeaseRecord,
-  MemoryStore,
-  type ControllerContext,
-  type Reconciler,
-  RecordsView,
-} from '@cluster/leases';
+import { MemoryStore, type Reconciler, RecordsView } from '@cluster/leases';
+import { failoverRecord, nodeLeaseRecord, type ControllerContext } from '@cluster/leases/support';
 import { FakeLease } from '@cluster/leases/testing';
 import { decode, encode, failure, ManualClock, settle } from '@cluster/sim/testing';
 import { type AnswerEpochs, CallNumbers } from '../src/calls/call-numbers.ts';

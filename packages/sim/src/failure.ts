@@ -1,5 +1,6 @@
 /** Errors of failed runs, with everything that is needed to repeat them. */
-import { ClusterError, describeError, type TraceSubject } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError, type TraceSubject } from '@cluster/core/support';
 
 /** Thrown by a checker when an invariant does not hold. */
 export class InvariantBroken extends Error {

@@ -1,5 +1,5 @@
 /** Faults as data, so that a script of faults can be generated, stored, shrunk and replayed. */
-import { unreachable } from '@cluster/core';
+import { unreachable } from '@cluster/core/support';
 import type { SimulatedDisk } from './disk/simulated-disk.ts';
 import type { Diversion } from './network/diversion.ts';
 import type { NetworkOptions } from './network/links.ts';

@@ -2,7 +2,8 @@
  * Generates a random fault script, with quiet periods in which nodes make progress. All faults stop at the end, so that a test
  * can check liveness.
  */
-import { type Prng, unreachable } from '@cluster/core';
+import type { Prng } from '@cluster/core';
+import { unreachable } from '@cluster/core/support';
 import type { Fault, ScriptedFault } from './faults.ts';
 
 /** Which faults are generated, how often, and for which nodes. */

@@ -1,4 +1,5 @@
-import { Driver, type ProtocolCore, type TraceView, type Typed } from '@cluster/core';
+import { Driver, type ProtocolCore, type Typed } from '@cluster/core';
+import type { TraceView } from '@cluster/core/support';
 import type { NodePorts } from './process.ts';
 
 /**

@@ -1,4 +1,5 @@
-import { type TraceBreak, traceFormat, type TraceHeader, traceVersion } from '@cluster/core';
+import type { TraceHeader } from '@cluster/core';
+import { type TraceBreak, traceFormat, traceVersion } from '@cluster/core/support';
 
 /** What the program that runs a world adds to the header of its trace. */
 export interface TraceAbout {

@@ -7,21 +7,24 @@
  * the seed.
  */
 import {
-  assert,
   ListRecorder,
   type Logger,
   Prng,
   silentLogger,
   type TimerHandle,
-  type TraceBreak,
   type TraceEvent,
   type TraceHeader,
   type TraceRecord,
   type TraceStep,
-  type TraceSubject,
   Tracer,
 } from '@cluster/core';
-import { argumentError, formatDuration } from '@cluster/core/support';
+import {
+  argumentError,
+  assert,
+  formatDuration,
+  type TraceBreak,
+  type TraceSubject,
+} from '@cluster/core/support';
 import { hostClock, worldWallClock } from './clock.ts';
 import type { Counters } from './counters.ts';
 import { diskPort } from './disk/port.ts';

@@ -1,6 +1,6 @@
 import { Prng } from '@cluster/core';
 import { expect, test } from 'vitest';
-import { damageBytes, fileDamages } from '../src/index.ts';
+import { damageBytes, fileDamages } from '../src/disk/damage.ts';
 
 test.each(fileDamages)('%s damages a Buffer like a Uint8Array, also in a partial sector', (how) => {
   for (const length of [0, 32, 512, 700]) {

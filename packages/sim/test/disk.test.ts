@@ -1,4 +1,5 @@
-import { type Disk, type DiskFile, type Done, type Outcome, runTask, type Task, wait } from '@cluster/core';
+import type { Disk, DiskFile, Done, Outcome } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import { describe, expect, test } from 'vitest';
 import { type DiskOptions, World } from '../src/index.ts';
 

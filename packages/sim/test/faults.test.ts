@@ -1,6 +1,8 @@
-import { type Clock, type DiskFile, type Done, Prng, runTask, type Task, wait } from '@cluster/core';
+import { type Clock, type DiskFile, type Done, Prng } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import { describe, expect, test } from 'vitest';
-import { type DelayShape, type NetworkOptions, type NodePorts, World } from '../src/index.ts';
+import { type NetworkOptions, type NodePorts, World } from '../src/index.ts';
+import type { DelayShape } from '../src/network/delays.ts';
 
 interface Arrival {
   readonly atMs: number;

@@ -1,6 +1,8 @@
-import type { Duplex, TraceFate, TraceMessage, TraceRecord } from '@cluster/core';
+import type { Duplex, TraceRecord } from '@cluster/core';
+import type { TraceFate, TraceMessage } from '@cluster/core/support';
 import { expect, test } from 'vitest';
-import { type Diversion, type NetworkOptions, type NodePorts, runCore, World } from '../src/index.ts';
+import { type NetworkOptions, type NodePorts, runCore, World } from '../src/index.ts';
+import type { Diversion } from '../src/network/diversion.ts';
 
 const bytes = new Uint8Array(10);
 

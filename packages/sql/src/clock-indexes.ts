@@ -1,5 +1,5 @@
 /** Rejects an index on the current time before the statement is proposed. */
-import { ClusterError } from '@cluster/core/thread';
+import { ClusterError } from '@cluster/core/thread/support';
 import { sqlTokens } from '@cluster/transactions/thread';
 import type { Statement } from './statements.ts';
 

@@ -1,5 +1,5 @@
 /** The commands that a database puts into the Raft log. Each states its version: see command-version.ts. */
-import { packPlain, unpackPlain } from '@cluster/core/thread';
+import { packPlain, unpackPlain } from '@cluster/core/thread/support';
 import type { Statement, TransactionEntry } from '@cluster/transactions';
 import { checkRules, supports, unversioned } from './command-version.ts';
 import { isPacked, unpackCommand } from './packed.ts';

@@ -2,7 +2,7 @@
  * Writes and their results as MessagePack. Values keep their types, and neither bytes nor the writes that share a log entry are
  * encoded as text.
  */
-import { decodeMsgpack, unpackPlain } from '@cluster/core/thread';
+import { decodeMsgpack, unpackPlain } from '@cluster/core/thread/support';
 import { Packr, RESET_BUFFER_MODE } from 'msgpackr';
 import { supports } from './command-version.ts';
 import type { SqlResult } from './results.ts';

@@ -5,7 +5,7 @@
  * routed, retried, deduplicated and batched like any other query. The SQL before the marker is only a label, for spans and routing
  * statistics. Any client can send such a query: the script is validated here, and each of its statements passes the authorizer.
  */
-import { ClusterError } from '@cluster/core/thread';
+import { ClusterError } from '@cluster/core/thread/support';
 import type { QueryRows, SqlValue, Statement } from '@cluster/transactions';
 import { pack, unpack } from './packed.ts';
 import { noRows, type SqlResult, type SqlSuccess } from './results.ts';

@@ -4,7 +4,8 @@
  */
 import { argumentError } from '@cluster/core/support';
 import type { Statement } from '@cluster/transactions';
-import { checkedValue, givenName } from '@cluster/transactions/database';
+import { checkedValue } from '@cluster/transactions/database';
+import { givenName } from '@cluster/transactions/support';
 import { sqlTokens } from '@cluster/transactions/thread';
 import { withSortedGroups } from './group-order.ts';
 import { checkCount, parseStatements } from './statements.ts';

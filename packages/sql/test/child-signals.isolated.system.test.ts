@@ -3,7 +3,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { ReaderCalls } from '../src/node/threads/messages.ts';
 import { startProcess } from '../src/node/threads/system-threads.ts';

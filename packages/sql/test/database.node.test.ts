@@ -1,8 +1,9 @@
 // The port as the manager uses it. From sources there are no threads; the demo and the release's test have them.
 import { mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { silentLogger, toPromise } from '@cluster/core';
-import { lockFolder } from '@cluster/core/node';
+import { silentLogger } from '@cluster/core';
+import { lockFolder } from '@cluster/core/node/support';
+import { toPromise } from '@cluster/core/support';
 import { type ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
 import { startCluster, TestCluster } from '@cluster/manager/testing/cluster';
 import type { StateImages } from '@cluster/transactions';

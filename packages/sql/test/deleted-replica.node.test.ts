@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { DatabaseHost } from '@cluster/transactions';
 import { expect, it, onTestFinished } from 'vitest';
 import { sqlite } from '../src/node.ts';

@@ -1,7 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ClusterError, toPromise } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readCommand } from '../src/commands.ts';

@@ -1,5 +1,5 @@
 // Table rebuilds by a client that opens a stream for each call.
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import { TestCluster } from '@cluster/manager/testing/cluster';
 import { type Client, createClient } from '@libsql/client';

@@ -12,7 +12,8 @@ import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { sqlite } from '../src/node.ts';
 import { Routes } from '../src/node/server/http-routes.ts';
 import { Streams } from '../src/node/server/streams.ts';
-import { checkedAddress, serveSql, type SqlServer } from '../src/node/server.ts';
+import { serveSql, type SqlServer } from '../src/node/server.ts';
+import { checkedAddress } from '../src/node/server/option-checks.ts';
 
 const cluster = new TestCluster((dir) => ({ database: sqlite({ dir }) }));
 let manager: ClusterNetworkManager;

@@ -1,4 +1,4 @@
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { expect, it } from 'vitest';
 import { storedReplicas } from './support/stored-replica.ts';
 

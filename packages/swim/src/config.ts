@@ -4,7 +4,8 @@
  * A preset replaces the defaults of settings that are not given. The presets `lan`, `wan` and `local` are memberlist's. They are for pools
  * shared with Serf, where all members should have the same timings.
  */
-import { type Address, parseConfig, refuseSetting } from '@cluster/core';
+import { type Address, parseConfig } from '@cluster/core';
+import { refuseSetting } from '@cluster/core/support';
 import * as z from 'zod';
 import { bytes, decimal, ms, whole } from './settings.ts';
 import { hostBytes } from './wire/addresses.ts';

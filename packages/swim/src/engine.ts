@@ -2,17 +2,8 @@
  * A member with its sockets, as a callback API. It connects the core, its driver and the ports, and runs in the simulator as in
  * production.
  */
-import {
-  type Address,
-  type ClusterError,
-  type Done,
-  Driver,
-  type Logger,
-  runTask,
-  type Task,
-  unpackPlain,
-} from '@cluster/core';
-import { callUser, rateLimitedLogger } from '@cluster/core/support';
+import { type Address, type ClusterError, type Done, Driver, type Logger, unpackPlain } from '@cluster/core';
+import { callUser, rateLimitedLogger, runTask, type Task } from '@cluster/core/support';
 import { advertised, type SwimConfig } from './config.ts';
 import { detectionBoundMs } from './core/detection-bound.ts';
 import type { SwimEffect, SwimInput } from './core/effects.ts';

@@ -1,5 +1,6 @@
 /** Membership errors, one function for each code. */
-import { type Address, ClusterError, describeError, formatAddress } from '@cluster/core';
+import { type Address, ClusterError, formatAddress } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { SeedFailure } from './core/effects.ts';
 import { versionMismatch } from './core/versions.ts';
 

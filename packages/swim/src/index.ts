@@ -1,18 +1,7 @@
 /** @packageDocumentation Gossip membership and failure detection: SWIM with Lifeguard, wire-compatible with memberlist and Serf. */
-export { ClusterError, type SwimErrorCode, swimErrors } from './error-codes.ts';
-export {
-  parseSwimConfig,
-  type SwimConfig,
-  swimConfigSchema,
-  type SwimPreset,
-  swimPresets,
-} from './config.ts';
+export { ClusterError, type SwimErrorCode } from './error-codes.ts';
 export type { SwimConfigInput } from './generated/options.ts';
-export {
-  type DatacenterConfig,
-  type DatacenterConfigInput,
-  parseDatacenterConfig,
-} from './datacenter/config.ts';
+export type { DatacenterConfigInput } from './datacenter/config.ts';
 export { Datacenter, type DatacenterPorts } from './datacenter/datacenter.ts';
 export {
   type EndpointList,
@@ -21,18 +10,8 @@ export {
   syncEndpoints,
   type SyncEndpointsOptions,
 } from './discovery.ts';
-export type { Query, QueryAnswer, QueryHandler, QuerySink } from './engine/serf-layer.ts';
-export { diskIncarnations, diskKeys, diskPeers } from './stores.ts';
-export type {
-  Member,
-  MemberEventType,
-  MemberHappening,
-  MembershipEvent,
-  MemberState,
-  Overflow,
-  SavedPeer,
-  UserEvent,
-} from './member.ts';
+export type { Query, QueryAnswer, QueryHandler } from './engine/serf-layer.ts';
+export type { Member, MembershipEvent, MemberState, Overflow, SavedPeer, UserEvent } from './member.ts';
 export type {
   Admission,
   Candidate,
@@ -48,7 +27,6 @@ export type {
 } from './ports.ts';
 export { Metadata, type MetadataOverflow } from './metadata.ts';
 export type { MetadataChange } from './engine/metadata-layer.ts';
-export type { QueryFilter, QueryRequest } from './serf/messages.ts';
 export type { Coordinate } from './serf/vivaldi.ts';
 export type { KeyChange } from './engine/gossip-keys.ts';
 export type { PingTrain } from './engine/path-pings.ts';
@@ -62,11 +40,9 @@ export {
   type Seeds,
   Swim,
 } from './swim.ts';
-export { parseQuorumConfig, type QuorumConfig, quorumConfigSchema } from './quorum/config.ts';
 export type { QuorumConfigInput } from './generated/options.ts';
-export { type PartitionMode, type Permission, permits, type Standing } from './quorum/modes.ts';
+export type { PartitionMode, Permission } from './quorum/modes.ts';
 export type { StandDownReason } from './quorum/partition.machine.ts';
-export type { PartitionEventType } from './quorum/quorum-effects.ts';
 export { QuorumEngine } from './quorum/quorum-engine.ts';
 export type {
   LeasePort,
@@ -76,13 +52,5 @@ export type {
   QuorumOwner,
   QuorumPorts,
 } from './quorum/quorum-ports.ts';
-export {
-  changeRoster,
-  fixedRoster,
-  type Roster,
-  type RosterChange,
-  type RosterPort,
-} from './quorum/roster.ts';
-export type { Strategy } from './quorum/strategy.ts';
-export { parseAddress } from './wire/addresses.ts';
+export { fixedRoster, type Roster, type RosterChange, type RosterPort } from './quorum/roster.ts';
 export type { Tags } from './wire/meta.ts';

@@ -1,5 +1,6 @@
 /** Members and their events, as applications and other packages see them. */
-import type { Address, Coalescing } from '@cluster/core';
+import type { Address } from '@cluster/core';
+import type { Coalescing } from '@cluster/core/support';
 import type { Tags } from './wire/meta.ts';
 
 /** The state of a member, in the local view. */

@@ -18,6 +18,7 @@ export class Metadata {
     onOverflow: (dropped) => ({ member: null, dropped }),
   });
 
+  /** @internal */
   constructor(layer: MetadataLayer | null, self: string) {
     this.#layer = layer;
     this.#self = self;

@@ -7,8 +7,8 @@ import {
   systemRandom,
   tcpStreams,
   udpDatagrams,
-  withRecording,
 } from '@cluster/core/node';
+import { withRecording } from '@cluster/core/node/support';
 import {
   argumentError,
   recordedPorts,

@@ -1,5 +1,6 @@
 /** Reads and atomically replaces small files. A crash leaves the old content or the new, and a checksum detects corruption. */
-import { ClusterError, type Disk, type DiskFile, type Task, wait } from '@cluster/core';
+import { ClusterError, type Disk, type DiskFile } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 import { crc32 } from './wire/crc32.ts';
 
 const checksumBytes = 4;

@@ -1,13 +1,6 @@
 /** Stores on disk for the state that survives a restart, one small file each: incarnation, known members, and changed gossip keys. */
-import {
-  ClusterError,
-  type Disk,
-  type Done,
-  packPlain,
-  runTask,
-  type Task,
-  unpackPlain,
-} from '@cluster/core';
+import { ClusterError, type Disk, type Done, packPlain, unpackPlain } from '@cluster/core';
+import { runTask, type Task } from '@cluster/core/support';
 import * as z from 'zod';
 import { fileDamaged, incarnationDamaged } from './errors.ts';
 import type { SavedPeer } from './member.ts';

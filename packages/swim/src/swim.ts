@@ -2,16 +2,22 @@
 import {
   type Address,
   type Clock,
-  describeError,
   type Done,
   type DumpTraceOptions,
   EventHub,
   type Logger,
-  noRecording,
   type Recording,
-  withReason,
 } from '@cluster/core';
-import { abortable, fromBase64, guardedLogger, onAbort, withFirstAbort } from '@cluster/core/support';
+import {
+  abortable,
+  describeError,
+  fromBase64,
+  guardedLogger,
+  noRecording,
+  onAbort,
+  withFirstAbort,
+  withReason,
+} from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import { parseSwimConfig } from './config.ts';
 import type { SwimConfigInput } from './generated/options.ts';

@@ -1,6 +1,6 @@
 /** Our compressed output: decoded by our own code here, and by Serf in `serf.system.test.ts`, whose preset compresses. */
 import { Prng } from '@cluster/core';
-import { parseSwimConfig } from '@cluster/swim';
+import { parseSwimConfig } from '@cluster/swim/support';
 import { describe, expect, it } from 'vitest';
 import { deflateLzw } from '../src/wire/lzw-encode.ts';
 import { inflateLzw } from '../src/wire/lzw.ts';

@@ -1,12 +1,7 @@
 import { ClusterError, describeConfig } from '@cluster/core';
-import {
-  parseAddress,
-  parseSwimConfig,
-  type SwimConfigInput,
-  swimConfigSchema,
-  swimPresets,
-} from '@cluster/swim';
-import { SwimEngine } from '@cluster/swim/internal';
+import type { SwimConfigInput } from '@cluster/swim';
+import { parseAddress, SwimEngine, swimPresets } from '@cluster/swim/internal';
+import { parseSwimConfig, swimConfigSchema } from '@cluster/swim/support';
 import { describe, expect, it } from 'vitest';
 
 const problem = (config: Partial<SwimConfigInput>): string => {

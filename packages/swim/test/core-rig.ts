@@ -1,7 +1,8 @@
 /** Drives one core manually in virtual time: inputs and timers in, effects out. The node under test is `me`. */
 import type { Sink, TimerEffect, TimerInput } from '@cluster/core';
-import { parseSwimConfig, type SwimConfigInput } from '@cluster/swim';
+import type { SwimConfigInput } from '@cluster/swim';
 import { SwimCore, type SwimEffect, type SwimInput } from '@cluster/swim/internal';
+import { parseSwimConfig } from '@cluster/swim/support';
 import type { Alive, Dead, Message, PeerRecord, Suspect } from '../src/core/messages.ts';
 import { encodeMessage } from '../src/wire/messages.ts';
 

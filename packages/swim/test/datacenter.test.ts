@@ -1,16 +1,15 @@
 /** Two datacenters in the simulated world: a pool each, and one between them. */
+import { formatAddress, silentLogger } from '@cluster/core';
 import { World } from '@cluster/sim';
+import { type PartitionHappening, QuorumEngine } from '@cluster/swim';
 import {
-  diskPeers,
+  FloodJoin,
   type MemberHappening,
   parseDatacenterConfig,
-  parseQuorumConfig,
-  parseSwimConfig,
-  type PartitionHappening,
-  QuorumEngine,
-} from '@cluster/swim';
-import { FloodJoin, SwimEngine, withWanAddress } from '@cluster/swim/internal';
-import { formatAddress, silentLogger } from '@cluster/core';
+  SwimEngine,
+  withWanAddress,
+} from '@cluster/swim/internal';
+import { diskPeers, parseQuorumConfig, parseSwimConfig } from '@cluster/swim/support';
 import { describe, expect, it } from 'vitest';
 
 interface Node {

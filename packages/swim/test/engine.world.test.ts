@@ -1,7 +1,7 @@
 /** Complete members in the simulator: sockets, packets and time are virtual, and everything else is production code. */
 import type { Address, ClusterError, Logger, Outcome } from '@cluster/core';
-import { parseSwimConfig } from '@cluster/swim';
 import { SwimEngine } from '@cluster/swim/internal';
+import { parseSwimConfig } from '@cluster/swim/support';
 import { describe, expect, it } from 'vitest';
 import { Pool } from './pool.ts';
 

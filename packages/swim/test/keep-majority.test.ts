@@ -1,6 +1,7 @@
 /** The timers of keep-majority, on one node whose gossip view the test sets. */
 import { World } from '@cluster/sim';
-import { type Member, parseQuorumConfig, type QuorumConfigInput, QuorumEngine } from '@cluster/swim';
+import { type Member, type QuorumConfigInput, QuorumEngine } from '@cluster/swim';
+import { parseQuorumConfig } from '@cluster/swim/support';
 import { describe, expect, it } from 'vitest';
 
 /** A change of the view, in seconds since the start. */

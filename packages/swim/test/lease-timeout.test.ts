@@ -1,7 +1,8 @@
 /** `leaseTimeoutMs` of lease-majority, when gossip detects the lost members one after another. */
 import { ManualClock } from '@cluster/sim/testing';
-import { fixedRoster, parseQuorumConfig, QuorumEngine } from '@cluster/swim';
+import { fixedRoster, QuorumEngine } from '@cluster/swim';
 import { LeaseLedger } from '@cluster/swim/internal';
+import { parseQuorumConfig } from '@cluster/swim/support';
 import { expect, test } from 'vitest';
 
 const names = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6', 'n7'];

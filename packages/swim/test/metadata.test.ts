@@ -3,7 +3,7 @@ import type { Sink, TimerEffect } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseSwimConfig, type SwimConfigInput } from '@cluster/swim';
+import type { SwimConfigInput } from '@cluster/swim';
 import {
   decodeMetadata,
   encodeMetadata,
@@ -11,6 +11,7 @@ import {
   type MetadataEffect,
   type MetadataMessage,
 } from '@cluster/swim/internal';
+import { parseSwimConfig } from '@cluster/swim/support';
 import {
   bytesWith,
   deltaSince,

@@ -2,7 +2,8 @@
 import { getEventListeners } from 'node:events';
 import { type Disk, type DiskFile, type Done, type Duplex, Tracer } from '@cluster/core';
 import { World } from '@cluster/sim';
-import { diskPeers, Swim, type SwimPorts } from '@cluster/swim';
+import { Swim, type SwimPorts } from '@cluster/swim';
+import { diskPeers } from '@cluster/swim/support';
 import { describe, expect, it } from 'vitest';
 import { Pool } from './pool.ts';
 

@@ -1,14 +1,9 @@
 /** Complete members in the simulator, joining through the first of them. */
 import { type Address, MetricsRegistry, type Outcome } from '@cluster/core';
 import { type NodePorts, World, type WorldOptions } from '@cluster/sim';
-import {
-  diskIncarnations,
-  type MemberHappening,
-  parseSwimConfig,
-  type SwimConfigInput,
-  type SwimPorts,
-} from '@cluster/swim';
-import { SwimEngine } from '@cluster/swim/internal';
+import type { SwimConfigInput, SwimPorts } from '@cluster/swim';
+import { type MemberHappening, SwimEngine } from '@cluster/swim/internal';
+import { diskIncarnations, parseSwimConfig } from '@cluster/swim/support';
 
 export interface Seen extends MemberHappening {
   readonly on: string;

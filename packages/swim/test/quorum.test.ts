@@ -2,18 +2,22 @@
 import { type Clock, ClusterError } from '@cluster/core';
 import { World } from '@cluster/sim';
 import {
-  changeRoster,
   fixedRoster,
   type PartitionHappening,
-  parseQuorumConfig,
-  permits,
   QuorumEngine,
   type QuorumConfigInput,
   type Roster,
   type RosterPort,
   Swim,
 } from '@cluster/swim';
-import { LeaseLedger, type LeaseRequest, stabilityWindowMs } from '@cluster/swim/internal';
+import {
+  changeRoster,
+  LeaseLedger,
+  type LeaseRequest,
+  permits,
+  stabilityWindowMs,
+} from '@cluster/swim/internal';
+import { parseQuorumConfig } from '@cluster/swim/support';
 import { describe, expect, it } from 'vitest';
 import { decodeQuorumMessage, encodeQuorumMessage } from '../src/quorum/messages.ts';
 import { sideOf } from '../src/quorum/side.ts';

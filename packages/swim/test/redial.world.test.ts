@@ -1,6 +1,7 @@
 /** Members redial the seeds that they were given, in the simulator. */
 import type { Address } from '@cluster/core';
-import { diskPeers, type SwimConfigInput } from '@cluster/swim';
+import type { SwimConfigInput } from '@cluster/swim';
+import { diskPeers } from '@cluster/swim/support';
 import { describe, expect, it } from 'vitest';
 import { Pool } from './pool.ts';
 

@@ -1,7 +1,9 @@
 /** What survives a restart, in the simulator: known members, keys, and the right to a name. */
-import { type Disk, type Outcome, toPromise } from '@cluster/core';
-import { diskPeers, type KeyStore, type SavedPeer } from '@cluster/swim';
+import type { Disk, Outcome } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
+import type { KeyStore, SavedPeer } from '@cluster/swim';
 import { keyring } from '@cluster/swim/node';
+import { diskPeers } from '@cluster/swim/support';
 import { describe, expect, it } from 'vitest';
 import { SwimEngine } from '../src/engine.ts';
 import { fileDamaged } from '../src/errors.ts';

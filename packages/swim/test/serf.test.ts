@@ -1,8 +1,9 @@
 /** Serf's layer: one manually driven core, its wire format, and complete pools of our members in the simulator. */
 import { Prng, type Sink, type TimerEffect, type TimerInput } from '@cluster/core';
 import { World } from '@cluster/sim';
-import { parseSwimConfig, type SwimConfigInput } from '@cluster/swim';
+import type { SwimConfigInput } from '@cluster/swim';
 import { SerfCore, type SerfEffect, type SerfInput, SwimEngine } from '@cluster/swim/internal';
+import { parseSwimConfig } from '@cluster/swim/support';
 import { describe, expect, it } from 'vitest';
 import { GossipKeys } from '../src/engine/gossip-keys.ts';
 import { InternalQueries } from '../src/engine/internal-queries.ts';

@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { decodeTrace, formatAddress } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
-import { fixedRoster, parseQuorumConfig, QuorumEngine, Swim } from '@cluster/swim';
-import { startDatacenter, startSwim, type SwimOptions, type SwimExtras, swimPorts } from '@cluster/swim/node';
 import { rejection, until } from '@cluster/sim/testing';
+import { fixedRoster, QuorumEngine, Swim } from '@cluster/swim';
+import { startDatacenter, startSwim, type SwimOptions, type SwimExtras, swimPorts } from '@cluster/swim/node';
+import { parseQuorumConfig } from '@cluster/swim/support';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 const [oldKey, newKey] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64')) as [string, string];

@@ -5,10 +5,11 @@ import { connect } from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClusterError, formatAddress, ListRecorder, MetricsRegistry, replay, Tracer } from '@cluster/core';
-import { parseSwimConfig, type Swim, type SwimConfigInput } from '@cluster/swim';
+import { until } from '@cluster/sim/testing';
+import type { Swim, SwimConfigInput } from '@cluster/swim';
 import { SwimCore } from '@cluster/swim/internal';
 import { keyring, startDatacenter, startSwim } from '@cluster/swim/node';
-import { until } from '@cluster/sim/testing';
+import { parseSwimConfig } from '@cluster/swim/support';
 import { afterEach, describe, expect, it } from 'vitest';
 import { encodeMessage } from '../src/wire/messages.ts';
 

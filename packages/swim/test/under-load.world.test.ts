@@ -1,7 +1,7 @@
 /** The README's guarantees while every member floods the pool with user events and metadata. */
 import { decode, encode } from '@cluster/sim/testing';
-import { diskKeys, diskPeers } from '@cluster/swim';
 import { keyring } from '@cluster/swim/node';
+import { diskKeys, diskPeers } from '@cluster/swim/support';
 import { expect, it } from 'vitest';
 import { Pool } from './pool.ts';
 

@@ -1,6 +1,7 @@
 /** User events under load, across a restart and during joins: each is delivered once, refused at the sender, or reported as lost. */
-import { diskPeers, type SwimConfigInput } from '@cluster/swim';
 import { decode, encode } from '@cluster/sim/testing';
+import type { SwimConfigInput } from '@cluster/swim';
+import { diskPeers } from '@cluster/swim/support';
 import { describe, expect, it } from 'vitest';
 import { Pool, withoutDelay } from './pool.ts';
 

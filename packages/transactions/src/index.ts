@@ -2,20 +2,11 @@
  * @packageDocumentation Two-phase commit across several databases, and the ports that a database implements. It does not depend on Node.js.
  */
 export {
-  TransactionReconciler,
-  type TransactionReconcilerOptions,
-} from './coordinator/transaction-reconciler.ts';
-export {
-  ParticipantRouter,
-  type ParticipantRouterOptions,
-  type RemoteParticipants,
-} from './coordinator/participant-router.ts';
-export {
   type ParticipantCalls,
   TransactionEngine,
   type TransactionEngineOptions,
 } from './coordinator/transaction-engine.ts';
-export { transactionsError, type TransactionsErrorCode, transactionsErrors } from './errors.ts';
+export { transactionsError, type TransactionsErrorCode } from './errors.ts';
 export type { DatabaseChannel, DatabaseHost, DatabaseManager, DatabaseSpans } from './ports/database-host.ts';
 export type { ShardKey, ShardOptions, ShardSelector } from './ports/shard-selector.ts';
 export {
@@ -25,23 +16,9 @@ export {
   type HoldingStore,
   type TransactionEntry,
 } from './ports/held-data.ts';
-export {
-  formatTransactionId,
-  parseTransactionId,
-  recordsNameOf,
-  type TransactionId,
-} from './outcome/transaction-id.ts';
-export { transactionRecord } from './outcome/transaction-record.ts';
+export type { TransactionId } from './outcome/transaction-id.ts';
 export type { Participant, Statement, TransactionOutcome, Vote } from './ports/participant.ts';
 export { type AsyncParticipant, participant, transactionRefused } from './participant/async-participant.ts';
-export { CheckedParticipant, type CheckedParticipantOptions } from './participant/checked-participant.ts';
-export { HolderSettling, type HolderSettlingOptions } from './participant/holder-settling.ts';
-export { HolderWatch } from './participant/holder-watch.ts';
-export {
-  LogParticipant,
-  type LogParticipantOptions,
-  type ParticipantLog,
-} from './participant/log-participant.ts';
 export type { PartKey } from './participant/participation-core.ts';
 export { ParticipationEngine, type ParticipationEngineOptions } from './participant/participation-engine.ts';
 export type {
@@ -51,10 +28,7 @@ export type {
   DatabaseLoad,
   DatabaseRules,
   DatabaseSpace,
-  ComparisonState,
   DatabaseEngine,
-  IndexCheck,
-  IndexCheckHost,
   DataSample,
   ReplicaChecksums,
   SessionChange,
@@ -70,10 +44,8 @@ export {
   type Transaction,
   type TransactionManager,
   type TransactionOptions,
-  type TransactionParts,
   Transactions,
 } from './service.ts';
-export { volatileStateMachine } from './ports/state-machine.ts';
 export type {
   AsObjects,
   QueryResult,

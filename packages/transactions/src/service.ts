@@ -1,5 +1,5 @@
 /** `manager.transactions`: promises, deadlines and retries on top of the engines. */
-import { type CallOptions, type Clock, type ClusterError, toPromise } from '@cluster/core';
+import type { CallOptions, Clock, ClusterError } from '@cluster/core';
 import {
   addCallerFrames,
   argumentCheck,
@@ -11,6 +11,7 @@ import {
   Deadline,
   onAbort,
   throwIfAborted,
+  toPromise,
 } from '@cluster/core/support';
 import type { ControlStore, NodeLease } from '@cluster/leases';
 import * as z from 'zod';

@@ -1,6 +1,7 @@
 /** A cluster for transactions in one process: node `c` coordinates, `left` and `right` are banks at nodes of their own. */
 import { ClusterError, type Done, type Outcome } from '@cluster/core';
-import { type ControlStore, formatRecord, MemoryStore } from '@cluster/leases';
+import { type ControlStore, MemoryStore } from '@cluster/leases';
+import { formatRecord } from '@cluster/leases/support';
 import { FakeLease } from '@cluster/leases/testing';
 import { failure, ManualClock } from '@cluster/sim/testing';
 import { type ParticipantCalls, TransactionEngine } from '../src/coordinator/transaction-engine.ts';

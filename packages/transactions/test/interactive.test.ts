@@ -1,4 +1,4 @@
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { ManualClock } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
 import type { InteractiveTransaction } from '../src/interactive/interactive-transaction.ts';

@@ -1,4 +1,5 @@
-import { type Outcome, toPromise } from '@cluster/core';
+import type { Outcome } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { encode, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { formatTransactionId } from '../src/outcome/transaction-id.ts';

@@ -1,5 +1,6 @@
-import { toPromise } from '@cluster/core';
-import { formatRecord, MemoryStore, prunedRecord, type Put } from '@cluster/leases';
+import { toPromise } from '@cluster/core/support';
+import { MemoryStore, type Put } from '@cluster/leases';
+import { formatRecord, prunedRecord } from '@cluster/leases/support';
 import { expect, it } from 'vitest';
 import { settleOnce } from '../src/outcome/settle.ts';
 import { formatTransactionId, recordsNameOf } from '../src/outcome/transaction-id.ts';

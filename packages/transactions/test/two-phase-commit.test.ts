@@ -1,5 +1,5 @@
+import { failoverRecord } from '@cluster/leases/support';
 import { failure } from '@cluster/sim/testing';
-import { failoverRecord } from '@cluster/leases';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { formatTransactionId, parseTransactionId } from '../src/outcome/transaction-id.ts';
 import { transactionRecord } from '../src/outcome/transaction-record.ts';

@@ -1,5 +1,6 @@
 /** Configuration of the transport: every default, unit, range and relation. */
-import { parseConfig, refuseSetting } from '@cluster/core';
+import { parseConfig } from '@cluster/core';
+import { refuseSetting } from '@cluster/core/support';
 import * as z from 'zod';
 import { name, printable } from './wire/messages.ts';
 import { bulkCapability, deflateCapability } from './peer/lifecycle/identity.ts';

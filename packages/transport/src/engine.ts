@@ -2,12 +2,8 @@
  * @packageDocumentation The callback API under `Transport`, for libraries that build on the transport or implement its ports. It skips
  * promises and argument validation. Applications should use the main entry.
  */
-export type { AdmissionPolicy, PeerProcess, Probe } from './admission.ts';
-export { announcesRelease, outdatedRelease } from './peer/lifecycle/release.ts';
-export { handlerError, refusalError } from './errors.ts';
 export type { EngineContext, EngineHandler } from './handlers.ts';
 export type { Call } from './peer/calls.ts';
-export type { Verdict } from './peer/lifecycle/protocol.ts';
-export { type Attempt, dialPlace } from './staggered-dial.ts';
+export type { Attempt } from './staggered-dial.ts';
 export { TransportEngine } from './transport-engine.ts';
 export { engineOf } from './transport.ts';

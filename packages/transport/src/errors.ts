@@ -1,6 +1,6 @@
 /** The errors of this package. A refusal by a peer has the code that the peer gave. */
-import { ClusterError, type ClusterErrorOptions, describeError, type Fault, type Retry } from '@cluster/core';
-import { formatDuration } from '@cluster/core/support';
+import { ClusterError, type ClusterErrorOptions, type Fault, type Retry } from '@cluster/core';
+import { describeError, formatDuration } from '@cluster/core/support';
 import { transportErrors } from './error-codes.ts';
 import type { Refusal } from './peer/lifecycle/refusal.ts';
 import type { SessionEnd } from './peer/lifecycle/session.machine.ts';

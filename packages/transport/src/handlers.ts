@@ -2,8 +2,8 @@
  * The handlers of messages and streams by type. Before a handler is called, the role of the sender and its rate limit
  * are checked.
  */
-import type { Done, Logger, RateLimit } from '@cluster/core';
-import { askUser, TokenBuckets } from '@cluster/core/support';
+import type { Done, Logger } from '@cluster/core';
+import { askUser, type RateLimit, TokenBuckets } from '@cluster/core/support';
 import type { TransportConfig } from './config.ts';
 import { reasonLabel } from './errors.ts';
 import type { Line, PeerRole } from './peer/lifecycle/identity.ts';

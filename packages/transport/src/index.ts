@@ -1,21 +1,10 @@
 /** @packageDocumentation Requests, messages and streams between nodes, with mTLS, priorities and reliable delivery. */
-export { ClusterError, type TransportErrorCode, transportErrors } from './error-codes.ts';
-export { type TransportConfig, transportConfigSchema } from './config.ts';
+export { ClusterError, type TransportErrorCode } from './error-codes.ts';
 export type { TransportConfigInput } from './generated/options.ts';
-export {
-  identityOf,
-  identityUri,
-  type Line,
-  parseIdentityUri,
-  type PeerIdentity,
-  type PeerRole,
-} from './peer/lifecycle/identity.ts';
-export { priorities, type Priority } from './peer/outgoing.ts';
-export type { Certified } from './peer/lifecycle/protocol.ts';
+export type { PeerIdentity } from './peer/lifecycle/identity.ts';
+export type { Priority } from './peer/outgoing.ts';
 export type { Refusal } from './peer/lifecycle/refusal.ts';
-export type { Counts } from './traffic.ts';
 export type { HandlerOptions, MessageContext } from './handlers.ts';
-export type { RateLimit } from '@cluster/core';
 export type {
   ReadableBytes,
   StreamContext,
@@ -26,14 +15,13 @@ export type {
   TransportStream,
 } from './stream.ts';
 export type { Links } from './links.ts';
-export type { ChannelStatus, ConnectionStatus, PeerEvent, PeerStatus, StreamStatus } from './status.ts';
-export type { CallOptions, SendOptions } from './peer/calls.ts';
+export type { ChannelStatus, PeerEvent, PeerStatus } from './status.ts';
+export type { SendOptions } from './peer/calls.ts';
 export { RemoteHandlerError } from './errors.ts';
 export type {
   Compressor,
   PeerDirectory,
   Place,
-  Relay,
   SecureStream,
   SecureStreamPort,
   TransportPorts,

@@ -2,8 +2,8 @@
  * What all parts of a node's transport share: its settings, ports, counters, memory and handlers, and the core that decides
  * about connections.
  */
-import { type ClusterError, type Clock, Driver, type TraceView } from '@cluster/core';
-import { type DueTimes, guardedLogger } from '@cluster/core/support';
+import { type ClusterError, type Clock, Driver } from '@cluster/core';
+import { type DueTimes, guardedLogger, type TraceView } from '@cluster/core/support';
 import type { AdmissionPolicy } from './admission.ts';
 import { PayloadPool } from './buffers.ts';
 import {

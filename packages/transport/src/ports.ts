@@ -8,11 +8,11 @@ import type {
   Duplex,
   DuplexHandlers,
   DuplexListener,
-  MarkShared,
   Metrics,
   Recording,
   Tracer,
 } from '@cluster/core';
+import type { MarkShared } from '@cluster/core/support';
 import type { Certified } from './peer/lifecycle/protocol.ts';
 import type { Refusal } from './peer/lifecycle/refusal.ts';
 

@@ -1,14 +1,6 @@
 /** The public byte stream: `read` and `write`, Web Streams, or an AsyncIterable. */
-import {
-  type Clock,
-  ClusterError,
-  type Done,
-  type Outcome,
-  type TimerHandle,
-  toPromise,
-  withReason,
-} from '@cluster/core';
-import { addCallerFrames, formatDuration, onAbort } from '@cluster/core/support';
+import { type Clock, ClusterError, type Done, type Outcome, type TimerHandle } from '@cluster/core';
+import { addCallerFrames, formatDuration, onAbort, toPromise, withReason } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { Priority } from './peer/outgoing.ts';
 import type { ByteStream, StreamHandlers } from './peer/byte-stream.ts';
@@ -122,7 +114,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
     closeAfterHandler = (stream, onLateWrite) => stream.#closeAfterHandler(onLateWrite);
   }
 
-  /** @param open opens the underlying stream, which calls these handlers. */
+  /** @param open opens the underlying stream, which calls these handlers. @internal */
   constructor(
     open: (handlers: StreamHandlers) => ByteStream,
     clock: Clock,

@@ -6,8 +6,8 @@
  * scheduler calls `Connection.write`, which takes the next frame from the session (`PeerSession.nextFrame`). At the
  * other end the connection passes the frame to `Peer.receive`, which finds its handler.
  */
-import type { Address, ClusterError, Done, DuplexListener, TraceView } from '@cluster/core';
-import { callUser } from '@cluster/core/support';
+import type { Address, ClusterError, Done, DuplexListener } from '@cluster/core';
+import { callUser, type TraceView } from '@cluster/core/support';
 import type { AdmissionPolicy } from './admission.ts';
 import { BulkConnections } from './bulk-connections.ts';
 import { ClientPeers } from './client-peers.ts';
@@ -67,7 +67,7 @@ const loadKeyOf = (key: string): string => (isClient(key) ? peerOf(key) : usualK
 
 /** A transport with callbacks: the core, its peers and their connections. */
 export class TransportEngine {
-  /** Streams of bytes to and from all peers. */
+  /** Streams of bytes to and from all peers. @internal */
   readonly streams = {
     /** @throws ClusterError when the peer is unknown, unreachable or closing, or accepts no more streams. */
     open: (
@@ -95,6 +95,7 @@ export class TransportEngine {
   /** The peer that was looked up last: most messages go to the same peer as the one before. */
   #last: Peer | undefined;
   readonly #connections: Connections;
+  /** @internal */
   readonly links: PeerLinks;
   readonly #listeners = new Set<(event: LineEvent) => void>();
   #listener: DuplexListener | null = null;
@@ -132,6 +133,7 @@ export class TransportEngine {
   get config(): TransportConfig {
     return this.#local.config;
   }
+  /** @internal */
   get metrics(): TransportMetrics {
     return this.#local.metrics;
   }

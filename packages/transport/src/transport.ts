@@ -8,12 +8,17 @@ import {
   EventHub,
   type EventsOverflow,
   type Logger,
-  noRecording,
   type Recording,
+} from '@cluster/core';
+import {
+  guardedLogger,
+  isPromise,
+  noRecording,
+  onAbort,
+  toCallPromise,
   toPromise,
   withReason,
-} from '@cluster/core';
-import { guardedLogger, isPromise, onAbort, toCallPromise } from '@cluster/core/support';
+} from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { TransportConfigInput } from './generated/options.ts';
 import { type Cancellable, TransportEngine } from './transport-engine.ts';

@@ -1,7 +1,7 @@
 /** Round-trips difficult strings and decodes invalid UTF-8. Prints whether msgpackr's addon is loaded, and every wrong result. */
 import { isDeepStrictEqual } from 'node:util';
 import { Prng } from '@cluster/core';
-import { RecordPacker } from '@cluster/transport/codec';
+import { RecordPacker } from '@cluster/transport/support';
 import { isNativeAccelerationEnabled } from 'msgpackr';
 
 const packer = new RecordPacker({ structures: [['a', 'b']], bytesMax: 1 << 20, copyBytes: false });

@@ -1,8 +1,13 @@
 /** Small messages that share a frame. */
 import { describe, expect, it } from 'vitest';
 import { Prng } from '@cluster/core';
-import { priorities } from '@cluster/transport';
-import { encodeFrame, FrameParser, type FrameType, frameTypes } from '@cluster/transport/internal';
+import {
+  encodeFrame,
+  FrameParser,
+  type FrameType,
+  frameTypes,
+  priorities,
+} from '@cluster/transport/internal';
 import type { EngineHandler } from '../src/handlers.ts';
 import { type Booted, EngineWorld, number, toNumber } from './engine-world.ts';
 import { greeting } from './greeting.ts';

@@ -1,8 +1,8 @@
 /** The second connection between two nodes, for large or low-priority traffic. */
 import { describe, expect, it } from 'vitest';
 import { Prng } from '@cluster/core';
-import { priorities, type Priority } from '@cluster/transport';
-import { encodeFrame, frameTypes } from '@cluster/transport/internal';
+import type { Priority } from '@cluster/transport';
+import { encodeFrame, frameTypes, priorities } from '@cluster/transport/internal';
 import { type Booted, type BootOptions, EngineWorld, toNumber } from './engine-world.ts';
 import { greeting } from './greeting.ts';
 

@@ -10,7 +10,7 @@ import {
   TransportEngine,
   writeHeader,
 } from '@cluster/transport/internal';
-import { nodeDeflate } from '@cluster/transport/node';
+import { nodeDeflate } from '@cluster/transport/node/support';
 import { type Booted, type BootOptions, EngineWorld, number } from './engine-world.ts';
 import { greeting } from './greeting.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type ClusterError, type Outcome, Prng } from '@cluster/core';
-import { priorities } from '@cluster/transport';
+import { priorities } from '@cluster/transport/internal';
 import { type Booted, EngineWorld, number, toNumber } from './engine-world.ts';
 
 const type = 64;

@@ -1,5 +1,5 @@
 /** Streams and their handlers during a drain. */
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { TransportStream } from '@cluster/transport';
 import { expect, it } from 'vitest';
 import { bytes, Service } from './service-world.ts';

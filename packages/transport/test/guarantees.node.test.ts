@@ -1,8 +1,9 @@
 /** The delivery guarantees of the README on real sockets: under load, during certificate rotation and across a restart. */
 import type { Address, ClusterError, Logger } from '@cluster/core';
 import { until } from '@cluster/sim/testing';
-import { priorities, type Transport } from '@cluster/transport';
+import type { Transport } from '@cluster/transport';
 import { defineMessage } from '@cluster/transport/codec';
+import { priorities } from '@cluster/transport/internal';
 import { type NodeTransport, startTransport } from '@cluster/transport/node';
 import { expect, it, vi } from 'vitest';
 import * as z from 'zod';

@@ -4,7 +4,8 @@ import { until } from '@cluster/sim/testing';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Address, MetricsRegistry } from '@cluster/core';
 import { encodeFrame, frameTypes } from '@cluster/transport/internal';
-import { type NodeTransport, startTransport, type StartOptions } from '@cluster/transport/node';
+import { type NodeTransport, startTransport } from '@cluster/transport/node';
+import type { StartOptions } from '@cluster/transport/node/support';
 import { TestAuthority } from './certificates.ts';
 import { greeting } from './greeting.ts';
 

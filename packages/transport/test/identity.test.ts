@@ -1,6 +1,6 @@
 /** The identity in a certificate. */
 import { describe, expect, it } from 'vitest';
-import { identityOf } from '@cluster/transport';
+import { identityOf } from '@cluster/transport/internal';
 
 const node = (id: string, clusterName = 'prod'): object => ({ clusterName, role: 'node', id });
 const refused = expect.objectContaining({ code: 'TRANSPORT_IDENTITY_MISMATCH' }) as unknown;

@@ -8,7 +8,8 @@ import {
   Prng,
   type TimerHandle,
 } from '@cluster/core';
-import type { Certified, PeerIdentity, Refusal, SecureStream, SecureStreamPort } from '@cluster/transport';
+import type { PeerIdentity, Refusal, SecureStream, SecureStreamPort } from '@cluster/transport';
+import type { Certified } from '@cluster/transport/internal';
 
 interface FakeTimer {
   readonly dueMs: number;

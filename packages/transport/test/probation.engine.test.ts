@@ -1,8 +1,8 @@
 /** A node whose messages are held back until it has passed the probe of an admission policy. */
 import { describe, expect, it } from 'vitest';
 import type { Outcome } from '@cluster/core';
-import type { AdmissionPolicy } from '@cluster/transport/engine';
 import { encodeFrame, frameTypes } from '@cluster/transport/internal';
+import type { AdmissionPolicy } from '@cluster/transport/support';
 import { type Booted, EngineWorld, number, toNumber } from './engine-world.ts';
 import { greeting } from './greeting.ts';
 

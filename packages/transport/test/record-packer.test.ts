@@ -1,7 +1,8 @@
 import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import * as z from 'zod';
-import { ObjectCodec, RecordPacker } from '@cluster/transport/codec';
+import { ObjectCodec } from '@cluster/transport/codec';
+import { RecordPacker } from '@cluster/transport/support';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
 const structures = [['a'], ['a', 'b'], ['b', 'a'], ['"]), process.exit(), (["', '\\', '\u2028']];

@@ -1,10 +1,12 @@
 /** Connections through another node, on real sockets. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
-import { describeError, MetricsRegistry } from '@cluster/core';
-import type { ChannelStatus, Place, Transport } from '@cluster/transport';
-import { type NodeTransport, startTransport, type StartOptions } from '@cluster/transport/node';
+import { MetricsRegistry } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { until } from '@cluster/sim/testing';
+import type { ChannelStatus, Place, Transport } from '@cluster/transport';
+import { type NodeTransport, startTransport } from '@cluster/transport/node';
+import type { StartOptions } from '@cluster/transport/node/support';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { TestAuthority } from './certificates.ts';
 

@@ -1,10 +1,11 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { systemClock, systemRandom } from '@cluster/core/node';
 import type { Address } from '@cluster/core';
+import { systemClock, systemRandom } from '@cluster/core/node';
 import { expect, it, onTestFinished } from 'vitest';
 import { Transport } from '@cluster/transport';
-import { startTransport, TlsStreams } from '@cluster/transport/node';
+import { startTransport } from '@cluster/transport/node';
+import { TlsStreams } from '@cluster/transport/node/support';
 import { TestAuthority } from './certificates.ts';
 
 it('a manually assembled transport accepts its certificate as it is', async () => {

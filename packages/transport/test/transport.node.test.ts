@@ -12,9 +12,9 @@ import {
   type NodeTransport,
   readCredentials,
   startTransport,
-  type StartOptions,
   type TlsCredentials,
 } from '@cluster/transport/node';
+import type { StartOptions } from '@cluster/transport/node/support';
 import { TestAuthority } from './certificates.ts';
 
 let authority: TestAuthority;

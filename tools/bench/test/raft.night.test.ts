@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { benchRaft, raftDefaults, raftQuick } from '@cluster/bench';
-import { raftConfigSchema } from '@cluster/raft';
+import { raftConfigSchema } from '@cluster/raft/support';
 
 let folder: string;
 beforeAll(() => {

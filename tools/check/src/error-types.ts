@@ -6,6 +6,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { GeneratedFolder } from './generated.ts';
+import type { WorkspacePackage } from './workspace.ts';
 
 const file = 'error-codes.ts';
 
@@ -21,7 +22,8 @@ export const errorTypes: GeneratedFolder = {
     const names = ['@cluster/manager', ...Object.keys(dependencies)]
       .filter((name) => name.startsWith('@cluster/'))
       .map((name) => name.slice('@cluster/'.length));
-    const codes = new Set((await Promise.all(names.map((name) => codesOf(root, name)))).flat());
+    const lists = names.map((name) => errorsOf({ name, folder: join(root, 'packages', name) }));
+    const codes = new Set((await Promise.all(lists)).flatMap((list) => Object.keys(list)));
     const lines = [...codes].toSorted().map((code) => `  | '${code}'\n`);
     return new Map([
       [
@@ -32,11 +34,18 @@ export const errorTypes: GeneratedFolder = {
   },
 };
 
-async function codesOf(root: string, name: string): Promise<readonly string[]> {
-  const files = ['error-codes.ts', 'errors.ts', 'base/errors.ts'].map((one) =>
-    join(root, 'packages', name, 'src', one),
-  );
-  const list = files.find((one) => existsSync(one)) as string;
-  const module = (await import(pathToFileURL(list).href)) as Readonly<Record<string, object>>;
-  return Object.keys(module[`${name}Errors`] as object);
+/** What a code means, or whose fault it is and what to do. */
+type ErrorText = string | { readonly fault: string; readonly advice: string };
+
+/** The error codes of a package. */
+export async function errorsOf({
+  name,
+  folder,
+}: Pick<WorkspacePackage, 'name' | 'folder'>): Promise<Readonly<Record<string, ErrorText>>> {
+  const list = ['error-codes.ts', 'errors.ts', 'base/errors.ts']
+    .map((one) => join(folder, 'src', one))
+    .find((one) => existsSync(one));
+  if (list === undefined) return {};
+  const module = (await import(pathToFileURL(list).href)) as Record<string, Record<string, ErrorText>>;
+  return module[`${name}Errors`] ?? {};
 }

@@ -29,7 +29,7 @@ export const importRules: Readonly<Record<ImportRule, string>> = {
   'builtin-outside-node': 'Only src/node.ts and src/node/** may use Node: declare a port, bind it there.',
   'computed-import': 'Import specifiers must be literals: a computed import bypasses these rules.',
   'internal-entry':
-    "Another package's /internal entry is not stable: export what you need from a documented entry.",
+    "Another package's /internal entry is for tools and tests: export what you need from its /support entry.",
   'manager-layer':
     'A feature of the manager imports only those below it: see tools/check/src/manager-layers.ts.',
   'leaves-package': 'A relative import stays in its package: import other packages by name.',
@@ -126,7 +126,7 @@ function judgeOwn(place: Place, specifier: string): ImportRule | undefined {
       ? 'sibling'
       : 'package-imports-tool';
   }
-  if (entry === 'internal' && isSource(place)) return 'internal-entry';
+  if (specifier.endsWith('/internal') && isSource(place)) return 'internal-entry';
   return entry === 'node' && isSource(place) && !inNodeBinding(place) ? 'node-entry' : undefined;
 }
 

@@ -46,6 +46,9 @@ export interface EntryPoint {
   readonly source: string;
 }
 
+/** `/support` is for the packages of this repository, and `/internal` for its tools and tests. Both may change with each release. */
+export const isPublicEntry = ({ path }: EntryPoint): boolean => !/\/(internal|support)$/.test(path);
+
 export function entryPoints({ name, folder }: WorkspacePackage): readonly EntryPoint[] {
   const { exports = {} } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
     readonly exports?: Readonly<Record<string, string | Readonly<Record<string, string>>>>;

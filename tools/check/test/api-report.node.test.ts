@@ -10,7 +10,6 @@ const index = `
 import * as z from 'zod';
 export { ring } from './bell.ts';
 export const swimConfigSchema = z.strictObject({ periodMs: z.number().max(9).default(5) });
-export const swimErrors = { SWIM_DEAF: 'Nothing was heard.' };
 `;
 
 const bell = (times: number, prose: string): string => `
@@ -26,6 +25,7 @@ export const ring = (options: Options) => [options.times];
 it('reports inferred and unexported types, defaults and error codes, and ignores prose', async () => {
   const { root, plant } = plantedWorkspace();
   plant('packages/swim/src/index.ts', index);
+  plant('packages/swim/src/error-codes.ts', `export const swimErrors = { SWIM_DEAF: 'Nothing was heard.' };`);
   plant('packages/swim/src/bell.ts', bell(1, 'Rings.'));
   await writeGenerated(root, apiReport);
   const report = readFileSync(join(root, 'api/swim.txt'), 'utf8');

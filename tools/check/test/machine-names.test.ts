@@ -1,5 +1,5 @@
 /** The lab, the diagrams and traces show the names of the machines as they are in the code. */
-import type { StateDefinition } from '@cluster/core';
+import type { StateDefinition } from '@cluster/core/internal';
 import { definitionOf } from '@cluster/core/support';
 import { expect, test } from 'vitest';
 import { exportedMachines, workspaceRoot } from '../src/index.ts';

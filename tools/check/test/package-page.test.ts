@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { apiEntries } from '../src/reference/api-exports.ts';
-import { packagePages } from '../src/reference/package-page.ts';
+import { packagePage } from '../src/reference/package-page.ts';
 import { workspacePackages } from '../src/workspace.ts';
 import { plantedWorkspace } from './planted-workspace.ts';
 
@@ -48,13 +48,13 @@ export type Tone = 'high' | 'low';
 export class Gong {}
 `;
 
-it('lists main names and their types on one page, other exports on another, and nothing private', () => {
+it('lists the main names, then the other exports, and nothing private', () => {
   const { root, plant } = plantedWorkspace();
   plant('packages/sim/src/index.ts', index);
   plant('packages/sim/src/bell.ts', bell);
   const [sim] = workspacePackages(root).filter(({ name }) => name === 'sim');
   if (sim === undefined) throw new Error('There is no package sim.');
-  const [{ text }, { text: blocks }] = packagePages('sim', apiEntries(sim), ['Bell']);
+  const { text } = packagePage('sim', apiEntries(sim), ['Bell']);
   expect(text.slice(text.indexOf('## '))).toBe(`## Start here
 
 ### Bell
@@ -69,15 +69,7 @@ Rings, see \`ring\`.
 - \`hum(seconds: number): void\`
 - \`stop(): Promise<void>\` Ends it.
 
-## Types that these use
-
-### Tone
-
-From \`@cluster/sim\`.
-
-\`type Tone = 'high' | 'low'\`
-`);
-  expect(blocks.slice(blocks.indexOf('## '))).toBe(`## Exports
+## Other exports
 
 ### loudness
 
@@ -86,6 +78,12 @@ From \`@cluster/sim\`.
 \`loudness = (of: Bell): number\`
 
 How loud: from 0 to 1.
+
+### Tone
+
+From \`@cluster/sim\`.
+
+\`type Tone = 'high' | 'low'\`
 
 ## Re-exported
 

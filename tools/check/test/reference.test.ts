@@ -80,18 +80,21 @@ it('the settings of counted shards are listed with their defaults', () => {
   ]);
 });
 
-it('a name is common if an example imports it or a common name uses it, and otherwise a building block', async () => {
+it("a package's page begins with the names that an example imports, and omits private entries", async () => {
   const { root, plant } = plantedWorkspace();
-  plant(
-    'packages/swim/src/index.ts',
-    'export class Engine {}\nexport class Pool {}\nexport function start(): Pool {}\n',
+  const exports = Object.fromEntries(
+    ['index', 'support', 'node/support', 'internal'].map((name) => [
+      name === 'index' ? '.' : `./${name}`,
+      { '@cluster/source': `./src/${name}.ts` },
+    ]),
   );
+  plant('packages/swim/package.json', JSON.stringify({ name: '@cluster/swim', exports }));
+  for (const name of ['support', 'node/support', 'internal'])
+    plant(`packages/swim/src/${name}.ts`, 'export class Engine {}\n');
+  plant('packages/swim/src/index.ts', 'export class Pool {}\nexport function start(): Pool {}\n');
   plant('docs/guides/pool.md', "```ts\nimport { start } from '@cluster/swim';\n```\n");
   const pages = await reference.render(root);
-  const namesOn = (file: string): unknown => pages.get(file)?.match(/(?<=^### ).*/gm);
-  expect(namesOn('swim.md')).toEqual(['start', 'Pool']);
-  expect(namesOn('swim.building-blocks.md')).toEqual(['Engine']);
-  expect(pages.get('building-blocks.md')).toContain('[Engine](swim.building-blocks.md#engine)');
+  expect(pages.get('swim.md')?.match(/(?<=^### ).*/gm)).toEqual(['start', 'Pool']);
 });
 
 function metricsIn(source: string): readonly string[] {

@@ -6,7 +6,7 @@ import { lineLogger } from '@cluster/core/node';
 import type { ClusterEvent } from '@cluster/manager';
 import { afterAll, expect, it } from 'vitest';
 import { matrixText } from '@cluster/cli/internal';
-import { eventText } from '@cluster/manager/internal';
+import { eventText } from '@cluster/manager/support';
 import { runCli } from '../src/program.ts';
 import { toyTrace } from '@cluster/lab/testing';
 

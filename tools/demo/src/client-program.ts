@@ -5,7 +5,7 @@
  * client would stop sending during the very interruption it should measure.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { ClusterClient } from '@cluster/manager/node';
 import { attachToParent, obeyParent, tellParent } from '@cluster/programs/child';
 import { type AcknowledgedWrite, type ClientConfig, type FromClient, wallNowMs } from './protocol.ts';

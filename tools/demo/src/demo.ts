@@ -1,7 +1,8 @@
 /** The `demo` command: creates a temporary directory, runs the story, prints the summary, and cleans up. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describeError, formatAddress } from '@cluster/core';
+import { formatAddress } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { etcdMembers, hasCommand, interruptedCode, type RunContext, withRunContext } from '@cluster/programs';
 import { BankStory } from './bank/bank-story.ts';
 import type { DemoCluster, Playable } from './demo-cluster.ts';

@@ -1,7 +1,8 @@
 /** One node of the demo's cluster, as a process of its own. */
 import { join } from 'node:path';
-import { type ClusterEvent, type Database, eventText } from '@cluster/manager';
+import type { ClusterEvent, Database } from '@cluster/manager';
 import { ClusterNetworkManager } from '@cluster/manager/node';
+import { eventText } from '@cluster/manager/support';
 import { branches, firstGroup } from '@cluster/nemesis/bank';
 import { attachToParent, serveNode, startAndJoin, tellParent } from '@cluster/programs/child';
 import type { NodeConfig } from '@cluster/programs/cluster';

@@ -1,5 +1,5 @@
 /** The picture in the terminal: redrawn in place on a terminal, plain lines elsewhere. */
-import { printable } from '@cluster/core';
+import { printable } from '@cluster/core/support';
 import pc from 'picocolors';
 import type { ClusterState, FeedLine } from './cluster-state.ts';
 

@@ -1,5 +1,5 @@
 /** The outline of a machine, without a layout: its states as a tree, and the arrows between them. Runs in a browser. */
-import type { MachineDefinition, StateDefinition } from '@cluster/core';
+import type { MachineDefinition, StateDefinition } from '@cluster/core/internal';
 import { definitionOf } from '@cluster/core/support';
 import type { AnyStateMachine } from 'xstate';
 import type { ChartState, ChartTransition } from './chart.ts';

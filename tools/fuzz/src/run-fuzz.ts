@@ -2,7 +2,8 @@
  * Feeds hostile inputs to targets. Every input is made from (seed, target, number) alone, and a target's state from those before it,
  * so that a run with the same seed meets the same failure at the same input.
  */
-import { describeError, Prng } from '@cluster/core';
+import { Prng } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { FuzzTarget } from './target.ts';
 import { WatchDog } from './watch-dog.ts';
 

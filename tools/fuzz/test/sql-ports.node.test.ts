@@ -2,7 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Prng, toPromise } from '@cluster/core';
+import { Prng } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { VirtualClock } from '@cluster/sim';
 import { SimulatedPorts, sqliteOn } from '@cluster/sql/internal';
 import { expect, it } from 'vitest';

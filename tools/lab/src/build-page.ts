@@ -5,7 +5,7 @@ import { build, type Plugin, stop } from 'esbuild';
 import { exportedMachines, machineCharts, workspaceRoot } from '@cluster/check';
 import { definitionOf } from '@cluster/core/support';
 import { elkWorkerPath } from '@cluster/diagrams';
-import { embedModules, pageDataMarker } from '@cluster/lab/node';
+import { embedModules, pageDataMarker } from '@cluster/lab/node/internal';
 import { machineSources } from './machine-sources.ts';
 
 /** The page can neither load nor send anything, whatever a trace contains. It may only connect to live nodes on this machine. */

@@ -1,5 +1,6 @@
 /** Traces of real nodes, written step by step. */
-import { traceHeader, type TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import { traceHeader } from '@cluster/core/internal';
 import { mergeLogs } from '../src/page/run/merge-logs.ts';
 import { RunLog } from '../src/page/run/run-log.ts';
 

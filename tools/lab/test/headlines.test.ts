@@ -1,6 +1,6 @@
 /** The sentence on which a real trace opens: it is in words, and blames only what the trace proves. */
 import { exportedMachines, workspaceRoot } from '@cluster/check';
-import type { StateDefinition } from '@cluster/core';
+import type { StateDefinition } from '@cluster/core/internal';
 import { definitionOf, failureRulesOf } from '@cluster/core/support';
 import { describe, expect, test } from 'vitest';
 import { headlineOf, sentenceOf } from '../src/page/run/incidents/headline.ts';

@@ -1,6 +1,6 @@
 /** Three whole nodes that record what they would show with `inspect: true`. They run in virtual time, so a test can choose each moment. */
-import { ListRecorder, traceFormat, type TraceRecord, Tracer, traceVersion } from '@cluster/core';
-import { liveState } from '@cluster/core/support';
+import { ListRecorder, type TraceRecord, Tracer } from '@cluster/core';
+import { liveState, traceFormat, traceVersion } from '@cluster/core/support';
 import type { StateMachine } from '@cluster/manager';
 import { simulatedManager } from '@cluster/manager/simulated';
 import { World } from '@cluster/sim';

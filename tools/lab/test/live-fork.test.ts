@@ -1,4 +1,5 @@
-import { encodeTrace, stringifyPlain } from '@cluster/core';
+import { encodeTrace } from '@cluster/core';
+import { stringifyPlain } from '@cluster/core/support';
 import { type LiveStart, openRun } from '@cluster/worlds/lab';
 import { expect, test } from 'vitest';
 import { mergeLogs } from '../src/page/run/merge-logs.ts';

@@ -7,17 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import {
-  encodeTrace,
-  traceFormat,
-  type TraceHeader,
-  type TraceRecord,
-  type TraceStep,
-  traceVersion,
-} from '@cluster/core';
 import { workspaceRoot } from '@cluster/check';
+import { encodeTrace, type TraceHeader, type TraceRecord, type TraceStep } from '@cluster/core';
+import { traceFormat, traceVersion } from '@cluster/core/support';
 import { chartMetrics } from '@cluster/diagrams/chart';
-import { explainViolation } from '@cluster/lab';
+import { explainViolation } from '@cluster/lab/internal';
 import * as lab from '@cluster/worlds/lab';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';

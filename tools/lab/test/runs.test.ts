@@ -1,9 +1,10 @@
 // @module-tag fixed-seeds
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { traceHeader, Prng, type TraceStep } from '@cluster/core';
-import { TraceMerger } from '@cluster/lab';
+import { Prng, type TraceStep } from '@cluster/core';
+import { traceHeader } from '@cluster/core/internal';
 import type { Chart, ChartTransition } from '@cluster/diagrams/chart';
+import { TraceMerger } from '@cluster/lab/internal';
 import * as lab from '@cluster/worlds/lab';
 import { expect, test } from 'vitest';
 import { differencesOf } from '../src/page/run/difference.ts';

@@ -1,5 +1,6 @@
 /** Where the data of real nodes ends, and what their status is then. */
-import { traceHeader, type TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import { traceHeader } from '@cluster/core/internal';
 import { expect, test } from 'vitest';
 import { mergeLogs } from '../src/page/run/merge-logs.ts';
 import { RunLog } from '../src/page/run/run-log.ts';

@@ -1,13 +1,6 @@
 /** Three managers in virtual time, which record as deployed nodes do: each has a ring of its own, and knows nothing of the faults. */
-import {
-  ClusterError,
-  type Disk,
-  type Done,
-  RingRecorder,
-  traceHeader,
-  type TraceRecord,
-  Tracer,
-} from '@cluster/core';
+import { ClusterError, type Disk, type Done, RingRecorder, type TraceRecord, Tracer } from '@cluster/core';
+import { traceHeader } from '@cluster/core/internal';
 import { FailureLog } from '@cluster/core/support';
 import { type ClusterStatus, participant } from '@cluster/manager';
 import { type SimulatedPorts, simulatedManager } from '@cluster/manager/simulated';

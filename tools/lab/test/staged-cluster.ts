@@ -1,5 +1,6 @@
 /** Managers with placed shards in virtual time, which record as deployed nodes do, and a workload that notes which writes succeeded. */
-import { RingRecorder, traceHeader, type TraceRecord, Tracer } from '@cluster/core';
+import { RingRecorder, type TraceRecord, Tracer } from '@cluster/core';
+import { traceHeader } from '@cluster/core/internal';
 import { recordingLogger } from '@cluster/core/support';
 import { type SimulatedPorts, simulatedManager } from '@cluster/manager/simulated';
 import { StoredKvDatabase } from '@cluster/manager/testing/database';

@@ -1,6 +1,6 @@
 /** Planted bugs, from a failing seed to the step at which the bug acted. */
-import type { TraceBreak } from '@cluster/core';
-import { explainViolation, type Story } from '@cluster/lab';
+import type { TraceBreak } from '@cluster/core/support';
+import { explainViolation, type Story } from '@cluster/lab/internal';
 import { World } from '@cluster/sim';
 import { openRun } from '@cluster/worlds/lab';
 import { expect, test } from 'vitest';

@@ -1,5 +1,6 @@
 /** What the page makes of a removal that cannot finish. Whole nodes run in virtual time, and record as real ones do. */
-import { MachineCore, replay, RingRecorder, traceHeader, Tracer, type TraceRecord } from '@cluster/core';
+import { MachineCore, replay, RingRecorder, Tracer, type TraceRecord } from '@cluster/core';
+import { traceHeader } from '@cluster/core/internal';
 import { removalMachine } from '@cluster/manager/machines';
 import { simulatedManager } from '@cluster/manager/simulated';
 import { World } from '@cluster/sim';

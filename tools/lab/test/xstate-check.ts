@@ -1,6 +1,7 @@
 /** Checks our machines with xstate's own tools. `xstate.system.test.ts` bundles it once for each version of xstate. */
 import { createHash } from 'node:crypto';
-import { encodeTrace, stateName, type TraceRecord } from '@cluster/core';
+import { encodeTrace, type TraceRecord } from '@cluster/core';
+import { stateName } from '@cluster/core/internal';
 import { xstateInspector } from '@cluster/lab';
 import { openRun } from '@cluster/worlds/lab';
 import {

@@ -1,6 +1,7 @@
 /** The `nemesis` command: runs scenarios sequentially, checks each from its history file, and cleans up. */
 import { join, resolve } from 'node:path';
-import { ClusterError, describeError, printable, printableText } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError, printable, printableText } from '@cluster/core/support';
 import { interruptedCode, type RunContext, withRunContext } from '@cluster/programs';
 import { type HistoryReport, objectionsTo } from './history/report.ts';
 import { whyNoNamespaces } from './namespaces.ts';

@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ClusterError, describeError, Prng } from '@cluster/core';
+import { ClusterError, Prng } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { Supervisor } from '@cluster/programs';
 import { Cluster } from './cluster.ts';
 import type { FaultContext } from './faults.ts';

@@ -146,6 +146,8 @@ export async function bundleForProject(directory: string): Promise<void> {
   });
 }
 
+const privateEntry = /\/(?:internal|support)$/;
+
 function importPackagesOf({ root, importer }: OtherCheckout): Plugin {
   // esbuild names every file by its real path.
   const inside = realpathSync(root) + sep;
@@ -157,12 +159,18 @@ function importPackagesOf({ root, importer }: OtherCheckout): Plugin {
         // What those packages import themselves is found from where they are. The harness is always the current one.
         if (pluginData === isRedirected || from.startsWith(inside) || path.startsWith('@cluster/programs'))
           return null;
-        const there = { kind, resolveDir: importer, pluginData: isRedirected };
-        const found = await bundling.resolve(path, there);
-        // Releases up to 0.6 have the helpers in the main entry.
-        return found.errors.length === 0
-          ? found
-          : bundling.resolve(path.replace('/core/support', '/core'), there);
+        if (privateEntry.test(path)) return { path, namespace: 'private-entry' };
+        return bundling.resolve(path, { kind, resolveDir: importer, pluginData: isRedirected });
+      });
+      // A name that is private today may have been public there.
+      bundling.onLoad({ filter: /./, namespace: 'private-entry' }, async ({ path }) => {
+        const there = { kind: 'import-statement', resolveDir: importer, pluginData: isRedirected } as const;
+        const entries = [path, path.replace(privateEntry, '')];
+        const found = await Promise.all(entries.map((entry) => bundling.resolve(entry, there)));
+        const lines = found.flatMap((one) =>
+          one.errors.length === 0 ? `export * from ${JSON.stringify(one.path)};` : [],
+        );
+        return { contents: lines.join('\n'), resolveDir: importer };
       });
     },
   };

@@ -51,3 +51,26 @@ test('a program resolves packages, and their dependencies, from another checkout
   expect(await run({ root, importer: join(root, 'tools/bench') })).toBe('b of before');
   expect(await run()).toBe('b of now');
 });
+
+test("a private entry of another checkout also has that checkout's public names", async () => {
+  const write = (file: string, text: string): void => {
+    mkdirSync(dirname(join(folder, file)), { recursive: true });
+    writeFileSync(join(folder, file), text);
+  };
+  write('old/node_modules/@cluster/a/index.js', "export const moved = 'moved', added = 'added';");
+  write('old/node_modules/@cluster/a/internal.js', "export const stayed = 'stayed';");
+  write(
+    'private.ts',
+    `import { moved, stayed } from '@cluster/a/internal';
+import { added } from '@cluster/a/support';
+console.log(moved, stayed, added);`,
+  );
+  const root = join(folder, 'old');
+  const { program } = await bundle({
+    programs: { program: join(folder, 'private.ts') },
+    outdir: join(folder, 'out'),
+    packagesOf: { root, importer: root },
+  });
+
+  expect(execFileSync(process.execPath, [program], { encoding: 'utf8' })).toBe('moved stayed added\n');
+});

@@ -4,7 +4,8 @@
  */
 import { register } from 'node:module';
 import { parseArgs } from 'node:util';
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { isWorldFile, loadWorld, runOwnWorld } from './own-worlds.ts';
 
 const usage = `Usage: cluster-sim FILE [--seeds A..B] [--trace DIR] [--json]

@@ -1,7 +1,8 @@
 /** Runs worlds over ranges of seeds, and writes the trace of every seed that fails. */
 import { closeSync, mkdirSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { encodeTraceRecord, type TraceHeader, type TraceRecord } from '@cluster/core';
+import type { TraceHeader, TraceRecord } from '@cluster/core';
+import { encodeTraceRecord } from '@cluster/core/support';
 import { explain, type ScriptedFault, SimulationFailure, type World } from '@cluster/sim';
 import { shrink, type Shrunk } from './shrink.ts';
 import { addCounts, type SeedResult, type WorldKind } from './world-kind.ts';

@@ -1,5 +1,5 @@
 /** What an invariant can be about. The lab explains each kind in its own way. */
-import type { TraceSubject } from '@cluster/core';
+import type { TraceSubject } from '@cluster/core/support';
 
 export const atIndex = (index: number): TraceSubject => ({ kind: 'log index', id: index });
 export const inTerm = (term: number): TraceSubject => ({ kind: 'term', id: term });

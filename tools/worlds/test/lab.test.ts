@@ -1,4 +1,5 @@
-import { encodeTrace, type TraceEvent, type TraceFate } from '@cluster/core';
+import { encodeTrace, type TraceEvent } from '@cluster/core';
+import type { TraceFate } from '@cluster/core/support';
 import type { World } from '@cluster/sim';
 import { expect, test } from 'vitest';
 import { worldKinds } from '../src/index.ts';

@@ -4,7 +4,6 @@
  */
 import {
   type ActionOf,
-  type MachineStep,
   MachineTable,
   packPlain,
   Prng,
@@ -12,11 +11,16 @@ import {
   type Sink,
   Stepper,
   type TimerInput,
-  type TraceView,
   unpackPlain,
-  unreachable,
 } from '@cluster/core';
-import { emptyView, hashText, OwnValues } from '@cluster/core/support';
+import {
+  emptyView,
+  hashText,
+  type MachineStep,
+  OwnValues,
+  type TraceView,
+  unreachable,
+} from '@cluster/core/support';
 import type { BalancerConfig, StrategyName } from '../config.ts';
 import type { EndpointInput, EndpointMode, EndpointStatus, LoadReport } from './endpoint.ts';
 import { type EjectionCause, type EndpointEvent, endpointMachine } from './endpoint.machine.ts';

@@ -1,5 +1,6 @@
 /** The events that `cluster node` prints for a reader. With `--json` it prints them all. */
-import { type ClusterEvent, eventText } from '@cluster/manager';
+import type { ClusterEvent } from '@cluster/manager';
+import { eventText } from '@cluster/manager/support';
 import { line } from './safe-output.ts';
 
 export class EventLines {

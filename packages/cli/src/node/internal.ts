@@ -2,7 +2,5 @@
 export { matrixText } from './commands/paths.ts';
 export { type Context, type MakeCommand, processContext } from './context.ts';
 export { operatorCommands } from './program.ts';
-export { type Program, runCommands, runProcess } from './run-commands.ts';
-export { line, safeLine } from './safe-output.ts';
-export { renderJson, renderTable } from './table.ts';
+export { runCommands, runProcess } from './run-commands.ts';
 export { chosenFrom, integer, integers, usageError, words } from './usage.ts';

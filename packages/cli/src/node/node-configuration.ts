@@ -1,6 +1,7 @@
 /** Merges the flags, environment variables and config file of the `node` command. */
-import { ClusterError, describeError } from '@cluster/core';
-import { readJsonFile, readTextFile } from '@cluster/core/node';
+import { ClusterError } from '@cluster/core';
+import { readJsonFile, readTextFile } from '@cluster/core/node/support';
+import { describeError } from '@cluster/core/support';
 import type { CreateOptions } from '@cluster/manager/node';
 import type { ServeSqlOptions } from '@cluster/sql/server';
 import type { ShardSettings } from './database.ts';

@@ -1,7 +1,8 @@
 /** A client of a cluster on other machines, from the options of a command. */
 import { statSync } from 'node:fs';
-import { ClusterError, describeError } from '@cluster/core';
-import { readJsonFile } from '@cluster/core/node';
+import { ClusterError } from '@cluster/core';
+import { readJsonFile } from '@cluster/core/node/support';
+import { describeError } from '@cluster/core/support';
 import type { ClusterClient } from '@cluster/manager/node';
 import { usageError } from './usage.ts';
 

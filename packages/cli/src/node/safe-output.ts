@@ -1,5 +1,5 @@
 /** Sanitizes terminal output: whatever a command prints, the terminal interprets only the command's own line breaks and colours. */
-import { printable } from '@cluster/core';
+import { printable } from '@cluster/core/support';
 import type { Context } from './context.ts';
 
 // oxlint-disable-next-line no-control-regex -- the colours of picocolors

@@ -1,5 +1,6 @@
 /** What the commands print about shards. */
-import type { DrainStatus, ShardHost, ShardMove, ShardStatus } from '@cluster/manager';
+import type { DrainStatus, ShardStatus } from '@cluster/manager';
+import type { ShardHost, ShardMove } from '@cluster/manager/support';
 import { line } from './safe-output.ts';
 import { table } from './table.ts';
 

@@ -1,6 +1,7 @@
 /** How `cluster sql` prints a result. */
-import { ClusterError, printableText } from '@cluster/core';
-import { CsvWriter, type ShellColumn, type ShellConnection, type ShellResult } from '@cluster/sql';
+import { ClusterError } from '@cluster/core';
+import { printableText } from '@cluster/core/support';
+import { CsvWriter, type ShellColumn, type ShellConnection, type ShellResult } from '@cluster/sql/support';
 import type { Context } from './context.ts';
 import { line } from './safe-output.ts';
 import { renderResult } from './table.ts';

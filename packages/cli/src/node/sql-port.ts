@@ -1,5 +1,6 @@
 /** The port on which `cluster node` serves libSQL's protocol, and its `sql` settings. */
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import type { ServeSqlOptions, SqlServer } from '@cluster/sql/server';
 import { invalidSetting } from './usage.ts';
@@ -39,8 +40,8 @@ export async function sqlPortOptions(
       'Pass --database, or remove --sql.',
     );
   if (typeof sql.bind !== 'string') throw invalidSetting('sql.bind must be a string.', 'Write host:port.');
-  const { completeAddress } = await import('@cluster/manager/node');
-  const { checkedAddress } = await import('@cluster/sql/server');
+  const { completeAddress } = await import('@cluster/manager/node/support');
+  const { checkedAddress } = await import('@cluster/sql/support');
   const bind = completeAddress(sql.bind, defaultPort);
   const hasToken = sql.token !== undefined || Object.keys(sql.tokens ?? {}).length > 0;
   checkedAddress(bind, true);
@@ -79,7 +80,7 @@ export async function openSqlPort(
  */
 export async function checkSqlSettings(sql: ServeSqlOptions | undefined): Promise<string | null> {
   if (sql === undefined) return null;
-  const { checkServerOptions } = await import('@cluster/sql/server');
+  const { checkServerOptions } = await import('@cluster/sql/support');
   // Without `sql.bind`, flags of the node may add the address and complete the certificate.
   const others = { ...sql };
   delete others.tls;

@@ -3,14 +3,10 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
-import { ClusterError, printableText } from '@cluster/core';
-import {
-  ScriptReader,
-  type ScriptStatement,
-  type ShellCluster,
-  ShellConnection,
-  type TextInput,
-} from '@cluster/sql';
+import { ClusterError } from '@cluster/core';
+import { printableText } from '@cluster/core/support';
+import type { TextInput } from '@cluster/sql';
+import { ScriptReader, type ScriptStatement, type ShellCluster, ShellConnection } from '@cluster/sql/support';
 import type { Context } from './context.ts';
 import { type OutputFormat, ResultPrinter } from './sql-output.ts';
 import { failureOf, usageError } from './usage.ts';

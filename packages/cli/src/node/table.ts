@@ -1,7 +1,7 @@
 /** Tables and statement results for a terminal: control characters in names and values are escaped. */
-import { printable } from '@cluster/core';
+import { printable } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/manager';
-import type { ShellResult } from '@cluster/sql';
+import type { ShellResult } from '@cluster/sql/support';
 
 /** One line; control characters are written as JSON escapes, so the values are unchanged. */
 export const renderJson = (result: object): string => `${printable(JSON.stringify(result, plain))}\n`;

@@ -1,4 +1,5 @@
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { CommanderError, InvalidArgumentError } from 'commander';
 
 /** A usage error: exit code 2. `what` without the full stop. */

@@ -7,7 +7,6 @@
  */
 import {
   type ActionOf,
-  type MachineStep,
   MachineTable,
   packPlain,
   Prng,
@@ -15,10 +14,9 @@ import {
   type Sink,
   Stepper,
   type TimerInput,
-  type TraceView,
   unpackPlain,
-  unreachable,
 } from '@cluster/core';
+import { type MachineStep, type TraceView, unreachable } from '@cluster/core/support';
 import type { HealthConfig } from '../config.ts';
 import type { HealthEffect, HealthEvent, HealthInput, LossCause } from './messages.ts';
 import { pathMachine } from './path.machine.ts';

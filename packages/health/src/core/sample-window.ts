@@ -6,7 +6,7 @@
  * value. It is only an estimate for the path: with 100 samples it lies between the path's true 94.5th and 99.8th percentile (95 % of
  * the time).
  */
-import { assert } from '@cluster/core';
+import { assert } from '@cluster/core/support';
 
 /** A ring entry for a probe that was lost. */
 const lost = -1;

@@ -2,8 +2,8 @@
 import { type IncomingMessage, request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import type { SecureContextOptions } from 'node:tls';
-import { ClusterError, describeError } from '@cluster/core';
-import { withoutCredentials } from '@cluster/core/support';
+import { ClusterError } from '@cluster/core';
+import { describeError, withoutCredentials } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import type { Prober } from '../ports.ts';
 import { connectingProber, hostInvalid } from './connecting-prober.ts';

@@ -1,6 +1,7 @@
 /** Probes a host by opening a TCP connection. */
 import { createConnection } from 'node:net';
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { Prober } from '../ports.ts';
 import { connectingProber, hostInvalid } from './connecting-prober.ts';
 

@@ -3,7 +3,8 @@
  * esbuild, which needs no install script.
  */
 import { basename, resolve } from 'node:path';
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { BuildFailure, Plugin } from 'esbuild-wasm';
 import { pageDataMarker } from './write-page.ts';
 

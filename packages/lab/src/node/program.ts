@@ -1,5 +1,6 @@
 /** The `cluster-lab` command line. */
-import { ClusterError, describeError, printable } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError, printable } from '@cluster/core/support';
 import { CommanderError } from 'commander';
 import { type CommandContext, usageError } from './command-context.ts';
 import { labCommand } from './lab-command.ts';

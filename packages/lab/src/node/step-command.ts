@@ -1,4 +1,5 @@
-import { type ClusterError, printable, type TraceStep } from '@cluster/core';
+import type { ClusterError, TraceStep } from '@cluster/core';
+import { printable } from '@cluster/core/support';
 import { Command, InvalidArgumentError } from 'commander';
 import { type Breakpoint, hitsBreakpoint } from '../breakpoint.ts';
 import { breakOption, type CommandContext, usageError } from './command-context.ts';

@@ -7,7 +7,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { decodeTrace, encodeTrace, type Recording } from '@cluster/core';
-import { recordingChannel } from '@cluster/core/node';
+import { recordingChannel } from '@cluster/core/node/support';
 import { afterAll, beforeEach, type RunnerTestCase } from 'vitest';
 import { mergeTraces } from '../merge.ts';
 

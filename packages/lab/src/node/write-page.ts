@@ -4,8 +4,9 @@ import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } 
 import { basename, dirname, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { ClusterError, decodeTraceStart, describeError } from '@cluster/core';
-import { fromDiskFailure } from '@cluster/core/node';
+import { ClusterError } from '@cluster/core';
+import { fromDiskFailure } from '@cluster/core/node/support';
+import { decodeTraceStart, describeError } from '@cluster/core/support';
 import type { Breakpoint } from '../breakpoint.ts';
 import { parseLiveUrl } from '../live-url.ts';
 

@@ -2,7 +2,8 @@
  * Finds omissions. A liveness failure often comes from a step that did too little, such as a message that was not sent. No state change
  * points to that step, so the inputs from or about the subject that changed nothing are listed.
  */
-import type { TraceBreak, TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import type { TraceBreak } from '@cluster/core/support';
 import { type Concern, type Fields, kindOf, type Relation, type StoryLine } from './lines.ts';
 
 const linesMax = 6;

@@ -1,5 +1,6 @@
 /** One sentence for a step. */
-import type { MachineStep, TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import type { MachineStep } from '@cluster/core/support';
 
 /** A step of a story. */
 export interface StoryLine {

@@ -1,5 +1,6 @@
 /** Subjects that are machine instances: transactions, members, locks, slots, links, and whatever else an invariant names. */
-import type { MachineStep, TraceBreak, TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import type { MachineStep, TraceBreak } from '@cluster/core/support';
 import { mentions } from './ignored-inputs.ts';
 import { type Concern, type Fields, type Findings, type StoryLine, stepLine, triggerOf } from './lines.ts';
 

@@ -1,5 +1,6 @@
 /** Subjects of Raft's invariants: a log index or a term. They are followed through the views that replicas record. */
-import type { TraceBreak, TraceCheckpoint, TraceStep } from '@cluster/core';
+import type { TraceCheckpoint, TraceStep } from '@cluster/core';
+import type { TraceBreak } from '@cluster/core/support';
 import { type Fields, type Findings, type StoryLine, triggerOf } from './lines.ts';
 
 interface Replica {

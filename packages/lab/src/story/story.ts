@@ -2,7 +2,8 @@
  * Explains a violated invariant: the faults that were injected, then the few steps that decided its subject. It reads only the trace,
  * so it also explains bugs that no checker was written for.
  */
-import type { TraceBreak, TraceCheckpoint, TraceEvent, TraceStep } from '@cluster/core';
+import type { TraceCheckpoint, TraceEvent, TraceStep } from '@cluster/core';
+import type { TraceBreak } from '@cluster/core/support';
 import { faultsOf } from './faults.ts';
 import { ignoredInputs } from './ignored-inputs.ts';
 import { type Findings, type StoryLine, stepLine } from './lines.ts';

@@ -7,7 +7,6 @@
 import {
   type InstanceCheckpoint,
   MachineInstance,
-  type MachineStep,
   MachineTable,
   packPlain,
   type ProtocolCore,
@@ -15,9 +14,9 @@ import {
   Stepper,
   type TableCheckpoint,
   type TimerInput,
-  type TraceView,
   unpackPlain,
 } from '@cluster/core';
+import type { MachineStep, TraceView } from '@cluster/core/support';
 import { type FailoverStep, nodeOfLease } from '../store/keys.ts';
 import type { LeaseTimings } from '../timings.ts';
 import { failoverMachine } from './failover.machine.ts';

@@ -10,14 +10,11 @@ import {
   type Done,
   Driver,
   type Logger,
-  runTask,
-  type Task,
   type TimerHandle,
   type Tracer,
-  wait,
   type WallClock,
 } from '@cluster/core';
-import { CancellableClock } from '@cluster/core/support';
+import { CancellableClock, runTask, type Task, wait } from '@cluster/core/support';
 import { CommitRetries } from '../store/commit-retries.ts';
 import type { Cancellable, Commit, ControlStore, Entry, Put } from '../store/control-store.ts';
 import {

@@ -2,7 +2,6 @@
 import {
   type ActionOf,
   Driver,
-  type MachineStep,
   MachineTable,
   packPlain,
   type ProtocolCore,
@@ -10,9 +9,9 @@ import {
   type Stepper,
   type TableCheckpoint,
   type TimerInput,
-  type TraceView,
   unpackPlain,
 } from '@cluster/core';
+import type { MachineStep, TraceView } from '@cluster/core/support';
 import type { AnyStateMachine, EventFromLogic } from 'xstate';
 import type { ClaimsOptions } from './claims.ts';
 

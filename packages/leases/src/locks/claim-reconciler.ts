@@ -2,7 +2,7 @@
  * Garbage-collects lock claims whose node lease has ended. Waiters ignore such claims, so this only frees space for
  * locks that are never requested again.
  */
-import { runTask, type Task, wait } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import {
   type ControllerContext,
   passChangesMax,

@@ -1,6 +1,5 @@
 /** The pure core that runs one machine for each of this node's lock claims. */
 import {
-  type MachineStep,
   MachineTable,
   packPlain,
   type ProtocolCore,
@@ -8,9 +7,9 @@ import {
   Stepper,
   type TableCheckpoint,
   type TimerInput,
-  type TraceView,
   unpackPlain,
 } from '@cluster/core';
+import type { MachineStep, TraceView } from '@cluster/core/support';
 import { type LockEvent, lockMachine } from './lock.machine.ts';
 
 /** An input of the core. `claim` is the claim's number at this node. */

@@ -4,18 +4,14 @@
  * A claim is valid as long as its node lease is. An unresponsive node therefore loses its locks together with
  * everything else it owns, and locks need no heartbeats of their own.
  */
+import { type Clock, type ClusterError, type Done, Driver, type Logger, type Tracer } from '@cluster/core';
 import {
   assert,
-  type Clock,
-  type ClusterError,
-  type Done,
-  Driver,
-  type Logger,
+  CancellableClock,
+  type FailureDetails,
+  formatDuration,
   type MachineStep,
-  type Tracer,
-} from '@cluster/core';
-import { CancellableClock, formatDuration } from '@cluster/core/support';
-import type { FailureDetails } from '@cluster/core/support';
+} from '@cluster/core/support';
 import { leasesError, nodeStopped } from '../errors.ts';
 import type { LeaseNeed, NodeLease, NodeLeaseChange } from '../node-lease/node-lease.ts';
 import { type Cancellable, type Commit, type ControlStore, storeTimedOut } from '../store/control-store.ts';

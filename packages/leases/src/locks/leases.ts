@@ -1,5 +1,5 @@
 /** Distributed locks: one holder per name in the whole cluster, with a FIFO queue of waiters. */
-import { type CallOptions, type ClusterError, toPromise } from '@cluster/core';
+import type { CallOptions, ClusterError } from '@cluster/core';
 import {
   aborted,
   CallChecks,
@@ -8,6 +8,7 @@ import {
   onAbort,
   rules,
   throwIfAborted,
+  toPromise,
   waitRules,
 } from '@cluster/core/support';
 import { leasesError, lockLost, nodeStopped } from '../errors.ts';
@@ -82,7 +83,7 @@ export interface Locks extends NamedLeases, Jobs {}
 /** The distributed locks of one node. */
 export class Leases implements Locks {
   readonly #options: ClaimsOptions;
-  /** The callback-based layer under these methods. */
+  /** The callback-based layer under these methods. @internal */
   readonly claims: Claims;
   readonly #jobs: NodeJobs;
   /** Wake the readers of `watch`. */

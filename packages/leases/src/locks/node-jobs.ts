@@ -4,10 +4,9 @@ import {
   type ClusterError,
   type Logger,
   silentLogger,
-  toPromise,
   type WallClock,
 } from '@cluster/core';
-import { aborted, onAbort, throwIfAborted } from '@cluster/core/support';
+import { aborted, onAbort, throwIfAborted, toPromise } from '@cluster/core/support';
 import { nodeStopped } from '../errors.ts';
 import type { Claims, ClaimsOptions } from './claims.ts';
 import {

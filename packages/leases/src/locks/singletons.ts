@@ -1,5 +1,6 @@
 /** This node's callers of `singleton()`. Executes the actions of their machines. */
-import { describeError, type Logger, Stepper } from '@cluster/core';
+import { type Logger, Stepper } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { leasesError, lockLost } from '../errors.ts';
 import { CallMachines } from './call-machines.ts';
 import { type Claim, type Claims, type ClaimsOptions, releaseClaim } from './claims.ts';

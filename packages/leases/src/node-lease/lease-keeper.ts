@@ -6,7 +6,6 @@
  * their rates must agree within 10%.
  */
 import {
-  assert,
   type Clock,
   type Done,
   Driver,
@@ -17,7 +16,7 @@ import {
   type Tracer,
   type WallClock,
 } from '@cluster/core';
-import { callUser, ClockWatch, detached } from '@cluster/core/support';
+import { assert, callUser, ClockWatch, detached } from '@cluster/core/support';
 import { CommitRetries } from '../store/commit-retries.ts';
 import type { Cancellable, Commit, ControlStore, Entry } from '../store/control-store.ts';
 import {

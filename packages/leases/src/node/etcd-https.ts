@@ -7,8 +7,8 @@ import {
 } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { createSecureContext } from 'node:tls';
-import { ClusterError, describeError } from '@cluster/core';
-import { formatDuration } from '@cluster/core/support';
+import { ClusterError } from '@cluster/core';
+import { describeError, formatDuration } from '@cluster/core/support';
 import type { Cancellable } from '../store/control-store.ts';
 import type { EtcdHttp } from '../store/etcd-store.ts';
 

@@ -44,6 +44,7 @@ export interface EtcdHttp {
 }
 type Headers = Readonly<Record<string, string>>;
 
+/** The options of {@link EtcdStore}. */
 export interface EtcdStoreOptions {
   readonly http: EtcdHttp;
   readonly clock: Clock;

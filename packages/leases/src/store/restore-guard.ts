@@ -22,6 +22,7 @@ interface Progress {
   readonly commits?: number;
 }
 
+/** A control store that notices when the store behind it has lost changes, as after a restore. */
 export class RestoreGuard implements ControlStore {
   readonly #store: ControlStore;
   readonly #onNewHistory: (isExpected: boolean) => void;

@@ -1,8 +1,8 @@
 /** The manager's configuration. Every key has a default; `create()` without arguments is a working node on loopback. */
-import { type Address, parseConfig, refuseSetting } from '@cluster/core';
-import { clientsSchema } from '@cluster/core/support';
-import { coordinationConfigSchema } from '@cluster/leases';
-import { sessionsConfigSchema } from '@cluster/sessions';
+import { type Address, parseConfig } from '@cluster/core';
+import { clientsSchema, refuseSetting } from '@cluster/core/support';
+import { coordinationConfigSchema } from '@cluster/leases/support';
+import { sessionsConfigSchema } from '@cluster/sessions/support';
 import * as z from 'zod';
 import { componentDefaults } from './defaults.ts';
 import { managerError } from './errors.ts';

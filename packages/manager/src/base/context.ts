@@ -1,14 +1,7 @@
 /** What every feature of a node may use: its identity, its configuration and the facilities of its process. */
-import type {
-  CallOptions,
-  Clock,
-  Logger,
-  MarkShared,
-  MetricsRegistry,
-  Tracer,
-  WallClock,
-} from '@cluster/core';
-import type { AsyncContext, KnownSessionStore } from '@cluster/sessions';
+import type { CallOptions, Clock, Logger, MetricsRegistry, Tracer, WallClock } from '@cluster/core';
+import type { MarkShared } from '@cluster/core/support';
+import type { AsyncContext, KnownSessionStore } from '@cluster/sessions/support';
 import type { Database, Participant } from '@cluster/transactions';
 import type { ManagerConfig } from './config.ts';
 import { Deadline } from './deadline.ts';

@@ -1,15 +1,16 @@
 /** The errors of the manager. Errors from other packages keep their own codes. */
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
 import {
+  describeError,
   type ErrorDetails,
   type ErrorKind,
   errorMaker,
   rightErrors,
   sharedErrors,
 } from '@cluster/core/support';
-import { leasesErrors } from '@cluster/leases';
-import { sessionsErrors } from '@cluster/sessions';
-import { transactionsErrors } from '@cluster/transactions';
+import { leasesErrors } from '@cluster/leases/support';
+import { sessionsErrors } from '@cluster/sessions/support';
+import { transactionsErrors } from '@cluster/transactions/support';
 
 /** Every error code of this package, with its fault category and advice. The reference page is generated from it. */
 export const managerErrors = {

@@ -3,7 +3,8 @@
  * file is never changed, and the program may replace or delete ours. So ours has a name with the reserved prefix. A stored one under the
  * shared name is kept current instead of being deleted, because a program's file may have the same contents.
  */
-import { type Disk, plainEqual, toPromise } from '@cluster/core';
+import type { Disk } from '@cluster/core';
+import { plainEqual, toPromise } from '@cluster/core/support';
 import { codeOf } from './errors.ts';
 import { readStateFile, replaceStateFile, reservedPrefix } from './state-file.ts';
 

@@ -1,5 +1,6 @@
 /** Small files in the data directory that are read and replaced whole. */
-import { type Disk, type DiskFile, toPromise } from '@cluster/core';
+import type { Disk, DiskFile } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 
 /**
  * Programs keep files of their own in the data directory. So every new name there, or in a database directory, starts with this prefix,

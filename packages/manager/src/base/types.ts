@@ -1,6 +1,6 @@
 /** The types of the public API. */
 import type { ClusterError } from '@cluster/core';
-import type { FailoverNews } from '@cluster/leases';
+import type { FailoverNews } from '@cluster/leases/support';
 import type { routingStrategies } from './config.ts';
 
 /** The SWIM state of a member. `Joining` applies only to this node, during `joinCluster()`. */

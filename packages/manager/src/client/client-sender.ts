@@ -14,7 +14,7 @@ import {
   type SendSessionRequest,
   type SessionRequest,
   slotOf,
-} from '@cluster/sessions';
+} from '@cluster/sessions/support';
 import type { SendOptions } from '../network/messaging/ports.ts';
 import { Deadline } from '../base/deadline.ts';
 import { asClusterError, managerError, stoppedMeanwhile } from '../base/errors.ts';

@@ -4,7 +4,8 @@
  */
 import type { CallOptions, Clock, ClusterError } from '@cluster/core';
 import { CallbackList, Ticket, wakingClock } from '@cluster/core/support';
-import { EventStreams, randomCaller, sessionCalls, SessionCalls, type Sessions } from '@cluster/sessions';
+import { EventStreams, SessionCalls, type Sessions } from '@cluster/sessions';
+import { randomCaller, sessionCalls } from '@cluster/sessions/support';
 import type {
   AppliedEntry,
   AsObjects,
@@ -20,7 +21,7 @@ import {
   withCapturedParams,
   withNumbers,
   withRowsAs,
-} from '@cluster/transactions/database';
+} from '@cluster/transactions/support';
 import { calls } from '../network/arguments.ts';
 import { type ChangeOptions, followChanges } from '../data/changes/change-feed.ts';
 import { patienceMs } from '../data/changes/change-source.ts';

@@ -8,15 +8,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
-import {
-  type Address,
-  type ClusterError,
-  describeError,
-  formatAddress,
-  type MetricsRegistry,
-} from '@cluster/core';
-import { HttpConnections, listenOptions, requestTarget } from '@cluster/core/node';
-import { failureOf } from '@cluster/core/support';
+import { type Address, type ClusterError, formatAddress, type MetricsRegistry } from '@cluster/core';
+import { HttpConnections, listenOptions, requestTarget } from '@cluster/core/node/support';
+import { describeError, failureOf } from '@cluster/core/support';
 import { isLoopback } from '../base/config.ts';
 import { asClusterError, managerError } from '../base/errors.ts';
 import type { PortableManager } from '../manager.ts';

@@ -1,7 +1,7 @@
 /** The client on Node. It connects with a certificate of role `client`, and opens no listening socket. */
 import { randomInt } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { parseBalancerConfig } from '@cluster/balancer';
+import { parseBalancerConfig } from '@cluster/balancer/support';
 import { type AnyLogger, type Address, type ClusterError, MetricsRegistry } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
 import { guardedLogger, withCallerFrames } from '@cluster/core/support';

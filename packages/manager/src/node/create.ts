@@ -5,23 +5,13 @@ import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import type { BalancerConfigInput } from '@cluster/balancer';
 import { type AnyLogger, type Address, type Logger, MetricsRegistry, type SharedTrace } from '@cluster/core';
-import {
-  createRecording,
-  jsonLogger,
-  lineLogger,
-  markShared,
-  systemClock,
-  withoutAsyncContext,
-} from '@cluster/core/node';
+import { jsonLogger, lineLogger, systemClock } from '@cluster/core/node';
+import { createRecording, markShared, withoutAsyncContext } from '@cluster/core/node/support';
 import { guardedLogger, isLogger, isSharedTrace, withCallerFrames } from '@cluster/core/support';
 import type { HealthConfigInput } from '@cluster/health';
-import {
-  type RaftConfigInput,
-  type SimpleStateMachine,
-  toStateMachine,
-  type WalConfigInput,
-} from '@cluster/raft';
+import type { RaftConfigInput, SimpleStateMachine, WalConfigInput } from '@cluster/raft';
 import { EngineStateMachine } from '@cluster/raft/node';
+import { toStateMachine } from '@cluster/raft/support';
 import type { SwimConfigInput } from '@cluster/swim';
 import type { Database, StateMachine } from '@cluster/transactions';
 import type { TransportConfigInput } from '@cluster/transport';

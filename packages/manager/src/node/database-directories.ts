@@ -5,9 +5,10 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { type ClusterError, describeError, type Logger } from '@cluster/core';
-import { fileDisk, makeFolder } from '@cluster/core/node';
-import { encodeJson } from '@cluster/core/support';
+import type { ClusterError, Logger } from '@cluster/core';
+import { fileDisk } from '@cluster/core/node';
+import { makeFolder } from '@cluster/core/node/support';
+import { describeError, encodeJson } from '@cluster/core/support';
 import * as z from 'zod';
 import { reservedNameOf, type SharedNameContents, SharedNameFile } from '../base/shared-name-file.ts';
 import { replaceStateFile } from '../base/state-file.ts';

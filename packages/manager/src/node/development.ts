@@ -1,4 +1,4 @@
-import * as certificates from '@cluster/transport/certificates';
+import * as certificates from '@cluster/transport/node/support';
 import { rethrowWithManagerCode } from './certificate-errors.ts';
 
 /** Issues a node certificate from this user's development CA, and returns it with the development gossip key. */

@@ -1,8 +1,8 @@
 /** Finds the nodes behind plain addresses and DNS names. The transport dials by node ID, which a TLS handshake reveals. */
 import dns from 'node:dns/promises';
 import { connect } from 'node:tls';
-import { type Address, describeError, formatAddress } from '@cluster/core';
-import { formatDuration } from '@cluster/core/support';
+import { type Address, formatAddress } from '@cluster/core';
+import { describeError, formatDuration } from '@cluster/core/support';
 import { parseAddress } from '../base/config.ts';
 import { managerError } from '../base/errors.ts';
 import { seedsOf } from './seeds.ts';

@@ -4,7 +4,8 @@
  *     command  [statement, params]
  *     result   [columns, rows, rowsAffected, lastInsertRowid], or [code, message] for a rejected write
  */
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { SqlValue, StatementResult } from '@cluster/transactions';
 import { isSqlValue } from '@cluster/transactions/database';
 import * as z from 'zod';

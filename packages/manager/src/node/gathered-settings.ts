@@ -2,15 +2,16 @@
  * Reads the settings of a node. Options override environment variables, which override the config file. Every scalar
  * setting of `create()` has an environment variable: `transport.bind` is `CLUSTER_TRANSPORT_BIND`.
  */
-import { balancerConfigSchema } from '@cluster/balancer';
+import { balancerConfigSchema } from '@cluster/balancer/support';
 import { type ConfigEntry, describeConfig, type Logger } from '@cluster/core';
-import { jsonLogger, lineLogger, readJsonFile, readTextFile } from '@cluster/core/node';
+import { jsonLogger, lineLogger } from '@cluster/core/node';
+import { readJsonFile, readTextFile } from '@cluster/core/node/support';
 import { closestName, describeRemoval, removedFrom, valueAt } from '@cluster/core/support';
-import { healthConfigSchema } from '@cluster/health';
-import { coordinationConfigSchema } from '@cluster/leases';
-import { raftConfigSchema, walConfigSchema } from '@cluster/raft';
-import { quorumConfigSchema, swimConfigSchema } from '@cluster/swim';
-import { transportConfigSchema } from '@cluster/transport';
+import { healthConfigSchema } from '@cluster/health/support';
+import { coordinationConfigSchema } from '@cluster/leases/support';
+import { raftConfigSchema, walConfigSchema } from '@cluster/raft/support';
+import { quorumConfigSchema, swimConfigSchema } from '@cluster/swim/support';
+import { transportConfigSchema } from '@cluster/transport/support';
 import { expectedVotersSchema, managerConfigSchema } from '../base/config.ts';
 import { managerError } from '../base/errors.ts';
 import type { CreateOptions } from './create.ts';

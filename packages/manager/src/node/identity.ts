@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import type { Address } from '@cluster/core';
 import { systemWallClock } from '@cluster/core/node';
 import { keyring } from '@cluster/swim/node';
-import { checkCredentials } from '@cluster/transport/node';
+import { checkCredentials } from '@cluster/transport/node/support';
 import type { ConfigProblems } from '../base/config-problems.ts';
 import { isLoopback, type ManagerConfig } from '../base/config.ts';
 import { managerError } from '../base/errors.ts';

@@ -4,8 +4,9 @@
  */
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describeError, type Logger } from '@cluster/core';
-import { type KnownSessionStore, sessionsConfigSchema } from '@cluster/sessions';
+import type { Logger } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
+import { type KnownSessionStore, sessionsConfigSchema } from '@cluster/sessions/support';
 import * as z from 'zod';
 import type { ManagerConfig } from '../base/config.ts';
 

@@ -1,8 +1,9 @@
 /** The control store in etcd, over connections whose certificates are reloaded like those of the node. */
 import type { Logger } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
-import { type EtcdConfig, EtcdStore, type LeaseTimings } from '@cluster/leases';
+import { EtcdStore, type LeaseTimings } from '@cluster/leases';
 import { etcdHttps, type EtcdTls } from '@cluster/leases/node';
+import type { EtcdConfig } from '@cluster/leases/support';
 import { CertificateRenewal } from './renewal.ts';
 import { hasFiles, loadPem } from './tls.ts';
 

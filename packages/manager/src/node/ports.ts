@@ -1,9 +1,12 @@
 /** The ports of a node on Node: TLS sockets and a data directory. */
 import { randomBytes } from 'node:crypto';
-import { describeError, type Logger, type Metrics } from '@cluster/core';
+import type { Logger, Metrics } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { join } from 'node:path';
-import { fileDisk, markShared, systemClock, systemRandom, systemWallClock } from '@cluster/core/node';
-import { type EngineStateMachine, openLogFolder } from '@cluster/raft/node';
+import { fileDisk, systemClock, systemRandom, systemWallClock } from '@cluster/core/node';
+import { markShared } from '@cluster/core/node/support';
+import type { EngineStateMachine } from '@cluster/raft/node';
+import { openLogFolder } from '@cluster/raft/node/support';
 import { startSwim } from '@cluster/swim/node';
 import { startTransport } from '@cluster/transport/node';
 import type { NodePorts } from '../wiring/node-ports.ts';

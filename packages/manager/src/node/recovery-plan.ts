@@ -2,8 +2,9 @@
 import { ClusterError } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
 import { RecordsReplica } from '@cluster/leases';
-import type { LogSeed } from '@cluster/raft';
-import { type LogPlace, readSurvivingLog, survivingGroups } from '@cluster/raft/node';
+import type { LogPlace } from '@cluster/raft/node';
+import { readSurvivingLog, survivingGroups } from '@cluster/raft/node/support';
+import type { LogSeed } from '@cluster/raft/support';
 import { managerError } from '../base/errors.ts';
 import {
   catalogueSeedPlace,

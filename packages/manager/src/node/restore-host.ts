@@ -6,14 +6,9 @@
  * wait for its hosts instead of being founded again.
  */
 import type { ClusterError } from '@cluster/core';
-import type { LogSeed } from '@cluster/raft';
-import {
-  type BackupInput,
-  type BackupReadOptions,
-  restoreBackup,
-  type RestoredLog,
-  type RestoreShare,
-} from '@cluster/raft/node';
+import { type BackupInput, restoreBackup, type RestoredLog } from '@cluster/raft/node';
+import type { BackupReadOptions, RestoreShare } from '@cluster/raft/node/support';
+import type { LogSeed } from '@cluster/raft/support';
 import { label } from '../base/config.ts';
 import { managerError } from '../base/errors.ts';
 import { catalogueSeed, decodeStoredCatalogue } from '../replication/catalogue/catalogue-file.ts';

@@ -2,7 +2,7 @@
 import type { SrvRecord } from 'node:dns';
 import dns from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { managerError } from '../base/errors.ts';
 
 const service = 'dns+srv:';

@@ -1,8 +1,9 @@
 /** The directories of the counted shards, on a real file system. */
 import { constants, copyFile, lstat, mkdir, open, readdir, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, resolve, sep } from 'node:path';
-import { toPromise } from '@cluster/core';
-import { fileDisk, fromDiskFailure } from '@cluster/core/node';
+import { fileDisk } from '@cluster/core/node';
+import { fromDiskFailure } from '@cluster/core/node/support';
+import { toPromise } from '@cluster/core/support';
 import type { ShardDirectories } from '../replication/hosting/ports.ts';
 
 /** A running database may remove a file at any time. */

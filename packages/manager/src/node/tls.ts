@@ -1,6 +1,6 @@
 /** Loads the certificate of a node, from text or files, and reads the identity in it. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readTextFile } from '@cluster/core/node';
+import { readTextFile } from '@cluster/core/node/support';
 import { managerError } from '../base/errors.ts';
 
 /** The CA, the certificate and its key: PEM text, or paths of PEM files. */

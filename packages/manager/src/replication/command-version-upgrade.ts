@@ -1,13 +1,6 @@
 /** Runs `command-version.machine.ts` for one Raft group, through callback ports. */
-import {
-  assert,
-  type Clock,
-  type Done,
-  Driver,
-  MachineCore,
-  type MachineEffect,
-  type Tracer,
-} from '@cluster/core';
+import { type Clock, type Done, Driver, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
+import { assert } from '@cluster/core/support';
 import type { DatabaseRules } from '@cluster/transactions';
 import { type CommandVersionEvent, commandVersionMachine } from './command-version.machine.ts';
 

@@ -1,6 +1,7 @@
 /** What this node's Raft logs, snapshots and databases wait for: disk space, or file descriptors. Each of them resumes by itself. */
 import type { Clock, ClusterError, Gauge, Logger, Metrics, TimerHandle } from '@cluster/core';
-import type { DiskWatch, RaftPorts } from '@cluster/raft';
+import type { RaftPorts } from '@cluster/raft';
+import type { DiskWatch } from '@cluster/raft/support';
 import { describeDiskProblem, type DiskProblem, nameOf } from '../base/disk-problem.ts';
 import type { Shard } from './shard.ts';
 import { methodsOf } from './storage-adapter.ts';

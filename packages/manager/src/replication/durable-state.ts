@@ -2,7 +2,8 @@
  * Every kind of state that a cluster keeps, and what becomes of it in a backup or a recovery. Backups, `cluster recover`, the
  * deletion of logs and the rule on which cluster has been used all read this list. A test fails for a kind that is missing here.
  */
-import { encodeCommand, type Entry, type Put, recordLimits } from '@cluster/leases';
+import type { Put } from '@cluster/leases';
+import { encodeCommand, type Entry, recordLimits } from '@cluster/leases/support';
 
 /** The Raft groups of a node, and their subdirectories of the data directory. */
 export const raftGroups = {

@@ -5,14 +5,13 @@
  */
 import {
   type Clock,
-  describeError,
   Driver,
   MachineCore,
   type MachineEffect,
   type TimerHandle,
   type Tracer,
 } from '@cluster/core';
-import { backoffMs } from '@cluster/core/support';
+import { backoffMs, describeError } from '@cluster/core/support';
 import type { LeadershipTransfers, TransferRequest } from './leadership-transfers.ts';
 import type { LogPort, LogStatus } from './ports.ts';
 import type { Successor } from './successors.ts';

@@ -5,8 +5,8 @@
  * makes it a culprit, and one that has been stopped stays one until space returns, its data shrinks, or its replica leaves. The reserve
  * is above the one at which a database rejects every write, which leaves the difference to the other databases.
  */
-import { type Clock, describeError, diskError, type Logger, type TimerHandle } from '@cluster/core';
-import { encodeJson } from '@cluster/core/support';
+import { type Clock, diskError, type Logger, type TimerHandle } from '@cluster/core';
+import { describeError, encodeJson } from '@cluster/core/support';
 import type { DatabaseSpace } from '@cluster/transactions';
 import { tagNames } from '../network/membership/node-info.ts';
 import type { MembershipPort } from '../network/membership/ports.ts';

@@ -1,5 +1,6 @@
 /** Every leadership transfer of the manager goes through here. A caller has its own trigger, timeout and restriction. */
-import { type Clock, describeError, type Logger } from '@cluster/core';
+import type { Clock, Logger } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { tagNames, unreadyAmong } from '../network/membership/node-info.ts';
 import type { MembershipPort } from '../network/membership/ports.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';

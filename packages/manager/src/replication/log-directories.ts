@@ -1,5 +1,6 @@
 /** The files of the Raft logs in a data directory. */
-import { type Disk, toPromise } from '@cluster/core';
+import type { Disk } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 
 const markFile = 'wal.mark';
 

@@ -1,12 +1,12 @@
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { Raft, RaftEvent, RaftStatus } from '@cluster/raft';
 import type { ReplicaHistory } from '../network/messaging/lineage-schemas.ts';
 import type { LeaderContact } from './leader-contact.ts';
 import type { LogPort, LogStatus, LogChange } from './ports.ts';
 import { pump } from '../base/forward-events.ts';
 
-export type { Epoch, Lineage, MessageHeader, OpenGroup, StoredPosition } from '@cluster/raft';
-export { messageHeaderOf } from '@cluster/raft';
+export type { Epoch, Lineage, MessageHeader, OpenGroup, StoredPosition } from '@cluster/raft/support';
+export { messageHeaderOf } from '@cluster/raft/support';
 
 /** Every call to a placed shard reads the history, so the log ID is formatted only once. */
 export function historyOf({ replica }: Raft): () => ReplicaHistory {

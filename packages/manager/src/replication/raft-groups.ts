@@ -1,7 +1,6 @@
 /** Opens the Raft groups of a node. All of them share its connections. */
 import type { Clock, Disk, Logger, MetricsRegistry, Outcome, Tracer } from '@cluster/core';
 import {
-  type DiskWatch,
   ElectionPacer,
   groupChannels,
   Keepalives,
@@ -11,10 +10,10 @@ import {
   type RaftConfigInput,
   type RaftPorts,
   type RecoveredLog,
-  SnapshotRateLimiter,
   type WalConfigInput,
   type WriteAheadLog,
 } from '@cluster/raft';
+import { type DiskWatch, SnapshotRateLimiter } from '@cluster/raft/support';
 import type { StateMachine } from '@cluster/transactions';
 import type { LogPort } from './ports.ts';
 import { componentDefaults } from '../base/defaults.ts';
@@ -478,4 +477,4 @@ export class Logs {
   }
 }
 
-export { backupOfSeed, isRestoredFrom } from '@cluster/raft';
+export { backupOfSeed, isRestoredFrom } from '@cluster/raft/support';

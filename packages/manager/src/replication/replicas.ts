@@ -8,7 +8,7 @@
  */
 import type { ClusterError } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
-import { mainParticipant } from '@cluster/transactions/database';
+import { mainParticipant } from '@cluster/transactions/support';
 import type { NodeContext } from '../base/context.ts';
 import type { Deadline } from '../base/deadline.ts';
 import { logMissing, managerError, splitBrain } from '../base/errors.ts';

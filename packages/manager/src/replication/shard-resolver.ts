@@ -6,12 +6,7 @@
 import { type CallOptions, type Clock, ClusterError } from '@cluster/core';
 import { throwIfAborted } from '@cluster/core/support';
 import type { SessionMark, ShardKey, ShardOptions, ShardSelector, SqlParams } from '@cluster/transactions';
-import {
-  copyOptions,
-  hasShardKey,
-  mainParticipant,
-  withCapturedParams,
-} from '@cluster/transactions/database';
+import { copyOptions, hasShardKey, mainParticipant, withCapturedParams } from '@cluster/transactions/support';
 import { Deadline } from '../base/deadline.ts';
 import { managerError } from '../base/errors.ts';
 import {

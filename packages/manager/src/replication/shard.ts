@@ -1,22 +1,8 @@
 /** A replicated database at this node: the main one or a further shard. */
-import {
-  type CallOptions,
-  type Clock,
-  type ClusterError,
-  describeError,
-  type Done,
-  toPromise,
-} from '@cluster/core';
-import { complete } from '@cluster/core/support';
-import { wrapStateMachine } from '@cluster/core/support';
-import {
-  type Database,
-  type DatabaseTransactions,
-  HolderWatch,
-  LogParticipant,
-  type Participant,
-  type StateMachine,
-} from '@cluster/transactions';
+import type { CallOptions, Clock, ClusterError, Done } from '@cluster/core';
+import { complete, describeError, toPromise, wrapStateMachine } from '@cluster/core/support';
+import type { Database, DatabaseTransactions, Participant, StateMachine } from '@cluster/transactions';
+import { HolderWatch, LogParticipant } from '@cluster/transactions/support';
 import type { LogPort } from './ports.ts';
 import { Deadline } from '../base/deadline.ts';
 import { managerError } from '../base/errors.ts';

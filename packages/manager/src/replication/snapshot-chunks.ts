@@ -1,5 +1,5 @@
 /** Splits an in-memory state into snapshot chunks, and reassembles them. */
-import { type Task, wait } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 import type { ByteSource } from '@cluster/transactions';
 
 const chunkBytes = 256 * 1024;

@@ -1,10 +1,10 @@
 /** The configuration sections of the underlying packages. Each package validates its section before anything is opened. */
-import { parseBalancerConfig } from '@cluster/balancer';
+import { parseBalancerConfig } from '@cluster/balancer/support';
 import { ClusterError, type Logger, parseConfig } from '@cluster/core';
-import { parseHealthConfig } from '@cluster/health';
-import { raftConfigSchema, walConfigSchema } from '@cluster/raft';
-import { parseSwimConfig } from '@cluster/swim';
-import { transportConfigSchema } from '@cluster/transport';
+import { parseHealthConfig } from '@cluster/health/support';
+import { raftConfigSchema, walConfigSchema } from '@cluster/raft/support';
+import { parseSwimConfig } from '@cluster/swim/support';
+import { transportConfigSchema } from '@cluster/transport/support';
 import type { ConfigProblems } from '../base/config-problems.ts';
 import type { ManagerConfig } from '../base/config.ts';
 import { quorumSettings } from '../replication/quorum/open-quorum.ts';

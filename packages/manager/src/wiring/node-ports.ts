@@ -4,7 +4,8 @@
  */
 import type { BackupRequest } from '../recovery/backup/backup.ts';
 import type { Clock, Logger, Metrics, Tracer, WallClock } from '@cluster/core';
-import type { EtcdConfig, EtcdStore, LeaseTimings } from '@cluster/leases';
+import type { EtcdStore, LeaseTimings } from '@cluster/leases';
+import type { EtcdConfig } from '@cluster/leases/support';
 import type { Swim, SwimConfigInput } from '@cluster/swim';
 import type { Database } from '@cluster/transactions';
 import type { Transport, TransportConfigInput } from '@cluster/transport';

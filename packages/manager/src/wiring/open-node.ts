@@ -4,7 +4,6 @@ import {
   type Address,
   type Clock,
   ClusterError,
-  describeError,
   formatAddress,
   type Logger,
   type MetricsRegistry,
@@ -14,17 +13,20 @@ import {
   CallbackList,
   callUser,
   CancellableClock,
+  describeError,
   encodeJson,
   onAbort,
   throwIfAborted,
   wakingClock,
 } from '@cluster/core/support';
 import { HealthMonitor } from '@cluster/health';
-import { coordinationCodecHash, coordinationSettings } from '@cluster/leases';
-import { raftCodecHash, raftLabelCodecHash, raftRestCodecHash } from '@cluster/raft';
-import { sessionCodecHash } from '@cluster/sessions';
+import { coordinationCodecHash, coordinationSettings } from '@cluster/leases/support';
+import { raftCodecHash } from '@cluster/raft';
+import { raftLabelCodecHash, raftRestCodecHash } from '@cluster/raft/support';
+import { sessionCodecHash } from '@cluster/sessions/support';
 import type { SwimConfigInput } from '@cluster/swim';
-import { type Database, type StateMachine, volatileStateMachine } from '@cluster/transactions';
+import type { Database, StateMachine } from '@cluster/transactions';
+import { volatileStateMachine } from '@cluster/transactions/support';
 import type { Transport } from '@cluster/transport';
 import { engineOf } from '@cluster/transport/engine';
 import { closeEach, type Closers } from './closing.ts';

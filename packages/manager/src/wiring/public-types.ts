@@ -5,7 +5,6 @@ export type {
   Jobs,
   LeaseHolder,
   Locks,
-  NamedLeases,
   OnceKey,
   OnceOptions,
   OnceResult,
@@ -68,19 +67,17 @@ export type { QuorumView } from '../replication/quorum/ports.ts';
 export type { Route } from '../data/queries/ports.ts';
 export type { ShardInfo } from '../replication/catalogue/catalogue.ts';
 export type { CountedShards, ShardInput, ShardPlace, ShardsSetting } from '../replication/databases.ts';
-export type { ManagerConfig } from '../base/config.ts';
 export type { ManagerErrorCode, ManagerErrorDetails } from '../base/errors.ts';
 export type { ManagerConfigInput } from '../generated/options.ts';
 export type { HealthSummary } from '../operations/health/all-metrics.ts';
 export type { ClusterStatus, NodeStatus } from '../operations/health/cluster-status.ts';
 export type { DrainStatus } from '../topology/reconfiguration/drain/drains.ts';
-export type { ShardHost, ShardMove, ShardStatus } from '../operations/health/shard-status.ts';
-export type { DatacenterSurvival, Survival } from '../operations/health/survival.ts';
+export type { ShardStatus } from '../operations/health/shard-status.ts';
+export type { Survival } from '../operations/health/survival.ts';
 export type { HealthCheck, HealthCheckName } from '../operations/health/checks/check.ts';
 export type { HealthReport } from '../operations/health/health-check.ts';
 export type { AllMetrics, MetricValues } from '../base/metrics.ts';
-export type { SlowResource } from '../base/latency-watch.ts';
-export type { NodeActivity, NodeHealth } from '../network/messaging/health-schemas.ts';
+export type { NodeHealth } from '../network/messaging/health-schemas.ts';
 export type { RaftChannel } from '../replication/application-channel-adapter.ts';
 export type { Leadership, LeadershipStatus } from '../replication/leadership/leadership.ts';
 export type {
@@ -89,12 +86,12 @@ export type {
   MessageHandler,
   SendMessageOptions,
 } from '../network/messaging/dispatcher.ts';
+export type { PeerContext } from '../network/messaging/ports.ts';
 export type {
   ClusterMessage,
   ClusterMessageInput,
   MessageKind,
   MessageOf,
-  QueryEnvelope,
 } from '../network/messaging/messages.ts';
 export type {
   Consistency,
@@ -109,40 +106,20 @@ export type { RollingRestartOptions } from '../operations/restart/service.ts';
 export type { SqlStreams } from '../data/transactions/sql-streams.ts';
 export type {
   ClusterEvent,
-  Direction,
   FailoverEvent,
-  LeaveCutShortEvent,
   LifecycleEvent,
   LifecycleState,
   LoadReport,
-  MeasuredPath,
   MembershipEvent,
-  MetadataEvent,
-  NameLostEvent,
-  NodeFailoverEvent,
   NodeInfo,
-  NodePath,
   NodeState,
   OverflowEvent,
   PartitionEvent,
   PathMatrix,
-  PeerEvent,
   Priority,
-  QuorumChange,
   RaftRole,
   ReplicaMap,
-  RestartEvent,
   RestartProgress,
-  RosterEvent,
-  RoutingChange,
-  RoutingEvent,
   RoutingStrategy,
-  SessionsEvent,
-  StorageEvent,
-  IntegrityEvent,
 } from '../base/types.ts';
-export type {
-  ShardRecoveryOptions,
-  ShardRecoveryPlan,
-  ShardSurvivor,
-} from '../recovery/shard-recovery/recovery-plan.ts';
+export type { ShardRecoveryOptions, ShardRecoveryPlan } from '../recovery/shard-recovery/recovery-plan.ts';

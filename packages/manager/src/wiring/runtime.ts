@@ -3,7 +3,7 @@
  * start, and stops them again. Each feature imports only those below it, and none imports this file.
  */
 import { ClusterError } from '@cluster/core';
-import { coordinationSettings } from '@cluster/leases';
+import { coordinationSettings } from '@cluster/leases/support';
 import { ManagerMetrics } from '../base/metrics.ts';
 import { type Bootstrap, openBootstrap } from '../topology/bootstrap/node-bootstrap.ts';
 import { Discovery } from '../topology/bootstrap/discovery.ts';

@@ -1,10 +1,10 @@
 // A setting is never refused only because of the default of another one, in the manager or in any of its packages.
-import { parseBalancerConfig } from '@cluster/balancer';
+import { parseBalancerConfig } from '@cluster/balancer/support';
 import { parseConfig } from '@cluster/core';
-import { parseHealthConfig } from '@cluster/health';
-import { raftConfigSchema } from '@cluster/raft';
-import { parseQuorumConfig, parseSwimConfig } from '@cluster/swim';
-import { transportConfigSchema } from '@cluster/transport';
+import { parseHealthConfig } from '@cluster/health/support';
+import { raftConfigSchema } from '@cluster/raft/support';
+import { parseQuorumConfig, parseSwimConfig } from '@cluster/swim/support';
+import { transportConfigSchema } from '@cluster/transport/support';
 import { describe, expect, it } from 'vitest';
 import { parseManagerConfig } from '../../src/base/config.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';

@@ -1,6 +1,8 @@
 import { getEventListeners } from 'node:events';
 import { CallbackList, wakingClock } from '@cluster/core/support';
-import { answerKinds, decodeSessionRequest, SessionCalls } from '@cluster/sessions';
+import { SessionCalls } from '@cluster/sessions';
+import { decodeSessionRequest } from '@cluster/sessions/internal';
+import { answerKinds } from '@cluster/sessions/support';
 import { CountingClock, encode, failure, ManualClock, settle } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
 import { ClientSender } from '../../src/client/client-sender.ts';

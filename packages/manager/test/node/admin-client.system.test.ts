@@ -7,7 +7,8 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { managerError } from '../../src/base/errors.ts';
 import type { PortableManager } from '../../src/manager.ts';
 import { AdminServer } from '../../src/node/admin.ts';
-import { askRunning, restartRunning } from '../../src/node.ts';
+import { askRunning } from '../../src/node.ts';
+import { restartRunning } from '../../src/node/admin-client.ts';
 
 type Restart = PortableManager['rollingRestart'];
 

@@ -2,9 +2,10 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { silentLogger, toPromise } from '@cluster/core';
+import { silentLogger } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
-import { openLogFolder } from '@cluster/raft/node';
+import { toPromise } from '@cluster/core/support';
+import { openLogFolder } from '@cluster/raft/node/support';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkDatabaseDirectories } from '../../src/node/database-directories.ts';
 import { planRecovery } from '../../src/node/recovery-plan.ts';

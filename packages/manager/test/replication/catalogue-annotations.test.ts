@@ -1,4 +1,4 @@
-import { annotationsMax } from '@cluster/raft';
+import { annotationsMax } from '@cluster/raft/support';
 import { expect, test } from 'vitest';
 import {
   catalogueIn,

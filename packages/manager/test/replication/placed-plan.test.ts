@@ -1,4 +1,4 @@
-import { annotationsMax } from '@cluster/raft';
+import { annotationsMax } from '@cluster/raft/support';
 import { describe, expect, it } from 'vitest';
 import type { FoundingReport } from '../../src/network/messaging/control-schemas.ts';
 import {

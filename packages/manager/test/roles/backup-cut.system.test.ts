@@ -1,6 +1,7 @@
 /** Backups that are taken in virtual time under cross-shard transactions, and restored into a real node. */
 import { Readable } from 'node:stream';
-import { packPlain, runTask, unpackPlain } from '@cluster/core';
+import { packPlain, unpackPlain } from '@cluster/core';
+import { runTask } from '@cluster/core/support';
 import { restoreBackup } from '@cluster/raft/node';
 import { encode } from '@cluster/sim/testing';
 import type { StateImages } from '@cluster/transactions';

@@ -1,14 +1,14 @@
 /** The calls of the members `sharing`, `rules`, `checksums`, `transactions` and `serveConnection` of a `Database`. */
-import type {
-  Database,
-  DatabaseEngine,
-  DatabaseRules,
-  DatabaseTransactions,
-  IndexCheck,
-  ReplicaChecksums,
-  WriteSharing,
+import {
+  type Database,
+  type DatabaseEngine,
+  type DatabaseRules,
+  type DatabaseTransactions,
+  type ReplicaChecksums,
+  transactionsError,
+  type WriteSharing,
 } from '@cluster/transactions';
-import { transactionsError } from '@cluster/transactions';
+import type { IndexCheck } from '@cluster/transactions/support';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect } from 'vitest';
 import { simulatedClient } from '../simulated-client.ts';

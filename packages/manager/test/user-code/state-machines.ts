@@ -1,6 +1,7 @@
 /** The calls of `{ apply, snapshot, restore }`, and of the callback port. */
 import { chunkSource, complete, readChunks } from '@cluster/core/support';
-import { type SimpleStateMachine, toStateMachine } from '@cluster/raft';
+import type { SimpleStateMachine } from '@cluster/raft';
+import { toStateMachine } from '@cluster/raft/support';
 import type { ByteSource, StateImages, StateMachine } from '@cluster/transactions';
 import { expect } from 'vitest';
 import { fail, hang, Nodes, overridable, tooManyBytes } from './nodes.ts';

@@ -1,5 +1,5 @@
 /** A consistent copy of a running replica's log, as a stream of bytes. */
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { EvictingLogView } from '../core/log.ts';
 import type { Entry, SnapshotMeta } from '../core/types.ts';
 import type { ByteSource, StoredSnapshot } from '../ports.ts';

@@ -1,5 +1,5 @@
 /** Writes a new Raft log with the contents of another: see `new-log.ts`. */
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { encodeJump } from '../core/jump-entries.ts';
 import { newOrigin, type OriginKind } from '../core/origin.ts';
 import type { Entry, LogBase } from '../core/types.ts';

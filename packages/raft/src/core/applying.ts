@@ -4,7 +4,7 @@
  * Only entries on this node's own disk are applied, even if a majority without this node has committed more: after a
  * crash the state machine must never be ahead of the log.
  */
-import { assert } from '@cluster/core';
+import { assert } from '@cluster/core/support';
 import { applyLoop } from './read-back.ts';
 import { decodeRelease } from './release-entries.ts';
 import { isLostResult, readOwner, Sessions, type SessionsCheckpoint } from './sessions.ts';

@@ -1,5 +1,6 @@
 /** The inputs of the core and the effects it asks for. All of them are plain data. */
-import type { Completions, TimerEffect } from '@cluster/core';
+import type { TimerEffect } from '@cluster/core';
+import type { Completions } from '@cluster/core/support';
 import type { Configuration } from './configuration.ts';
 import type { MemberChange } from './configuration-changes.ts';
 import type { EvictedCheckpoint } from './evicted-entries.ts';

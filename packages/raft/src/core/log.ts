@@ -6,7 +6,7 @@
  * A log whose applied entries must stay in memory can evict its backlog instead: one range of committed commands that are not applied
  * yet. The apply loop puts them back as it reads them.
  */
-import { assert } from '@cluster/core';
+import { assert } from '@cluster/core/support';
 import { plainCopyOf } from '../bytes.ts';
 import { entryBytes, entryBytesOf } from './entry-bytes.ts';
 import { type EvictedCheckpoint, EvictedEntries } from './evicted-entries.ts';

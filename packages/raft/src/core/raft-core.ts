@@ -13,8 +13,8 @@ import {
   Stepper,
   type TimerInput,
   unpackPlain,
-  unreachable,
 } from '@cluster/core';
+import { unreachable } from '@cluster/core/support';
 import { epochsIn, hasPrunedEpochs, type Lineage } from './epochs.ts';
 import type { Configuration } from './configuration.ts';
 import type { EvictingLogView } from './log.ts';

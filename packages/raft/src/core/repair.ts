@@ -1,11 +1,6 @@
 /** Carries out the repair of a corrupt state machine. The machine `raft.repair` decides. */
-import {
-  type ActionOf,
-  type InstanceCheckpoint,
-  MachineInstance,
-  type Sink,
-  unreachable,
-} from '@cluster/core';
+import { type ActionOf, type InstanceCheckpoint, MachineInstance, type Sink } from '@cluster/core';
+import { unreachable } from '@cluster/core/support';
 import type { Applying } from './applying.ts';
 import type { RaftEffect } from './inputs-and-effects.ts';
 import type { Proposals } from './proposals.ts';

@@ -5,14 +5,8 @@
  * With a state machine that flushes, a snapshot exists only for its transfers. So it is taken only for a follower that
  * responds, and is kept with the log after it while an interrupted transfer may still resume.
  */
-import {
-  type ActionOf,
-  type InstanceCheckpoint,
-  MachineInstance,
-  type Sink,
-  Stepper,
-  unreachable,
-} from '@cluster/core';
+import { type ActionOf, type InstanceCheckpoint, MachineInstance, type Sink, Stepper } from '@cluster/core';
+import { unreachable } from '@cluster/core/support';
 import { snapshotTransferMachine } from './snapshot-transfer.machine.ts';
 import type { Shared } from './state.ts';
 import type { SnapshotAnswer } from './messages.ts';

@@ -5,13 +5,8 @@
  * A state machine that can flush is its own snapshot (thesis 5.2). Its log is compacted after a flush, and snapshot
  * files exist only while a follower or a caller needs them.
  */
-import {
-  type ActionOf,
-  type InstanceCheckpoint,
-  MachineInstance,
-  type Sink,
-  unreachable,
-} from '@cluster/core';
+import { type ActionOf, type InstanceCheckpoint, MachineInstance, type Sink } from '@cluster/core';
+import { unreachable } from '@cluster/core/support';
 import type { Applying } from './applying.ts';
 import type { IndexJump } from './index-jump.ts';
 import { progressOf, type SnapshotSource } from './sending.ts';

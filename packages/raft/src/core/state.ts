@@ -2,7 +2,7 @@
  * State that all parts of the core share (thesis figure 3.1), and the two ways out of the core: writes to the disk and
  * messages to peers.
  */
-import { assert } from '@cluster/core';
+import { assert } from '@cluster/core/support';
 import { Durability, type DurabilityCheckpoint } from './durability.ts';
 import { epochsIn } from './epochs.ts';
 import { jumpMin, targetOf, termBeforeForgoneJump } from './jump-entries.ts';

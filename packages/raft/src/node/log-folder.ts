@@ -1,7 +1,8 @@
 /** Locks a data directory, and opens its write-ahead log and its snapshots. */
-import { type Metrics, toPromise } from '@cluster/core';
-import { fileDisk, lockFolder, markShared, systemClock, systemWallClock } from '@cluster/core/node';
-import { StallMeter } from '@cluster/core/support';
+import type { Metrics } from '@cluster/core';
+import { fileDisk, systemClock, systemWallClock } from '@cluster/core/node';
+import { lockFolder, markShared } from '@cluster/core/node/support';
+import { StallMeter, toPromise } from '@cluster/core/support';
 import type { DiskWatch } from '../disk-retry.ts';
 import { dataNotTaken } from '../errors.ts';
 import type { WalConfigInput } from '../generated/options.ts';

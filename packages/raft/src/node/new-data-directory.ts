@@ -2,7 +2,8 @@
 import { lchown, readdir, rm, rmdir, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { fileDisk, makeFolder, renameDurably } from '@cluster/core/node';
+import { fileDisk } from '@cluster/core/node';
+import { makeFolder, renameDurably } from '@cluster/core/node/support';
 import { targetInUse } from '../backup/errors.ts';
 import { type LogOwner, NewLogWriter } from '../backup/new-log-writer.ts';
 import { entriesOfSeed, type LogSeed, seedTerm } from '../backup/seed.ts';

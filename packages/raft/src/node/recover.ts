@@ -1,7 +1,6 @@
 /** Recovery from quorum loss: bootstraps a new group from the most up-to-date surviving data directory. */
 import { join } from 'node:path';
-import { toPromise } from '@cluster/core';
-import { snapshotsOf } from '@cluster/core/support';
+import { snapshotsOf, toPromise } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import { nothingToRecover, stateNotRecovered } from '../backup/errors.ts';
 import { cannotSkip, withEntrySkipped } from '../backup/new-log.ts';

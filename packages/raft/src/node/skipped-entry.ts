@@ -1,5 +1,5 @@
 /** Finds out which stopped replicas have applied an entry that is to be skipped. They may have acknowledged it, and later writes. */
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { AppliedState } from '../snapshots/executor.ts';
 import type { StateMachine } from '../ports.ts';
 import { type LogPlace, withBestLog } from './surviving-logs.ts';

@@ -1,6 +1,7 @@
 /** Starts a replica on an open data directory, with Node's ports, a trace and an abort signal. */
 import type { AnyLogger, Metrics, Recording, TraceOptions, Tracer } from '@cluster/core';
-import { systemRandom, withRecording } from '@cluster/core/node';
+import { systemRandom } from '@cluster/core/node';
+import { withRecording } from '@cluster/core/node/support';
 import { callUser, onAbort, recordedPorts, startWithSignal } from '@cluster/core/support';
 import type { RaftStatus } from '../api.ts';
 import type { RaftConfigInput } from '../generated/options.ts';

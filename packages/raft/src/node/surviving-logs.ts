@@ -1,8 +1,9 @@
 /** Reads the Raft logs in the data directories of stopped nodes. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { toPromise } from '@cluster/core';
-import { fileDisk, lockFolder } from '@cluster/core/node';
+import { fileDisk } from '@cluster/core/node';
+import { lockFolder } from '@cluster/core/node/support';
+import { toPromise } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import type { Entry, LogBase } from '../core/types.ts';
 import { dataNotTaken, snapshotMissing } from '../errors.ts';

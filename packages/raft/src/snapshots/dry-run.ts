@@ -1,4 +1,4 @@
-import { type Task, wait } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 import type { ByteSource, StateImages } from '../ports.ts';
 
 /** Makes the calls to the state machine that a log compaction needs, and stores nothing. */

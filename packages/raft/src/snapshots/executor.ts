@@ -1,13 +1,6 @@
 /** Carries out the core's snapshot effects, with the state machine and the snapshot storage. */
-import {
-  type ClusterError,
-  type Done,
-  type Outcome,
-  runTask,
-  type Task,
-  type TimerHandle,
-  wait,
-} from '@cluster/core';
+import type { ClusterError, Done, Outcome, TimerHandle } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import type { RaftEffect, RaftInput } from '../core/inputs-and-effects.ts';
 import type { SessionRecord, SnapshotId, SnapshotMeta } from '../core/types.ts';
 import * as errors from '../errors.ts';

@@ -5,7 +5,8 @@
  * No other replica can replace it before this one knows the configuration, so it is stored twice, and either file is
  * enough. Older releases ignore both names.
  */
-import { type Disk, type DiskFile, type Task, wait } from '@cluster/core';
+import type { Disk, DiskFile } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 import { ByteReader, ByteWriter } from '../bytes.ts';
 import { crc32c } from '../crc32c.ts';
 import type { CompactionMeta } from '../ports.ts';

@@ -1,5 +1,6 @@
 /** Reads a snapshot file: its metadata, its image, and whether it is complete. */
-import { type DiskFile, type Done, runTask, type Task, wait } from '@cluster/core';
+import type { DiskFile, Done } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import type { SnapshotId, SnapshotMeta } from '../core/types.ts';
 import { crc32c } from '../crc32c.ts';
 import { snapshotDamaged } from '../errors.ts';

@@ -3,7 +3,8 @@
  * directory is synced. So a file with its final name is complete, whenever the power failed. Files with other names are unfinished
  * and are removed.
  */
-import { type Disk, type DiskFile, type Done, runTask, type Task, wait } from '@cluster/core';
+import type { Disk, DiskFile, Done } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import type { SnapshotId, SnapshotMeta } from '../core/types.ts';
 import { crc32c } from '../crc32c.ts';

@@ -1,5 +1,6 @@
 /** Keeps snapshots from taking the disk space that writes need. */
-import { ClusterError, type Disk, type Task, wait } from '@cluster/core';
+import { ClusterError, type Disk } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 
 const mebibyte = 1024 * 1024;
 /** The space that a snapshot leaves for the Raft log and the state machine: as much as it takes itself, within these bounds. */

@@ -3,7 +3,8 @@
  *
  * The loss itself stays in the storage records: a group with other voters still restricts its vote until it has caught up.
  */
-import { type Disk, type Task, wait } from '@cluster/core';
+import type { Disk } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 import type { RecoveredLog } from '../ports.ts';
 import { emptyMark, HighWaterMark } from './high-water-mark.ts';
 import { cutWal, inspectWal, type WalReport } from './repair.ts';

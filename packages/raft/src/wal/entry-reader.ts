@@ -4,7 +4,8 @@
  * A read blocks neither writes nor the removal of segments. So a copy may move its entries, and their former segment may be renamed,
  * zeroed and reused while it is read. The checksum of each extent detects that, and the read starts again at the new location.
  */
-import { type Disk, type DiskFile, type Done, type Outcome, runTask, type Task, wait } from '@cluster/core';
+import type { Disk, DiskFile, Done, Outcome } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import { plainCopyOf } from '../bytes.ts';
 import type { Entry } from '../core/types.ts';
 import { crc32c } from '../crc32c.ts';

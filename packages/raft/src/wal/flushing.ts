@@ -1,5 +1,6 @@
 /** Flushes of files and directories. Each names its purpose. */
-import { type DiskFile, type NextWrite, type Task, wait } from '@cluster/core';
+import type { DiskFile, NextWrite } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 
 /** Why a flush is made. Each of them is needed: the simulator proves it by leaving one out. */
 export type FlushPurpose =

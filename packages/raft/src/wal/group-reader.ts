@@ -1,5 +1,6 @@
 /** Reads the entries of some groups back from the segments of an open log, which does not keep them in memory. */
-import { type Disk, type DiskFile, type Task, wait } from '@cluster/core';
+import type { Disk, DiskFile } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 import { plainCopyOf } from '../bytes.ts';
 import type { LogBase } from '../core/types.ts';
 import type { DiskRetry } from '../disk-retry.ts';

@@ -12,16 +12,8 @@
  *
  *     magic u32 · entries u64 · state u64 · members u64 · crc u32
  */
-import {
-  type Disk,
-  type DiskFile,
-  type Done,
-  type NextWrite,
-  type Outcome,
-  runTask,
-  type Task,
-  wait,
-} from '@cluster/core';
+import type { Disk, DiskFile, Done, NextWrite, Outcome } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import { ByteReader, ByteWriter } from '../bytes.ts';
 import type { LogLoss } from '../core/storages.ts';
 import { crc32c } from '../crc32c.ts';

@@ -5,7 +5,8 @@
  *
  * A log that ends before its high-water mark, or whose file is truncated, opens with a loss.
  */
-import { type Disk, type DiskFile, type Task, wait } from '@cluster/core';
+import type { Disk, DiskFile } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 import type { LogLoss } from '../core/storages.ts';
 import { logDamaged } from '../errors.ts';
 import { type Chain, frameHeaderBytes, readRecords, type RecordVisitor, segmentNumber } from './format.ts';

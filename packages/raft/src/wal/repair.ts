@@ -5,7 +5,8 @@
  * records the loss before anything is removed, and the node does not rely on its log until a leader has refilled it. A
  * replica does this by itself if its group has other voters. For a single voter it is the operator's decision.
  */
-import { ClusterError, type Disk, type DiskFile, type Task, wait } from '@cluster/core';
+import { ClusterError, type Disk, type DiskFile } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 import { hasUnacceptedLoss, type LogLoss } from '../core/storages.ts';
 import { logDamaged } from '../errors.ts';
 import type { Flush } from './flushing.ts';

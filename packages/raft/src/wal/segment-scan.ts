@@ -8,7 +8,8 @@
  * - Corruption is data that was durable and has changed: a valid frame follows, or the frame was written completely.
  *   The log is not opened before it has been repaired.
  */
-import { type DiskFile, type Task, wait } from '@cluster/core';
+import type { DiskFile } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 import { logDamaged } from '../errors.ts';
 import {
   type Chain,

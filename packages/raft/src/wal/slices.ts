@@ -1,5 +1,6 @@
 /** Splits long work on the log into slices, because a blocked event loop misses heartbeats and causes an election. */
-import { type DiskFile, type Task, wait } from '@cluster/core';
+import type { DiskFile } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 
 /**
  * The bytes that are encoded, decoded or checksummed in one event loop turn. A single record may be larger. Small segments get small

@@ -6,7 +6,8 @@
  * overwritten on the disk before that. Otherwise old bytes would follow a torn frame where zeros are expected, and the frame would
  * look corrupt.
  */
-import { type Disk, type DiskFile, type Done, runTask, type Task, wait } from '@cluster/core';
+import type { Disk, DiskFile, Done } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import { type Flush, writeDurably } from './flushing.ts';
 
 /** As many as a snapshot frees at most by default: `snapshotBytes` are four times `segmentBytes`. */

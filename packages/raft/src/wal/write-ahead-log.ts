@@ -20,10 +20,8 @@ import {
   type Metrics,
   type NextWrite,
   parseConfig,
-  runTask,
-  type Task,
-  wait,
 } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import { ByteWriter } from '../bytes.ts';
 import { type WalConfig, walConfigSchema } from '../config.ts';

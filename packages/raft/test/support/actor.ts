@@ -1,5 +1,6 @@
 /** One node of a story: its core, and a disk that outlives it. */
-import type { Entry, HardState, LogBase, SnapshotId, SnapshotMeta } from '../../src/index.ts';
+import type { LogBase } from '../../src/core/types.ts';
+import type { Entry, HardState, SnapshotId, SnapshotMeta } from '../../src/index.ts';
 import type { CoreConfig, RaftEffect, RaftInput } from '../../src/internal.ts';
 import type { PersistEffect } from '../../src/core/inputs-and-effects.ts';
 import { entriesBehind } from '../../src/memory-storage.ts';

@@ -1,21 +1,9 @@
 import { Prng, type Sink, type TimerEffect } from '@cluster/core';
-import {
-  type Configuration,
-  type Entry,
-  type HardState,
-  type LogBase,
-  type MemberKind,
-  type SessionRecord,
-  type SnapshotId,
-  type Transition,
-} from '../../src/index.ts';
-import {
-  type CoreConfig,
-  RaftCore,
-  type RaftEffect,
-  type RaftInput,
-  type RaftMessage,
-} from '../../src/internal.ts';
+import type { MemberKind } from '../../src/core/configuration-changes.ts';
+import type { LogBase, Transition } from '../../src/core/types.ts';
+import type { Configuration, Entry, HardState, SessionRecord, SnapshotId } from '../../src/index.ts';
+import type { RaftMessage } from '../../src/core/messages.ts';
+import { type CoreConfig, RaftCore, type RaftEffect, type RaftInput } from '../../src/internal.ts';
 import type { StorageRecord } from '../../src/core/storages.ts';
 
 type Effect<T extends RaftEffect['type']> = Extract<RaftEffect, { type: T }>;

@@ -16,8 +16,8 @@ import {
   type RaftConfigInput,
   type RaftEvent,
   SnapshotFiles,
-  type SnapshotRateLimiter,
 } from '../../src/index.ts';
+import type { SnapshotRateLimiter } from '../../src/snapshots/rate-limiter.ts';
 import { RaftReplica } from '../../src/internal.ts';
 import { ManualClock } from './clock.ts';
 import { Ledger, text } from './ledger.ts';

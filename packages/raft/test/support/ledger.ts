@@ -1,4 +1,5 @@
-import { type ClusterError, type Done, runTask, type Task, wait } from '@cluster/core';
+import type { ClusterError, Done } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import type {
   ApplyBatch,
   ByteSource,

@@ -1,6 +1,7 @@
 import type { Clock } from '@cluster/core';
 import { type RaftChannel } from '../../src/index.ts';
-import { decodeMessage, encodeMessage, type RaftMessage } from '../../src/internal.ts';
+import type { RaftMessage } from '../../src/core/messages.ts';
+import { decodeMessage, encodeMessage } from '../../src/internal.ts';
 
 type Tamper = (from: string, to: string, message: RaftMessage) => readonly RaftMessage[];
 

@@ -1,9 +1,10 @@
 /** Formats the nodes' messages and actions for the stories: `3@2` is the entry at index 3 that a leader of term 2 made. */
 import { ByteReader } from '../../src/bytes.ts';
 import { readConfiguration } from '../../src/configuration-codec.ts';
-import type { Configuration, Entry, EntryKind } from '../../src/index.ts';
-import type { RaftEffect, RaftMessage } from '../../src/internal.ts';
-import type { Verdict } from '../../src/core/types.ts';
+import type { Configuration, Entry } from '../../src/index.ts';
+import type { RaftMessage } from '../../src/core/messages.ts';
+import type { RaftEffect } from '../../src/internal.ts';
+import type { EntryKind, Verdict } from '../../src/core/types.ts';
 
 type Answer = Extract<RaftEffect, { type: 'respond' }>['answer'];
 

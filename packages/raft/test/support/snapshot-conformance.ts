@@ -1,4 +1,4 @@
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { expect } from 'vitest';
 import { votersOnly } from '../../src/core/configuration.ts';
 import type { ByteSource, SnapshotMeta, SnapshotStorage, StoredSnapshot } from '../../src/index.ts';

@@ -1,6 +1,6 @@
 import { votersOnly } from '../../src/core/configuration.ts';
 import type { SessionRecord, SnapshotId, SnapshotMeta } from '../../src/index.ts';
-import type { RaftMessage } from '../../src/internal.ts';
+import type { RaftMessage } from '../../src/core/messages.ts';
 import { Bench, type Past } from './bench.ts';
 
 type Piece = Extract<RaftMessage, { type: 'snapshotPiece' }>;

@@ -1,7 +1,8 @@
-import { type Disk, type DiskFile, runTask, toPromise } from '@cluster/core';
+import type { Disk, DiskFile } from '@cluster/core';
+import { runTask, toPromise } from '@cluster/core/support';
 import { expect } from 'vitest';
 import { type Entry, type LogStorage, type LogWrite, type RecoveredLog } from '../../src/index.ts';
-import { cutWal } from '../../src/internal.ts';
+import { cutWal } from '../../src/wal/repair.ts';
 import { entry, write } from './wal.ts';
 
 /** A storage and the way to open it again on the same medium, as after a restart. */

@@ -1,4 +1,5 @@
-import { type Disk, type DiskFile, type Outcome, runTask, type Task, wait } from '@cluster/core';
+import type { Disk, DiskFile, Outcome } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import type { RaftConfigInput, RaftStatus } from '../../src/index.ts';
 import { type Call, type GroupOptions, proposeAndWait, TestGroup, valueOf } from './group.ts';
 import { StoredLedger } from './stored-ledger.ts';

@@ -1,4 +1,5 @@
-import { Stepper, stateName } from '@cluster/core';
+import { Stepper } from '@cluster/core';
+import { stateName } from '@cluster/core/internal';
 import type { AnyStateMachine, EventFromLogic, StateValue } from 'xstate';
 
 /** What one event does in a state, as text: `next state: action, action`. */

@@ -9,8 +9,8 @@
  * The message: a mark (1 byte), then the length (4) and bytes of each request. The response: for each finished request its index in
  * the message (2), and the length (4) and bytes of its response.
  */
-import type { Clock, ClusterError, Done, MarkShared, Outcome } from '@cluster/core';
-import { asClusterError, type Due, DueTimes } from '@cluster/core/support';
+import type { Clock, ClusterError, Done, Outcome } from '@cluster/core';
+import { asClusterError, type Due, DueTimes, type MarkShared } from '@cluster/core/support';
 import {
   type AnswerKind,
   encodeSessionRequest,

@@ -5,8 +5,8 @@
  * A request keeps its number, so a retry is safe. It is retried when its slot has moved, and when the connection has failed. A slow
  * response causes no retry, because the owner may be waiting for its backup replica.
  */
-import type { Clock, ClusterError, MarkShared } from '@cluster/core';
-import { asClusterError, backoffMs, type Due, DueTimes } from '@cluster/core/support';
+import type { Clock, ClusterError } from '@cluster/core';
+import { asClusterError, backoffMs, type Due, DueTimes, type MarkShared } from '@cluster/core/support';
 import { sessionsError } from '../errors.ts';
 import type { SlotTable } from '../slots/table.ts';
 import {

@@ -6,7 +6,7 @@
  * Either must hold for several consecutive samples, so that neither chance nor a burst moves a slot.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
-import { nodeOfLease } from '@cluster/leases';
+import { nodeOfLease } from '@cluster/leases/support';
 import type { SessionLimits } from '../limits.ts';
 import type { SlotTable } from '../slots/table.ts';
 import type { OwnedSlot } from './owned-slot.ts';

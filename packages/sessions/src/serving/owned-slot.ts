@@ -1,6 +1,6 @@
 /** A slot that this node's lease owns: its latest known record, its sessions, and the leases to which they are replicated. */
 import type { Due } from '@cluster/core/support';
-import type { Held } from '@cluster/leases';
+import type { Held } from '@cluster/leases/support';
 import type { SlotRecord } from '../slots/slot-record.ts';
 import type { SlotChange } from '../slots/slot-writer.ts';
 import type { CopySource, CopyTrack } from './backup-sender.ts';

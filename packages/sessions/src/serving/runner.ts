@@ -7,8 +7,16 @@
  *
  * The runner creates no promises and no machine events, because it handles tens of thousands of requests per second.
  */
-import { type Clock, ClusterError, describeError, type Logger, type WallClock } from '@cluster/core';
-import { callUser, CancellableClock, type Due, DueTimes, isPromise, rules } from '@cluster/core/support';
+import { type Clock, ClusterError, type Logger, type WallClock } from '@cluster/core';
+import {
+  callUser,
+  CancellableClock,
+  describeError,
+  type Due,
+  DueTimes,
+  isPromise,
+  rules,
+} from '@cluster/core/support';
 import { sessionsError } from '../errors.ts';
 import type { OpenSession } from '../handler.ts';
 import { answerSeconds, repeatMsMax, sessionBytesMax, type SessionLimits, waitingMax } from '../limits.ts';

@@ -6,7 +6,7 @@
  * a long time, and turns it on permanently at the first sign that they do. Only a cycle that starts at a non-reentrant session can
  * precede such a sign. It waits until it times out, and a long wait is a sign, too.
  */
-import type { MarkShared } from '@cluster/core';
+import type { MarkShared } from '@cluster/core/support';
 import type { AsyncContext } from '../async-context.ts';
 import type { SessionCall, SessionHandler } from '../handler.ts';
 import type { PendingRequest } from './request-queue.ts';

@@ -2,7 +2,7 @@
  * The sessions stored on a node: those that it serves, and its backup replicas of sessions that other nodes serve. When the node
  * becomes the owner of a slot that it has backed up, the sessions are already here.
  */
-import type { Held } from '@cluster/leases';
+import type { Held } from '@cluster/leases/support';
 import { answerSeconds } from '../limits.ts';
 import type { SlotRecord } from '../slots/slot-record.ts';
 import type { Usage } from '../usage.ts';

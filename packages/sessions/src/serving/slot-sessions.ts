@@ -1,5 +1,5 @@
 /** The sessions of one slot as a node stores them, whether the node is the slot's owner or its backup replica. */
-import { assert } from '@cluster/core';
+import { assert } from '@cluster/core/support';
 import type { Session } from './session.ts';
 
 export class SlotSessions {

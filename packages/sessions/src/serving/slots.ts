@@ -4,18 +4,10 @@
  *
  * Each slot's state machine decides, and this class executes its effects. Requests do not pass through the machine, see `runner.ts`.
  */
-import {
-  assert,
-  type Clock,
-  Driver,
-  type Logger,
-  type MachineStep,
-  type Tracer,
-  type TraceView,
-  type WallClock,
-} from '@cluster/core';
-import { CancellableClock, DueTimes } from '@cluster/core/support';
-import { type ControlStore, type Held, type NodeLease, nodeOfLease } from '@cluster/leases';
+import { type Clock, Driver, type Logger, type Tracer, type WallClock } from '@cluster/core';
+import { assert, CancellableClock, DueTimes, type MachineStep, type TraceView } from '@cluster/core/support';
+import type { ControlStore, NodeLease } from '@cluster/leases';
+import { type Held, nodeOfLease } from '@cluster/leases/support';
 import type { OpenSession } from '../handler.ts';
 import type { SessionLimits } from '../limits.ts';
 import { reassigned, type SlotRecord } from '../slots/slot-record.ts';

@@ -2,7 +2,8 @@
  * Crash-loop backoff. The sessions of a crashed node wait for its failover, so a node that crashes repeatedly would make more and
  * more sessions wait. It gets no further ones for a while, and for longer after each crash.
  */
-import { failoverRecord, nodeOfLease, type RecordsView } from '@cluster/leases';
+import type { RecordsView } from '@cluster/leases';
+import { failoverRecord, nodeOfLease } from '@cluster/leases/support';
 
 /** Older crashes do not count any more. */
 const countedMs = 3_600_000;

@@ -2,7 +2,7 @@
  * Moves slots to their homes, the datacenters from which they are called most. The slots of each home are spread evenly over its nodes, and
  * all other slots over all nodes. No slot is in two of these groups, so no move undoes another one.
  */
-import { type Held, nodeOfLease } from '@cluster/leases';
+import { type Held, nodeOfLease } from '@cluster/leases/support';
 import { balanceSlots, type Placement, type PlacementInput } from './placement.ts';
 import type { SlotRecord } from './slot-record.ts';
 

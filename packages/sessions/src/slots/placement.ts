@@ -6,7 +6,7 @@
  * lost, and another lease starts with an empty slot. While the owner's lease is valid, only the owner may hand the slot over. Then
  * the lease controller writes only `next`, the desired assignment.
  */
-import { type Held, recordLimits } from '@cluster/leases';
+import { type Held, recordLimits } from '@cluster/leases/support';
 import { reassigned, type SlotRecord } from './slot-record.ts';
 
 export interface PlacementInput {

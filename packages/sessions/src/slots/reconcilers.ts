@@ -3,15 +3,8 @@
  * evenly.
  */
 import type { Clock, WallClock } from '@cluster/core';
-import {
-  type Reconciler,
-  type PassReport,
-  type FailoverWork,
-  formatRecord,
-  nodeOfLease,
-  type ControllerContext,
-  type RecordsView,
-} from '@cluster/leases';
+import type { Reconciler, FailoverWork, RecordsView } from '@cluster/leases';
+import { type PassReport, formatRecord, nodeOfLease, type ControllerContext } from '@cluster/leases/support';
 import { pausesAfterCrashes } from './crashes.ts';
 import { type HomePolicy, moveSlots } from './home-placement.ts';
 import { balanceSlots, fitInCommit, type Placement, type PlacementInput, placeSlots } from './placement.ts';

@@ -2,7 +2,8 @@
  * The leases that may own slots and hold backup replicas. The lease controller assigns slots to them, and an owner responds without
  * a backup only if there is no other.
  */
-import { nodeLeaseRecord, type RecordsView, type RestartRecord, restartRecord } from '@cluster/leases';
+import type { RecordsView } from '@cluster/leases';
+import { nodeLeaseRecord, type RestartRecord, restartRecord } from '@cluster/leases/support';
 
 type Records = Pick<RecordsView, 'get' | 'all'>;
 

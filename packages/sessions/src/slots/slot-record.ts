@@ -1,5 +1,5 @@
-import { assert } from '@cluster/core';
-import { leaseId, RecordKind, type RecordOf } from '@cluster/leases';
+import { assert } from '@cluster/core/support';
+import { leaseId, RecordKind, type RecordOf } from '@cluster/leases/support';
 import * as z from 'zod';
 
 /** Number of slots that hold the sessions. */

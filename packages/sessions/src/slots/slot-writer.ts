@@ -7,15 +7,8 @@
  */
 import type { Clock } from '@cluster/core';
 import { CancellableClock } from '@cluster/core/support';
-import {
-  type Commit,
-  type ControlStore,
-  type Held,
-  type NodeLease,
-  nodeLeaseRecord,
-  nodeOfLease,
-  recordLimits,
-} from '@cluster/leases';
+import type { Commit, ControlStore, NodeLease } from '@cluster/leases';
+import { type Held, nodeLeaseRecord, nodeOfLease, recordLimits } from '@cluster/leases/support';
 import { type SlotRecord, slotRecord } from './slot-record.ts';
 
 export interface SlotChange {

@@ -1,7 +1,8 @@
 /**
  * The owner of each slot, as far as this node knows. The table learns from the watched records, and sooner from this node's own commits.
  */
-import { formatRecord, type Held, nodeOfLease, type RecordsView } from '@cluster/leases';
+import type { RecordsView } from '@cluster/leases';
+import { formatRecord, type Held, nodeOfLease } from '@cluster/leases/support';
 import { slotOf } from './slot-of.ts';
 import { slotCount, type SlotRecord, slotRecord } from './slot-record.ts';
 

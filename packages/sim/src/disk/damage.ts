@@ -1,5 +1,6 @@
 /** What a failing disk or file system does to a file. */
-import { type Prng, unreachable } from '@cluster/core';
+import type { Prng } from '@cluster/core';
+import { unreachable } from '@cluster/core/support';
 
 /** `zero` hits one sector, or everything from a sector on. `rollBack` replaces the file with an older copy. */
 export const fileDamages = ['flip', 'zero', 'truncate', 'delete', 'rollBack'] as const;

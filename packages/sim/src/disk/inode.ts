@@ -5,7 +5,8 @@
  * began. At a crash the seed decides which of the others reached the medium anyway: none, all, the oldest, or any of
  * them. Each write may be whole, or torn at a boundary of sectors.
  */
-import { type Prng, unreachable } from '@cluster/core';
+import type { Prng } from '@cluster/core';
+import { unreachable } from '@cluster/core/support';
 import type { Counters } from '../counters.ts';
 import { Pages } from './pages.ts';
 

@@ -1,11 +1,5 @@
-import {
-  type ClusterError,
-  type Disk,
-  diskError,
-  type DiskFile,
-  type Done,
-  normalizePath,
-} from '@cluster/core';
+import { type ClusterError, type Disk, diskError, type DiskFile, type Done } from '@cluster/core';
+import { normalizePath } from '@cluster/core/support';
 import { openFile } from './file.ts';
 import { Inode } from './inode.ts';
 import { parentOf } from './names.ts';

@@ -38,10 +38,13 @@ export interface DiskCopy {
 
 /** A disk in memory, which may lose, tear and reorder what was not synced, and can be made to fail. */
 export class SimulatedDisk {
+  /** @internal */
   readonly kernel: Kernel;
+  /** @internal */
   readonly host: Host;
   readonly prng: Prng;
   readonly options: Required<DiskOptions>;
+  /** @internal */
   names = new Names();
   /**
    * The content of a database on this disk. The world does not simulate its transactions: each is durable immediately. It is plain
@@ -50,7 +53,7 @@ export class SimulatedDisk {
   database: unknown = undefined;
   /** The latest copy of the disk, stored elsewhere. */
   backup: DiskCopy | null = null;
-  /** The open files, including those whose name has been removed. */
+  /** The open files, including those whose name has been removed. @internal */
   readonly open = new Set<Inode>();
   /** Writes fail as on a full volume. */
   full = false;
@@ -65,6 +68,7 @@ export class SimulatedDisk {
   readonly #springing: TimerHandle[] = [];
   #trap: { operations: number; readonly spring: () => void } | null = null;
 
+  /** @internal */
   constructor(kernel: Kernel, host: Host, prng: Prng, options: DiskOptions) {
     this.kernel = kernel;
     this.host = host;
@@ -129,7 +133,7 @@ export class SimulatedDisk {
     this.kernel.counters.add(`file.${how}`);
   }
 
-  /** Decides what really happens for a write; null: nothing. To be called once for each write. */
+  /** Decides what really happens for a write; null: nothing. To be called once for each write. @internal */
   divert(change: WriteChange, fileBytes: number): WriteChange | null {
     const fate = this.nextWrite;
     this.nextWrite = 'sound';

@@ -1,5 +1,6 @@
 /** Draws one-way delays above their minimum. All distributions have the same mean, but different tails. */
-import { type Prng, unreachable } from '@cluster/core';
+import type { Prng } from '@cluster/core';
+import { unreachable } from '@cluster/core/support';
 
 /**
  * - `exponential`: as with a queue now and then. `uniform`: jitter with an upper bound.

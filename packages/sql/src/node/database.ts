@@ -1,7 +1,14 @@
 /** The manager's `Database` port on SQLite, with one writer thread and a pool of readers. */
 import { join } from 'node:path';
-import { type ClusterError, type Done, toPromise } from '@cluster/core';
-import { argumentError, refuseRemoved, type Ticket, ticketOf, withTicket } from '@cluster/core/support';
+import type { ClusterError, Done } from '@cluster/core';
+import {
+  argumentError,
+  refuseRemoved,
+  type Ticket,
+  ticketOf,
+  toPromise,
+  withTicket,
+} from '@cluster/core/support';
 import type {
   Database,
   DatabaseLoad,
@@ -17,12 +24,8 @@ import type {
   WriteAdmission,
   WriteSharing,
 } from '@cluster/transactions';
-import {
-  type DatabaseHost,
-  type LockOutcome,
-  withCapturedParams,
-  withNumbers,
-} from '@cluster/transactions/database';
+import type { DatabaseHost, LockOutcome } from '@cluster/transactions/database';
+import { withCapturedParams, withNumbers } from '@cluster/transactions/support';
 import { calls } from '../arguments.ts';
 import { sqliteDefaults } from '../defaults.ts';
 import { accepted, diskFull, waiting } from '../errors.ts';

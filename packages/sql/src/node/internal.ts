@@ -1,15 +1,15 @@
 /** @packageDocumentation For this repository's own tools. */
+export { splitSql } from '../split.ts';
 export type { Batch } from './apply/batch-parts.ts';
-export { type Applied, SqlEngine } from './apply/worker/engine.ts';
+export { SqlEngine } from './apply/worker/engine.ts';
 export { Reader } from './reads/worker/read-worker.ts';
-export { baselineVersion, newestRules } from '../command-version.ts';
-export { type Command, encodeCommand, readCommand, type Write } from '../commands.ts';
+export { baselineVersion } from '../command-version.ts';
+export { encodeCommand, readCommand, type Write } from '../commands.ts';
 export { isPacked, packWrite } from '../packed.ts';
 export type { Querying } from './import/migrate.ts';
-export type { SqlResult } from '../results.ts';
 export { DatabaseFile, resultCodeOf } from './sqlite/driver.ts';
 export { sqliteOn } from './database.ts';
-export { simulatedFiles, type SimulatedHost, SimulatedPorts } from './simulated-ports.ts';
+export { simulatedFiles, SimulatedPorts } from './simulated-ports.ts';
 export { ClusterAccess } from './clients/cluster.ts';
 export { Executor } from './apply/worker/executor.ts';
 export { LocalReplica } from './transactions/local-replica.ts';

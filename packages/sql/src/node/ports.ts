@@ -4,7 +4,7 @@
  */
 import type { BigIntStats, OpenMode } from 'node:fs';
 import type { Clock, Random } from '@cluster/core';
-import type { FolderLock, FolderLockOptions } from '@cluster/core/node';
+import type { FolderLock, FolderLockOptions } from '@cluster/core/node/support';
 import type { WritersReply, WritersRequest, WritersData, ThreadData } from './threads/messages.ts';
 import type { ThreadPort } from './threads/thread.ts';
 import type { WorkerPorts } from './worker-ports.ts';

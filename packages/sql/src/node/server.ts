@@ -1,10 +1,9 @@
 /** @packageDocumentation Serves the database to libSQL clients in any language, over HTTP and WebSocket. */
 import { createServer, IncomingMessage, type ServerOptions } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
-import { type AddressInfo, BlockList, isIPv6, type Socket } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { formatAddress } from '@cluster/core';
-import { listenOptions } from '@cluster/core/node';
-import { argumentError } from '@cluster/core/support';
+import { listenOptions } from '@cluster/core/node/support';
 import { calls } from '../arguments.ts';
 import { drainDefaults, serverDefaults } from '../defaults.ts';
 import { hostOf, type SqlCluster } from './clients/cluster.ts';
@@ -13,13 +12,13 @@ import { HttpRequests } from './server/http-requests.ts';
 import { Routes } from './server/http-routes.ts';
 import { type KeyPair, ServerCertificate } from './server/certificate.ts';
 import { ServerLimits, stallMs } from './server/limits.ts';
+import { checkedAddress } from './server/option-checks.ts';
 import { drain } from './server/shutdown.ts';
 import { Streams } from './server/streams.ts';
 import { Tokens } from './server/tokens.ts';
 import { WebSockets } from './server/websocket.ts';
 
 export type { SqlCluster } from './clients/cluster.ts';
-export type { ConnectionOptions } from './clients/connection.ts';
 
 /** The address of the server, and how clients authenticate. */
 export interface ServeSqlOptions extends ConnectionOptions {
@@ -102,10 +101,6 @@ const httpOptions: ServerOptions = {
   keepAliveInitialDelay: 30_000,
 };
 
-const local = new BlockList();
-local.addSubnet('127.0.0.0', 8, 'ipv4');
-local.addAddress('::1', 'ipv6');
-
 /**
  * Serves the database of a running manager. Run it on any number of nodes, and drain or close it before the manager stops.
  * @throws ClusterError `SQL_ARGUMENT_INVALID`, or Node's error if the address cannot be used
@@ -163,38 +158,4 @@ export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {
     },
     close,
   };
-}
-
-/**
- * Validates options as `serveSql()` does, except for the address.
- * @throws ClusterError `SQL_ARGUMENT_INVALID`, or Node's error if the certificate cannot be used
- * @internal
- */
-export async function checkServerOptions(options: ServeSqlOptions): Promise<void> {
-  calls.check('serveSql', {}, options);
-  // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the constructor validates the options
-  void new Tokens(options);
-  if (options.tls !== undefined) await ServerCertificate.load(options.tls);
-}
-
-/**
- * @param isSafe whether the server has a certificate and a token.
- * @throws ClusterError `SQL_ARGUMENT_INVALID`
- */
-export function checkedAddress(
-  bind: string,
-  isSafe: boolean,
-): { readonly host: string; readonly port: number } {
-  const [, six, other, port] = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(bind) ?? [];
-  const host = six ?? other;
-  if (host === undefined || Number(port) > 65_535)
-    throw argumentError('SQL_ARGUMENT_INVALID', 'serveSql(options.bind) must be `host:port`', bind);
-  const isLocal = host === 'localhost' || local.check(host, isIPv6(host) ? 'ipv6' : 'ipv4');
-  if (isLocal || isSafe) return { host, port: Number(port) };
-  throw argumentError(
-    'SQL_ARGUMENT_INVALID',
-    'a non-loopback address would expose the database without a certificate and a token',
-    bind,
-    'Pass `tls` and `token`, or bind to a loopback address such as 127.0.0.1:8080.',
-  );
 }

@@ -1,13 +1,12 @@
 /** The ports of a database on Node. */
 import { open, rm, writeFile } from 'node:fs/promises';
+import { systemClock, systemRandom } from '@cluster/core/node';
 import {
   keepOpenFilesLimitReadable,
   lockFolder,
   makeSystemClock,
   renameDurably,
-  systemClock,
-  systemRandom,
-} from '@cluster/core/node';
+} from '@cluster/core/node/support';
 import { defaultProgram } from './default-program.ts';
 import type { Files, SqlPorts } from './ports.ts';
 import { sharedWriters, startProcess, startThread } from './threads/system-threads.ts';

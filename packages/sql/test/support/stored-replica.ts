@@ -2,7 +2,7 @@
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { SqlValue, StateImages } from '@cluster/transactions';
 import { afterEach, beforeEach } from 'vitest';
 import { SqliteDatabase, sqliteOn, type SqliteOptions } from '../../src/node/database.ts';

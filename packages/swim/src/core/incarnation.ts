@@ -1,5 +1,4 @@
-import { assert } from '@cluster/core';
-import type { CheckpointOf } from '@cluster/core/support';
+import { assert, type CheckpointOf } from '@cluster/core/support';
 
 export const incarnationMax = 0xffff_ffff;
 // A node refutes only a few times in its lifetime, and rarely several times in a minute.

@@ -3,7 +3,7 @@
  * add its header and boxed numbers. The owner holds its own columns. This class holds the names and the state codes of the machines, and
  * keeps all columns in the same order, the order of arrival.
  */
-import type { StateColumn } from '@cluster/core';
+import type { StateColumn } from '@cluster/core/support';
 import { NameIndex } from './name-index.ts';
 
 const noCode = -1;

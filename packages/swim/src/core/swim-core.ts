@@ -6,16 +6,14 @@
  */
 import {
   type Address,
-  type MachineStep,
   packPlain,
   Prng,
   type ProtocolCore,
   type Sink,
   type TimerInput,
-  type TraceView,
   unpackPlain,
 } from '@cluster/core';
-import { emptyView, OwnValues } from '@cluster/core/support';
+import { emptyView, type MachineStep, OwnValues, type TraceView } from '@cluster/core/support';
 import { Agent } from './agent.ts';
 import { type Check, Checks } from './checks.ts';
 import { claimOf } from './claims.ts';

@@ -6,9 +6,8 @@ import {
   type DatagramSocket,
   type Duplex,
   type DuplexListener,
-  type Task,
-  wait,
 } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 import { portInUse } from '../errors.ts';
 import type { SwimPorts } from '../ports.ts';
 

@@ -1,5 +1,6 @@
 /** The state that survives a restart, where stores are given: the incarnation, the known members, and the gossip keys. */
-import { describeError, type Done, type Task, wait } from '@cluster/core';
+import type { Done } from '@cluster/core';
+import { describeError, type Task, wait } from '@cluster/core/support';
 import { blockEnd, incarnationMax } from '../core/incarnation.ts';
 import type { MemberHappening, SavedPeer } from '../member.ts';
 import type { SavedKeys } from '../ports.ts';

@@ -1,5 +1,6 @@
 /** Resolves seeds to addresses: for a join, and again when the core searches for them. */
-import { type Address, type ClusterError, runTask, type Task, wait } from '@cluster/core';
+import type { Address, ClusterError } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import type { SeedFailure } from '../core/effects.ts';
 import { sameAddress } from '../core/messages.ts';
 import { seedFailureCode } from '../errors.ts';

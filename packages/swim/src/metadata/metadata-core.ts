@@ -17,9 +17,9 @@ import {
   type Sink,
   Stepper,
   type TimerInput,
-  type TraceView,
   unpackPlain,
 } from '@cluster/core';
+import type { TraceView } from '@cluster/core/support';
 import type { SwimConfig } from '../config.ts';
 import { retransmitLimit } from '../core/scaling.ts';
 import type { MetadataEffect, MetadataInput } from './effects.ts';

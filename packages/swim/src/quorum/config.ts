@@ -1,5 +1,6 @@
 /** The configuration of the quorum, and of what happens in a partition. */
-import { parseConfig, refuseSetting } from '@cluster/core';
+import { parseConfig } from '@cluster/core';
+import { refuseSetting } from '@cluster/core/support';
 import * as z from 'zod';
 import { decimal, ms, whole } from '../settings.ts';
 import { stabilityWindowMs } from './stability.ts';

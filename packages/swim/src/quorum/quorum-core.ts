@@ -17,10 +17,9 @@ import {
   type Sink,
   Stepper,
   type TimerInput,
-  type TraceView,
   unpackPlain,
 } from '@cluster/core';
-import type { CheckpointOf } from '@cluster/core/support';
+import type { CheckpointOf, TraceView } from '@cluster/core/support';
 import { type QuorumConfig, ruleOf, timingsFor } from './config.ts';
 import { Grants } from './grants.ts';
 import { partitionMachine } from './partition.machine.ts';

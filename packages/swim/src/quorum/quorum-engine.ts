@@ -1,6 +1,6 @@
 /** Runs the quorum core with its ports, as a callback API. It runs in the simulator as in production. */
-import { ClusterError, describeError, type Done, Driver, type Logger } from '@cluster/core';
-import { callUser, guardedLogger } from '@cluster/core/support';
+import { ClusterError, type Done, Driver, type Logger } from '@cluster/core';
+import { callUser, describeError, guardedLogger } from '@cluster/core/support';
 import { parseSwimConfig } from '../config.ts';
 import { detectionBoundMs } from '../core/detection-bound.ts';
 import { callPort } from '../engine/guarded-ports.ts';

@@ -1,13 +1,6 @@
 /** Intents to join and to leave: a row for each member on record, and a buffer for intents of members that are not known yet. */
-import {
-  type ActionOf,
-  type Address,
-  type MachineStep,
-  MachineTable,
-  type Sink,
-  Stepper,
-} from '@cluster/core';
-import type { CheckpointOf } from '@cluster/core/support';
+import { type ActionOf, type Address, MachineTable, type Sink, Stepper } from '@cluster/core';
+import type { CheckpointOf, MachineStep } from '@cluster/core/support';
 import { Rows } from '../core/rows.ts';
 import type { MemberEventType } from '../member.ts';
 import type { SerfEffect } from './effects.ts';

@@ -5,17 +5,15 @@
 import {
   type Address,
   MachineInstance,
-  type MachineStep,
   packPlain,
   Prng,
   type ProtocolCore,
   type Sink,
   Stepper,
   type TimerInput,
-  type TraceView,
   unpackPlain,
 } from '@cluster/core';
-import { emptyView, OwnValues } from '@cluster/core/support';
+import { emptyView, type MachineStep, OwnValues, type TraceView } from '@cluster/core/support';
 import type { SwimConfig } from '../config.ts';
 import { bytesEqual, noBytes } from '../core/messages.ts';
 import { retransmitLimit } from '../core/scaling.ts';

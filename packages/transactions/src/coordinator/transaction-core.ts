@@ -4,8 +4,6 @@
  */
 import {
   type ActionOf,
-  assert,
-  type MachineStep,
   MachineTable,
   packPlain,
   type ProtocolCore,
@@ -13,9 +11,9 @@ import {
   Stepper,
   type TableCheckpoint,
   type TimerInput,
-  type TraceView,
   unpackPlain,
 } from '@cluster/core';
+import { assert, type MachineStep, type TraceView } from '@cluster/core/support';
 import type { TransactionOutcome, Vote } from '../ports/participant.ts';
 import { coordinatorMachine } from './coordinator.machine.ts';
 

@@ -8,21 +8,12 @@ import {
   type Done,
   Driver,
   type Outcome,
-  runTask,
-  type Task,
   type TimerHandle,
   type Tracer,
-  wait,
 } from '@cluster/core';
-import { backoffMs } from '@cluster/core/support';
-import {
-  type ControlStore,
-  type Entry,
-  type NodeLease,
-  type OwnedCommit,
-  recordLimits,
-  type Snapshot,
-} from '@cluster/leases';
+import { backoffMs, runTask, type Task, wait } from '@cluster/core/support';
+import type { ControlStore, NodeLease, OwnedCommit, Snapshot } from '@cluster/leases';
+import { type Entry, recordLimits } from '@cluster/leases/support';
 import { transactionsError } from '../errors.ts';
 import { formatTransactionId, parseTransactionId, transactionNumbers } from '../outcome/transaction-id.ts';
 import { transactionRecord } from '../outcome/transaction-record.ts';

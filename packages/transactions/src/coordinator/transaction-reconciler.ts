@@ -3,20 +3,17 @@
  * has acknowledged them, and then removes the record. Aborts need not be resent: if the coordinator's lease has ended, a missing
  * record already means "aborted".
  */
-import { type Clock, type Done, runTask, type Task, wait } from '@cluster/core';
+import type { Clock, Done } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
+import type { ControlStore, Reconciler, FailoverWork, OwnedCommit, Snapshot } from '@cluster/leases';
 import {
-  type ControlStore,
-  type Reconciler,
   passChangesMax,
   type PassReport,
   type Entry,
-  type FailoverWork,
   formatRecord,
   nodeLeaseRecord,
   type ControllerContext,
-  type OwnedCommit,
-  type Snapshot,
-} from '@cluster/leases';
+} from '@cluster/leases/support';
 import { isDecidedBy } from '../outcome/settle.ts';
 import { parseTransactionId } from '../outcome/transaction-id.ts';
 import { transactionRecord } from '../outcome/transaction-record.ts';

@@ -1,7 +1,6 @@
 /** The pure core of the interactive transactions of one replica: one instance of `interactiveMachine` for each. */
 import {
   type MachineEffect,
-  type MachineStep,
   MachineTable,
   packPlain,
   type ProtocolCore,
@@ -9,9 +8,9 @@ import {
   Stepper,
   type TableCheckpoint,
   type TimerInput,
-  type TraceView,
   unpackPlain,
 } from '@cluster/core';
+import type { MachineStep, TraceView } from '@cluster/core/support';
 import type { InteractiveEvent, interactiveMachine } from './interactive.machine.ts';
 
 type Machine = typeof interactiveMachine;

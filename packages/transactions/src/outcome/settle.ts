@@ -5,17 +5,16 @@
  * One read returns the decision and the coordinator's lease together. Two separate reads could miss a commit between them. An abort
  * is written on the condition that there is no decision, so there is never an abort in addition to a commit.
  */
-import { type Done, runTask, type Task, wait } from '@cluster/core';
+import type { Done } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
+import type { CommitResult, ControlStore, Snapshot } from '@cluster/leases';
 import {
-  type CommitResult,
-  type ControlStore,
   type Entry,
   failoverRecord,
   formatRecord,
   nodeLeaseRecord,
   prunedRecord,
-  type Snapshot,
-} from '@cluster/leases';
+} from '@cluster/leases/support';
 import type { TransactionOutcome } from '../ports/participant.ts';
 import {
   parseTransactionId,

@@ -1,4 +1,4 @@
-import { RecordKind } from '@cluster/leases';
+import { RecordKind } from '@cluster/leases/support';
 import * as z from 'zod';
 
 /**

@@ -2,8 +2,8 @@
  * Enforces the contract of `Participant` on an application's participant. It gets one call at a time for each transaction. Each call
  * completes once, in time, and with a value of the right type. Any other behaviour becomes a typed error.
  */
-import { type Clock, ClusterError, describeError, type Done, type Outcome } from '@cluster/core';
-import { type ErrorDetails, formatDuration, isPromise } from '@cluster/core/support';
+import { type Clock, ClusterError, type Done, type Outcome } from '@cluster/core';
+import { describeError, type ErrorDetails, formatDuration, isPromise } from '@cluster/core/support';
 import { transactionsError } from '../errors.ts';
 import type { Participant, Statement, TransactionOutcome, Vote } from '../ports/participant.ts';
 import { isSqlValue, sqlValueTypes } from '../sql/sql-values.ts';

@@ -17,7 +17,8 @@
  * Only this replica decides the vote, and the other replicas follow the log. If every replica compared results itself, a query whose
  * rows have another order at some replica would leave the lock held at some replicas and free at others.
  */
-import { type ClusterError, type Done, type Outcome, runTask, type Task, wait } from '@cluster/core';
+import type { ClusterError, Done, Outcome } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import { transactionsError } from '../errors.ts';
 import { turnOf } from '../outcome/transaction-id.ts';
 import type { AppliedEntry } from '../ports/database.ts';

@@ -6,7 +6,6 @@
  */
 import {
   type ActionOf,
-  type MachineStep,
   MachineTable,
   packPlain,
   type ProtocolCore,
@@ -14,9 +13,9 @@ import {
   Stepper,
   type TableCheckpoint,
   type TimerInput,
-  type TraceView,
   unpackPlain,
 } from '@cluster/core';
+import type { MachineStep, TraceView } from '@cluster/core/support';
 import { parseTransactionId } from '../outcome/transaction-id.ts';
 import type { TransactionOutcome } from '../ports/participant.ts';
 import { type ParticipantEvent, participantMachine } from './participant.machine.ts';

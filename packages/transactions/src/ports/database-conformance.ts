@@ -1,6 +1,5 @@
 /** A conformance suite for implementations of the `Database` port. It needs no cluster: it plays the part of Raft itself. */
-import { toPromise } from '@cluster/core';
-import { chunkSource, readChunks, rechunk, snapshotsOf } from '@cluster/core/support';
+import { chunkSource, readChunks, rechunk, snapshotsOf, toPromise } from '@cluster/core/support';
 import type { SqlValue, StatementResult } from '../sql/sql.ts';
 import { isSqlValue } from '../sql/sql-values.ts';
 import type { ByteSource, Database, SessionChange, SessionMark, SessionRecord } from './database.ts';

@@ -2,16 +2,8 @@
  * Runs `writeQueueMachine`: admits the interactive write transactions of one node, under a cluster-wide lock. Clients are served
  * round-robin.
  */
-import {
-  assert,
-  type Clock,
-  type Done,
-  Driver,
-  MachineCore,
-  type MachineEffect,
-  type Tracer,
-} from '@cluster/core';
-import { backoffMs, FairQueue, formatDuration } from '@cluster/core/support';
+import { type Clock, type Done, Driver, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
+import { assert, backoffMs, FairQueue, formatDuration } from '@cluster/core/support';
 import { transactionsError } from '../errors.ts';
 import type { DatabaseLoad } from '../ports/database.ts';
 import { type WriteQueueEvent, writeQueueMachine } from './write-queue.machine.ts';

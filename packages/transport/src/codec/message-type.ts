@@ -2,8 +2,8 @@
  * Typed messages: zod schemas for a request and its response, encoded as standard MessagePack maps. Field names are on the wire, so a
  * schema can gain optional fields during a rolling upgrade.
  */
-import { ClusterError, describeError } from '@cluster/core';
-import { decodeMsgpack } from '@cluster/core/support';
+import { ClusterError } from '@cluster/core';
+import { decodeMsgpack, describeError } from '@cluster/core/support';
 import { Packr } from 'msgpackr';
 import * as z from 'zod';
 import { calls } from '../arguments.ts';

@@ -4,7 +4,7 @@
  * The structures are derived from the schemas, and their hash goes into the handshake (`codecHashes`), so two builds with incompatible
  * schemas do not connect.
  */
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import * as z from 'zod';
 import { cannotDecode, cannotEncode, firstIssue } from './errors.ts';
 import { codecHashOf, RecordPacker } from './record-packer.ts';

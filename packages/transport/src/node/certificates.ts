@@ -10,4 +10,3 @@ export {
   type IssueOptions,
   type ValidityOptions,
 } from './certificate-authority.ts';
-export { developmentIdentity } from './development-ca.ts';

@@ -5,8 +5,9 @@
  * addresses over a path that is slower than that. Here a slow attempt continues while the next one begins.
  */
 import { isIP, isIPv6, type Socket } from 'node:net';
-import { type Clock, describeError, type Done } from '@cluster/core';
+import type { Clock, Done } from '@cluster/core';
 import { resolveAddress, systemClock } from '@cluster/core/node';
+import { describeError } from '@cluster/core/support';
 import { type Attempt, type Attempted, firstSuccess, type Stop } from '../staggered-dial.ts';
 
 /** How long one address has before the next is tried as well: the value that RFC 8305, section 5, recommends. */

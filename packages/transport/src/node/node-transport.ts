@@ -24,7 +24,7 @@ export class NodeTransport extends Transport {
   readonly #expected: Expected;
   readonly #handshakeTimeoutMs: number;
 
-  /** @param tls as the caller gave them, or already parsed. */
+  /** @param tls as the caller gave them, or already parsed. @internal */
   constructor(
     input: TransportConfigInput,
     config: TransportConfig,

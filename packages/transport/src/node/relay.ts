@@ -9,7 +9,8 @@
  */
 import { connect, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { PeerDirectory } from '../ports.ts';
 import type { TransportStream } from '../stream.ts';
 import type { Transport } from '../transport.ts';

@@ -1,8 +1,8 @@
 /** Settings for node:tls: TLS 1.3 only, no resumed sessions, and the chain in the order that OpenSSL expects. */
 import { constants, type X509Certificate } from 'node:crypto';
 import type { ConnectionOptions, SecureContext, SecureContextOptions, Server, TLSSocket } from 'node:tls';
-import { ClusterError, describeError } from '@cluster/core';
-import { StallMeter } from '@cluster/core/support';
+import { ClusterError } from '@cluster/core';
+import { describeError, StallMeter } from '@cluster/core/support';
 import type { TlsCredentials } from './credentials.ts';
 
 // An import of the module would also load the root certificates that come with Node: 230 KiB of V8's heap.

@@ -8,7 +8,8 @@ import {
   type Tracer,
   type WallClock,
 } from '@cluster/core';
-import { markShared, readTextFile, systemClock, systemWallClock, withRecording } from '@cluster/core/node';
+import { systemClock, systemWallClock } from '@cluster/core/node';
+import { markShared, readTextFile, withRecording } from '@cluster/core/node/support';
 import { recordedPorts, splitTelemetry, startWithSignal } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import { parseTransportConfig, type TransportConfig } from '../config.ts';

@@ -4,7 +4,8 @@
  */
 import { duplexPair } from 'node:stream';
 import type { SecureContext, Server, TLSSocket } from 'node:tls';
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { connectSecurely, unsuitable } from './secure-context.ts';
 
 /** Validity periods were already checked against the caller's clock. */

@@ -13,14 +13,14 @@ import type { Server, TLSSocket } from 'node:tls';
 import {
   type Address,
   ClusterError,
-  describeError,
   type Done,
   type DuplexHandlers,
   type DuplexListener,
   type TimerHandle,
 } from '@cluster/core';
-import { listenOptions, markShared, systemClock, withoutAsyncContext } from '@cluster/core/node';
-import { formatDuration, StallMeter } from '@cluster/core/support';
+import { systemClock } from '@cluster/core/node';
+import { listenOptions, markShared, withoutAsyncContext } from '@cluster/core/node/support';
+import { describeError, formatDuration, StallMeter } from '@cluster/core/support';
 import { type Attempt, dialPlace, type Stop } from '../staggered-dial.ts';
 import { identityOf, isRefusal } from '../peer/lifecycle/identity.ts';
 import type { Certified } from '../peer/lifecycle/protocol.ts';

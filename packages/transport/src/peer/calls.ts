@@ -58,11 +58,12 @@ export interface CallPlan {
 /** A message that waits for its response. */
 export class Call implements FrameListener, Expiring {
   readonly stream: number;
+  /** @internal */
   readonly plan: CallPlan;
   readonly startedMs: number;
-  /** Its frame, until the peer has it; null for a ping. */
+  /** Its frame, until the peer has it; null for a ping. @internal */
   frame: OutgoingFrame | null = null;
-  /** Why its frame was abandoned, for its error. `Peer.lose` sets this when the session ends. */
+  /** Why its frame was abandoned, for its error. `Peer.lose` sets this when the session ends. @internal */
   lossReason: SessionEnd | 'retries' = 'retries';
   readonly dueMs: number;
   place = -1;

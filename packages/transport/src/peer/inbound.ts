@@ -1,6 +1,6 @@
 /** Passes messages and requests of one peer to their handlers, and tracks them until the handlers have finished. */
-import { type ClusterError, describeError, type Done, type Outcome } from '@cluster/core';
-import { NumberedTable } from '@cluster/core/support';
+import type { ClusterError, Done, Outcome } from '@cluster/core';
+import { describeError, NumberedTable } from '@cluster/core/support';
 import { handlerError } from '../errors.ts';
 import {
   type EngineContext,

@@ -17,7 +17,7 @@
  *
  * Rejected alternative: gRPC's probes, which also measure the rate. That half a window was read in time gives the same information.
  */
-import { assert } from '@cluster/core';
+import { assert } from '@cluster/core/support';
 
 export interface StreamWindowLimits {
   readonly streamBufferBytes: number;

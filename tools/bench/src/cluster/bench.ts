@@ -1,7 +1,7 @@
 /** How a cluster of real managers scales: for each size, all start at the same time in a few processes, and then go through the phases. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { machine } from '../machine.ts';
 import type { Say } from '../measure.ts';
 import { callAll, profiled } from '../process/remotes.ts';

@@ -1,7 +1,8 @@
 /** A process of managers, configured as in the README. Their state machine counts how often each write was applied. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { describeError, type Logger, MetricsRegistry } from '@cluster/core';
+import { type Logger, MetricsRegistry } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { serveParent } from '@cluster/programs/child';
 

@@ -2,7 +2,8 @@
 import { type Address, formatAddress, silentLogger } from '@cluster/core';
 import { ClusterNetworkManager, type CreateOptions } from '@cluster/manager/node';
 import { serveParent, startAndJoin } from '@cluster/programs/child';
-import { type NodeTransport, type StartOptions, startTransport } from '@cluster/transport/node';
+import { type NodeTransport, startTransport } from '@cluster/transport/node';
+import type { StartOptions } from '@cluster/transport/node/support';
 import { closedLoop, type Throughput } from '../measure.ts';
 import { countIn, openCounter, stateBytes } from './counter-session.ts';
 

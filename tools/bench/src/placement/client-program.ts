@@ -1,6 +1,7 @@
 /** The client of `bench placement`. Each write increments one row, so the size of the data stays the same. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describeError, silentLogger } from '@cluster/core';
+import { silentLogger } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { ClusterClient, type ConnectOptions } from '@cluster/manager/node';
 import { serveParent } from '@cluster/programs/child';
 import { ascending, quantile, sum } from '../statistics.ts';

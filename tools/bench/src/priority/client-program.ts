@@ -1,7 +1,8 @@
 /** The client of `bench priority`. One `ClusterClient` sends all calls, so that fair shares between clients cannot help. */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClusterError, describeError, silentLogger } from '@cluster/core';
+import { ClusterError, silentLogger } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { QueryOptions } from '@cluster/manager';
 import { ClusterClient, type ConnectOptions } from '@cluster/manager/node';
 import { serveParent } from '@cluster/programs/child';

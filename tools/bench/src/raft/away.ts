@@ -3,7 +3,7 @@
  * number of entries, and then it restarts, behind the start of the leader's log. Puts never stop.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { raftConfigSchema } from '@cluster/raft';
+import { raftConfigSchema } from '@cluster/raft/support';
 import type { Say } from '../measure.ts';
 import { profiled } from '../process/remotes.ts';
 import { type BenchRow, type Measured, plainRow } from '../result.ts';

@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import type { Network } from '@cluster/nemesis';
 import { hasCommand } from '@cluster/programs';
-import { raftConfigSchema } from '@cluster/raft';
+import { raftConfigSchema } from '@cluster/raft/support';
 import { machine } from '../machine.ts';
 import { inTurn, type Say, untilSteady } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';

@@ -2,7 +2,7 @@
  * Copy-on-write snapshots of the key-value store, taken in chunks while writes continue: a value that a put overwrites before it was
  * serialized is kept for the snapshot, and keys created after the snapshot began are omitted.
  */
-import { runTask, type Task, wait } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import type { ByteSource, StateImages } from '@cluster/raft';
 
 type Values = Map<string, Uint8Array>;

@@ -1,6 +1,7 @@
 /** The client of `bench shards`. Each write appends 100 bytes to a random shard, or to a random JetStream stream. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describeError, silentLogger } from '@cluster/core';
+import { silentLogger } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { ClusterClient, type ConnectOptions } from '@cluster/manager/node';
 import { serveParent } from '@cluster/programs/child';
 import { connect, type JetStreamClient, StorageType } from 'nats';

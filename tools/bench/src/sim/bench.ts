@@ -2,7 +2,7 @@
  * The figures of the SWIM paper for several pool sizes, and those of Lifeguard, in the simulator: counted in periods, rounds and
  * deaths, so they are the same on any machine.
  */
-import { parseSwimConfig } from '@cluster/swim';
+import { parseSwimConfig } from '@cluster/swim/support';
 import type { Say } from '../measure.ts';
 import {
   type BenchResult,

@@ -1,8 +1,8 @@
 /** A SWIM pool of any size in the simulator: members as shipped, over datagrams and streams, on a quiet network. */
 import { MetricsRegistry } from '@cluster/core';
 import { type NodePorts, World } from '@cluster/sim';
-import { type MemberHappening, parseSwimConfig } from '@cluster/swim';
-import { SwimEngine } from '@cluster/swim/internal';
+import { type MemberHappening, SwimEngine } from '@cluster/swim/internal';
+import { parseSwimConfig } from '@cluster/swim/support';
 
 const port = 7946;
 const lookEveryMs = 100;

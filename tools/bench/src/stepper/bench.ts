@@ -1,6 +1,6 @@
 /** The stepper against xstate's own `transition()` and `actor.send`, with a hand-written switch as the baseline. */
 import type { AnyStateMachine } from 'xstate';
-import { assert } from '@cluster/core';
+import { assert } from '@cluster/core/support';
 import { measure, type MeasureOptions } from '../measure.ts';
 import { type BenchResult, type BenchRow, plainRow } from '../result.ts';
 import {

@@ -7,7 +7,8 @@ import {
   initialTransition,
   transition,
 } from 'xstate';
-import { MachineInstance, MachineTable, type Sink, stateName, Stepper, type Typed } from '@cluster/core';
+import { MachineInstance, MachineTable, type Sink, Stepper, type Typed } from '@cluster/core';
+import { stateName } from '@cluster/core/internal';
 import type { Contender } from '../measure.ts';
 import { type PlainEffect, type PlainMember, type PlainRole, stepMember, stepRole } from './plain.ts';
 

@@ -7,7 +7,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hasCommand } from '@cluster/programs';
-import { parseSwimConfig } from '@cluster/swim';
+import { parseSwimConfig } from '@cluster/swim/support';
 import { machine } from '../machine.ts';
 import type { Say } from '../measure.ts';
 import { Workplace } from '../process/workplace.ts';

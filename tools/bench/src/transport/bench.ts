@@ -6,7 +6,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freePorts, hasCommand } from '@cluster/programs';
-import { transportConfigSchema } from '@cluster/transport';
+import { transportConfigSchema } from '@cluster/transport/support';
 import { machine } from '../machine.ts';
 import { inRounds, inShortTurns, inTurn, type Say } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';

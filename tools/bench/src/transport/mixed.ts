@@ -4,7 +4,8 @@
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { priorities, type Priority } from '@cluster/transport';
+import type { Priority } from '@cluster/transport';
+import { priorities } from '@cluster/transport/internal';
 import { quantile } from '../statistics.ts';
 import { kinds } from './message.ts';
 

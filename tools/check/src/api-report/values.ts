@@ -5,9 +5,10 @@ import { pathToFileURL } from 'node:url';
 import { describeConfig } from '@cluster/core';
 import type { Command } from 'commander';
 import type { AnyStateMachine } from 'xstate';
+import { errorsOf } from '../error-types.ts';
 import { metricsOf } from '../reference/metrics-page.ts';
 import { isSchema, objectIn } from '../reference/settings-page.ts';
-import type { EntryPoint, WorkspacePackage } from '../workspace.ts';
+import { entryPoints, type WorkspacePackage } from '../workspace.ts';
 
 type Exports = Readonly<Record<string, unknown>>;
 
@@ -18,18 +19,17 @@ export const part = (title: string, lines: readonly string[]): readonly string[]
 
 export async function valueParts(
   member: WorkspacePackage,
-  entries: readonly EntryPoint[],
   machines: readonly AnyStateMachine[],
 ): Promise<readonly string[]> {
-  // These two are programs: importing one runs it.
-  const modules = entries
+  // Settings are public, although their schemas are not. The worker and the Vitest setup are programs: importing one runs it.
+  const modules = entryPoints(member)
     .filter(({ path }) => !['./worker', './vitest'].includes(path))
-    .map(({ source }) => load(source));
+    .map(({ source }) => source)
+    .concat(join(member.folder, 'src/config.ts'))
+    .filter((source) => existsSync(source))
+    .map(load);
   const values = [...new Map((await Promise.all(modules)).flatMap((one) => Object.entries(one)))].toSorted(
     ([a], [b]) => (a < b ? -1 : 1),
-  );
-  const codes = values.flatMap(([name, value]) =>
-    /^[a-z]\w*Errors$/.test(name) ? Object.keys(value as object) : [],
   );
   const defaults = ['src/defaults.ts', 'src/base/defaults.ts']
     .map((path) => join(member.folder, path))
@@ -37,7 +37,7 @@ export async function valueParts(
   return [
     ...values.flatMap(([name, value]) => part(`Settings: ${name}`, settingsOf(name, value))),
     ...part('Defaults', defaults === undefined ? [] : leavesOf(await load(defaults), '').toSorted()),
-    ...part('Error codes', [...new Set(codes)].toSorted()),
+    ...part('Error codes', Object.keys(await errorsOf(member)).toSorted()),
     ...part(
       'Metrics',
       metricsOf([member]).map(({ name, before }) => (name === before ? name : `${name} (${before})`)),

@@ -12,7 +12,7 @@ import {
   namesOf,
   sourceOf,
 } from '../modules.ts';
-import { entryPoints, type WorkspacePackage } from '../workspace.ts';
+import { entryPoints, isPublicEntry, type WorkspacePackage } from '../workspace.ts';
 
 export interface ApiMember {
   readonly signature: string;
@@ -39,14 +39,15 @@ export interface ApiEntry {
   readonly borrowed: readonly { readonly name: string; readonly from: string }[];
 }
 
-/** Machines have their diagrams, and threads their programs. The others are not public. */
-const leftOut = /\/(machines|worker|internal|support)$/;
+/** Machines have their diagrams, and threads their programs. */
+const leftOut = /\/(machines|worker)$/;
 
 /** @param withAll also of the entries that a reference leaves out. */
 export function apiEntries(member: WorkspacePackage, withAll = false): readonly ApiEntry[] {
   const described = new PackageExports(member.folder);
-  return entryPoints(member).flatMap(({ specifier, path, source }) => {
-    if (leftOut.test(path) && !withAll) return [];
+  return entryPoints(member).flatMap((entry) => {
+    const { specifier, path, source } = entry;
+    if (!withAll && (leftOut.test(path) || !isPublicEntry(entry))) return [];
     const all = [...described.modules.exportsOf(source)];
     const found = all.filter(([, one]) => !isHidden(commentsOn(one)));
     return [

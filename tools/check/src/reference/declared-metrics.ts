@@ -18,7 +18,7 @@ const helper =
   /(\w+)(?:<[^(\n]*>| = )?\(\s*(?:metrics: Metrics,\s*)?name: string,\s*help: string.*?\.(counter|gauge|histogram)\(name\b/gs;
 
 /** The arguments in a declaration, in a wrapper of the registry, and in the loop over a table of gauges with their values. */
-const passedOn = /^name(?:: string|, \w+\(options\)|, \{ help \}\)\.set\(value\))/;
+const passedOn = /^name(?:: string|, \w+\((?:name, )?options\)|, \{ help \}\)\.set\(value\))/;
 
 /** @throws Error if a file below `folder` registers a metric in an unknown form. */
 export function declaredMetrics(folder: string): readonly DeclaredMetric[] {

@@ -1,4 +1,4 @@
-/** The reference: an index, pages for the main classes, settings, errors, events, metrics and traces, and two for the rest of each package. */
+/** The reference: an index, pages for the main classes, settings, errors, events, metrics and traces, and one for the rest of each package. */
 import type { GeneratedFolder } from '../generated.ts';
 import { workspacePackages } from '../workspace.ts';
 import { apiEntries } from './api-exports.ts';
@@ -14,7 +14,7 @@ import { healthChecksPage } from './health-checks-page.ts';
 import { labControlsPage } from './lab-controls-page.ts';
 import { limitsPage } from './limits-page.ts';
 import { metricsPage } from './metrics-page.ts';
-import { packagePages } from './package-page.ts';
+import { packagePage } from './package-page.ts';
 import { byName, contentOf, type IndexEntry, type Page } from './page.ts';
 import { removedNamesPage } from './removed-names-page.ts';
 import { retentionPage } from './retention-page.ts';
@@ -35,7 +35,7 @@ export const reference: GeneratedFolder = {
       ...classPages(root, entries),
       await settingsPage(root, entries),
       await commandsPage(members),
-      await errorsPage(packages),
+      await errorsPage(members),
       eventsPage(members),
       metricsPage(members),
       healthChecksPage,
@@ -57,14 +57,11 @@ export const reference: GeneratedFolder = {
       ),
     );
     const manual = manualCode(root);
-    const pairs = packages.map((one) =>
-      packagePages(one.member.name, one.entries, commonNames(one.member, manual), shown),
+    const others = packages.map((one) =>
+      packagePage(one.member.name, one.entries, commonNames(one.member, manual), shown),
     );
-    const [common, blocks] = [pairs.map(([page]) => page), pairs.map(([, page]) => page)];
-    const indexes = [frontPage(main, common, manual), namesPage([...main, ...common]), blocksPage(blocks)];
-    const pages = [...main, ...common, ...blocks, ...indexes];
-    const relink = linksToBlocks(common, blocks);
-    return new Map(pages.map((page) => [page.file, relink(contentOf(page))]));
+    const pages = [...main, ...others, frontPage(main, others, manual), namesPage([...main, ...others])];
+    return new Map(pages.map((page) => [page.file, contentOf(page)]));
   },
 };
 
@@ -80,14 +77,7 @@ const kinds = [
 
 const entriesOf = (pages: readonly Page[]): readonly IndexEntry[] => pages.flatMap(({ entries }) => entries);
 
-/** The class pages link each type to its package's first page. This redirects the links to building blocks. */
-function linksToBlocks(common: readonly Page[], blocks: readonly Page[]): (text: string) => string {
-  const moved = new Map(entriesOf(blocks).map(({ link }) => [link.replace('.building-blocks', ''), link]));
-  for (const { link } of entriesOf(common)) moved.delete(link);
-  return (text) => text.replaceAll(/(?<=\]\()[^)\s]+/g, (link) => moved.get(link) ?? link);
-}
-
-function frontPage(main: readonly Page[], common: readonly Page[], manual: string): Page {
+function frontPage(main: readonly Page[], packages: readonly Page[], manual: string): Page {
   const listOf = (pages: readonly Page[]): string =>
     pages.map(({ title, file, about }) => `- [${title}](${file}): ${about}`).join('\n');
   const settings = entriesOf(main)
@@ -102,11 +92,9 @@ function frontPage(main: readonly Page[], common: readonly Page[], manual: strin
       listOf(main),
       '## Common settings',
       `The examples of the manual pass these to \`create()\`: ${settings.join(', ')}.`,
-      '## Common names',
-      "A package's page has the names that the manual's examples import or its README mentions, and the types that these use.",
-      common.map(({ title, file }) => `- [${title}](${file})`).join('\n'),
-      '## All names',
-      'Look up a name in [the alphabetical index](names.md). The remaining exports are [building blocks](building-blocks.md), which few programs need.',
+      '## Packages',
+      packages.map(({ title, file }) => `- [${title}](${file})`).join('\n'),
+      'Look up a name in [the alphabetical index](names.md). Entry points that end in `/support` or `/internal` are not public API.',
     ].join('\n\n'),
     entries: [],
   };
@@ -116,15 +104,7 @@ const namesPage = (pages: readonly Page[]): Page => ({
   file: 'names.md',
   title: 'Index of names',
   about: '',
-  text: `This page lists every public name except [the building blocks](building-blocks.md).\n\n${alphabetical(pages)}`,
-  entries: [],
-});
-
-const blocksPage = (pages: readonly Page[]): Page => ({
-  file: 'building-blocks.md',
-  title: 'Building blocks',
-  about: '',
-  text: `These exports are for programs that assemble or extend a protocol. Most need only [the common names](README.md).\n\n${alphabetical(pages)}`,
+  text: alphabetical(pages),
   entries: [],
 });
 

@@ -1,6 +1,6 @@
 /** The commands of `@cluster/lab`. In a checkout, the page is built from source on every run. */
 import type { MakeCommand } from '@cluster/cli/internal';
-import * as lab from '@cluster/lab/node';
+import * as lab from '@cluster/lab/node/internal';
 
 export const labCommand: MakeCommand = (context) =>
   lab

@@ -1,6 +1,6 @@
 /** Runs a plan. Time that a task or a stage does not use goes to those after it, and a planned task that does not finish fails the run. */
 import { join } from 'node:path';
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { PlannedStage } from './plan.ts';
 import { type Exit, graceMs, type RunOptions } from './process-tree.ts';
 import type { Stage, Task } from './task.ts';

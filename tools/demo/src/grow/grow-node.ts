@@ -1,6 +1,6 @@
 /** The extra work of a node in `demo --grow`: it writes rows by shard key, reports the shards, and in the end looks for every row. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import { type FromNode, type GrowAct, wallNowMs } from '../protocol.ts';
 

@@ -1,5 +1,5 @@
 /** The node that coordinates a rolling restart: its hook asks the demo to restart each process. */
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import type { FromNode } from '../protocol.ts';
 

@@ -2,7 +2,7 @@
  * The client's session calls. Each response must be one more than the last, so a lost or duplicated request shows in the session's
  * next response.
  */
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { ClusterClient } from '@cluster/manager/node';
 import { decodeNumber, encodeNumber } from './counter.ts';
 

@@ -1,5 +1,5 @@
 /** Runs in the network namespace in which the control plane is. */
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { ClusterCommand } from './cluster-command.ts';
 import { rehearseKubernetes } from './kubernetes.ts';
 

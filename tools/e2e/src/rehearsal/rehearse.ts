@@ -5,7 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { ip, namespaceName, removeNamespace, sweepNamespaces, whyNoNamespaces } from '@cluster/nemesis';
 import { bundlePrograms, ClusterCommand } from './cluster-command.ts';
 import { hub } from './kubelet.ts';

@@ -6,11 +6,14 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterStatus } from '@cluster/manager';
 import type * as Manager from '@cluster/manager/node';
+import type * as ManagerSupport from '@cluster/manager/node/support';
 import { bundleForProject, freePorts, Remote, Supervisor } from '@cluster/programs';
 import { run } from '@cluster/release';
 import { onTestFailed, onTestFinished } from 'vitest';
 import { clusterCommand, commandPackages } from '../command-processes.ts';
 import { installPacked, type Project, root } from '../testing.ts';
+
+type InstalledManager = typeof Manager & typeof ManagerSupport;
 
 export type Memory = Record<'heapUsed' | 'external' | 'rssAnon', number>;
 
@@ -48,7 +51,7 @@ export async function installExample(
 
 export class LevelCluster {
   /** The packed package. */
-  readonly manager: typeof Manager;
+  readonly manager: InstalledManager;
   onMemory = (_sample: Memory): void => undefined;
   readonly #project: Project;
   readonly #directory: string;
@@ -60,7 +63,7 @@ export class LevelCluster {
 
   private constructor(
     project: Project,
-    manager: typeof Manager,
+    manager: InstalledManager,
     nodeIds: readonly string[],
     ports: readonly number[],
     settings: object,
@@ -83,8 +86,11 @@ export class LevelCluster {
     settings: object,
     nodeIds: readonly string[] = fourNodes,
   ): Promise<LevelCluster> {
-    const entry = createRequire(join(project.directory, 'node.mjs')).resolve('@cluster/manager/node');
-    const manager = (await import(entry)) as typeof Manager;
+    const { resolve } = createRequire(join(project.directory, 'node.mjs'));
+    const manager = {
+      ...(await import(resolve('@cluster/manager/node'))),
+      ...(await import(resolve('@cluster/manager/node/support'))),
+    } as InstalledManager;
     const cluster = new LevelCluster(
       project,
       manager,

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { SqlValue } from '@cluster/manager';
-import { splitSql } from '@cluster/sql';
+import { splitSql } from '@cluster/sql/internal';
 import { HranaSocket, toHrana } from '../targets/hrana-client.ts';
 import { ServedNode } from '../targets/sql-server.ts';
 import { write } from './actions.ts';

@@ -4,7 +4,7 @@
  */
 import { type Disk, type DiskFile, memoryDisk, type Outcome, type Prng } from '@cluster/core';
 import { SnapshotFiles, type SnapshotMeta, type StoredSnapshot } from '@cluster/raft';
-import { crc32c } from '@cluster/raft/internal';
+import { crc32c } from '@cluster/raft/support';
 import { hostile } from '../hostile.ts';
 import { demand, type FuzzTarget } from '../target.ts';
 

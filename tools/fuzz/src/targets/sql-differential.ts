@@ -4,7 +4,8 @@
  * `differences.ts` lists.
  */
 import { join } from 'node:path';
-import { type Prng, toPromise } from '@cluster/core';
+import type { Prng } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { libsqlClient } from '@cluster/sql';
 import { ClusterAccess, DatabaseFile } from '@cluster/sql/internal';
 import { contentsOf, Plain } from '../differential/plain.ts';

@@ -1,7 +1,7 @@
 /** How a database handles its files: at its first start, and during a long read. */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { encodeCommand } from '@cluster/sql/internal';
 import { demand } from '../target.ts';
 import { Copy } from './sql-copy.ts';

@@ -1,5 +1,6 @@
 /** Schema migrations, as programs make them: some rebuild a referenced table, some fail, some are repeated in another form. */
-import { ClusterError, describeError, type Prng } from '@cluster/core';
+import { ClusterError, type Prng } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { migrate as migrateOfToday } from '@cluster/sql';
 import type { Querying } from '@cluster/sql/internal';
 import { demand } from '../target.ts';

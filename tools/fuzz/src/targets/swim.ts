@@ -4,9 +4,9 @@
  */
 import type { Address, Metrics, Prng } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
-import { parseSwimConfig } from '@cluster/swim';
 import { SwimEngine } from '@cluster/swim/internal';
 import { keyring } from '@cluster/swim/node';
+import { parseSwimConfig } from '@cluster/swim/support';
 import { forgedClaims } from '../forged-claims.ts';
 import { forgedMetadata, overStream } from '../forged-metadata.ts';
 import { hostile, join, pieces } from '../hostile.ts';

@@ -1,6 +1,7 @@
 /** A connection between the target and the fuzzer. */
 import type { Address } from '@cluster/core';
-import type { Certified, SecureStream } from '@cluster/transport';
+import type { SecureStream } from '@cluster/transport';
+import type { Certified } from '@cluster/transport/internal';
 import { DeafStream } from '../memory-net.ts';
 
 export const nobody: Address = { host: '10.0.0.66', port: 1 };

@@ -1,9 +1,9 @@
 /** The node that receives the hostile bytes: what it accepts, and what reaches its handlers. */
 import { MetricsRegistry } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
-import type { Certified, SecureStream, SecureStreamPort, TransportConfigInput } from '@cluster/transport';
-import { TransportEngine } from '@cluster/transport/internal';
-import { nodeDeflate } from '@cluster/transport/node';
+import type { SecureStream, SecureStreamPort, TransportConfigInput } from '@cluster/transport';
+import { type Certified, TransportEngine } from '@cluster/transport/internal';
+import { nodeDeflate } from '@cluster/transport/node/support';
 import { demand } from '../target.ts';
 import { FuzzStream, nobody } from './transport-stream.ts';
 

@@ -1,7 +1,7 @@
 /** The breakpoints of the page, and running to them. */
 import { signal } from '@preact/signals';
 import type { TraceStep } from '@cluster/core';
-import { type Breakpoint, formatBreakpoint, hitsBreakpoint } from '@cluster/lab';
+import { type Breakpoint, formatBreakpoint, hitsBreakpoint } from '@cluster/lab/internal';
 import { options } from './embedded.ts';
 import { isSummary } from './run/gaps.ts';
 import { machineKey } from './run/moments.ts';

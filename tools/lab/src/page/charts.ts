@@ -1,6 +1,7 @@
 /** Finds the statechart of a machine in a run. A machine that the page was not built with is laid out by ELK, in a worker. */
 import { type Signal, signal } from '@preact/signals';
-import { describeError, type MachineDefinition, plainEqual } from '@cluster/core';
+import type { MachineDefinition } from '@cluster/core/internal';
+import { describeError, plainEqual } from '@cluster/core/support';
 import {
   type Chart,
   type Elk,

@@ -1,5 +1,5 @@
 /** What is embedded in the page: the statecharts of all machines, their source, and the options of the command line. */
-import type { Breakpoint } from '@cluster/lab';
+import type { Breakpoint } from '@cluster/lab/internal';
 import type { BuiltInChart, MachineSources } from './run/source-names.ts';
 
 const embedded = (id: string): unknown => JSON.parse(document.querySelector(id)?.textContent ?? 'null');

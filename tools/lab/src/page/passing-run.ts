@@ -6,7 +6,7 @@
  * identical up to it. If no single message is the cause, a fault is.
  */
 import { batch, signal } from '@preact/signals';
-import type { TraceBreak } from '@cluster/core';
+import type { TraceBreak } from '@cluster/core/support';
 import type { Choice, LabSpec } from '@cluster/worlds/lab';
 import { type Attempt, attempt } from './attempts.ts';
 import { OpenRun } from './run/open-run.ts';

@@ -19,7 +19,7 @@ for (const [file, load] of globalThis.clusterLabModules ?? []) {
   try {
     lab.addOwn(file.replace(/\.[^.]+$/, ''), load());
   } catch (error) {
-    (globalThis.clusterLabProblems ??= []).push(`Cannot load ${file}: ${core.describeError(error)}.`);
+    (globalThis.clusterLabProblems ??= []).push(`Cannot load ${file}: ${support.describeError(error)}.`);
   }
 }
 

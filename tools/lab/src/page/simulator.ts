@@ -3,7 +3,7 @@
  * itself or a trace. So it is a separate script, which runs only after the page has been shown.
  */
 import { signal } from '@preact/signals';
-import type { TraceBreak } from '@cluster/core';
+import type { TraceBreak } from '@cluster/core/support';
 import type * as lab from '@cluster/worlds/lab';
 import type { LabSpec, WatchedRun } from '@cluster/worlds/lab';
 

@@ -1,7 +1,7 @@
 /** The explanation of the current run's violation. */
 import { computed } from '@preact/signals';
 import type { TraceStep } from '@cluster/core';
-import { explainViolation, stepLine, type Story } from '@cluster/lab';
+import { explainViolation, stepLine, type Story } from '@cluster/lab/internal';
 import { dependOn } from './depend-on.ts';
 import type { RunLog } from './run/run-log.ts';
 import { stepsOfBreak } from './run/written.ts';

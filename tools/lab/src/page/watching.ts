@@ -1,7 +1,9 @@
 /** Watches live nodes. The steps of all of them form one run, which grows while the nodes work. */
 import { batch } from '@preact/signals';
-import { ClusterError, describeError, type TraceEvent } from '@cluster/core';
-import { liveNodeError, parseLiveUrl, TraceMerger, type TracePart } from '@cluster/lab';
+import { ClusterError, type TraceEvent } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
+import type { TracePart } from '@cluster/lab';
+import { liveNodeError, parseLiveUrl, TraceMerger } from '@cluster/lab/internal';
 import { stopAtBreakpoint } from './breakpoints.ts';
 import { showTraces } from './opening.ts';
 import { LiveSteps } from './run/live-steps.ts';

@@ -3,7 +3,7 @@
  * snapshot and the log after it, so it cannot mask a write that they have lost.
  */
 import { createHash } from 'node:crypto';
-import { runTask, type Task, wait } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import type { ApplyBatch, ByteSource, StateImages, StateMachine } from '@cluster/raft';
 import type { Value } from '../history/operation.ts';
 import { decode, encode, type Write, type WriteResult } from './commands.ts';

@@ -5,7 +5,8 @@
  * outcome may have taken effect in any of the registers that the session has been since the call.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClusterError, describeError, Prng } from '@cluster/core';
+import { ClusterError, Prng } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { ClusterClient } from '@cluster/manager/node';
 import type { CounterLine } from '../history/counter.ts';
 import type { Evidence } from '../history/evidence.ts';

@@ -3,7 +3,7 @@
  * JSON. Exit code 0: no violation; 1: a violation; 2: a file cannot be read.
  */
 import { readFileSync } from 'node:fs';
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { type HistoryReport, objectionsTo, reportOn } from '../history/report.ts';
 
 const [history, ...others] = process.argv.slice(2);

@@ -1,5 +1,6 @@
 /** The client's side of the network: sends a request to one node, and classifies the outcome if there is no response. */
-import { type Address, ClusterError, describeError } from '@cluster/core';
+import { type Address, ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { Transport } from '@cluster/transport';
 import { type Answer, decode, encode, type Request, requestType } from '../kv/commands.ts';
 

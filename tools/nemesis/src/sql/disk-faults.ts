@@ -12,7 +12,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import type { Prng } from '@cluster/core';
-import { damageBytes, type FileDamage, fileDamages } from '@cluster/sim';
+import type { FileDamage } from '@cluster/sim';
+import { damageBytes, fileDamages } from '@cluster/sim/internal';
 import type { FaultContext } from '../faults.ts';
 import { coldText } from './protocol.ts';
 import type { SqlCluster } from './sql-cluster.ts';

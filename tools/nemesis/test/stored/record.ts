@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { decodeTrace } from '@cluster/core';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
-import { toStateMachine } from '@cluster/raft';
+import { toStateMachine } from '@cluster/raft/support';
 import { encode } from '@cluster/sim/testing';
 import type { SqlValue } from '@cluster/transactions';
 import { type Packages, type Release, releasedPackages, releases } from '../released.ts';

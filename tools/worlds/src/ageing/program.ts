@@ -8,7 +8,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Address, Clock } from '@cluster/core';
-import { Records } from '@cluster/leases';
+import { Records } from '@cluster/leases/support';
 import { ClusterClient } from '@cluster/manager/node';
 import { type NodePorts, World } from '@cluster/sim';
 import { EventLoop } from '../cluster/event-loop.ts';

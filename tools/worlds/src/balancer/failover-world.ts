@@ -3,13 +3,8 @@
  * requests fail everywhere, as in an overload or with a bad request. Any 150 consecutive seeds cover each combination of strategy,
  * affinity and number of dead backends. The checks use only what a caller sees: routes, outcomes and events.
  */
-import {
-  Balancer,
-  type BalancerConfigInput,
-  type PickRequest,
-  type Route,
-  strategyNames,
-} from '@cluster/balancer';
+import { Balancer, type BalancerConfigInput, type PickRequest, type Route } from '@cluster/balancer';
+import { strategyNames } from '@cluster/balancer/internal';
 import { type NodePorts, type Process, World } from '@cluster/sim';
 import { pass, passForever, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';

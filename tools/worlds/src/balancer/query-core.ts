@@ -2,15 +2,8 @@
  * The work of one node: it serves the queries of all nodes sequentially, and tracks its own. The balancer, not this core, routes its
  * own queries.
  */
-import {
-  packPlain,
-  Prng,
-  type ProtocolCore,
-  type Sink,
-  type TimerInput,
-  type TraceView,
-  unpackPlain,
-} from '@cluster/core';
+import { packPlain, Prng, type ProtocolCore, type Sink, type TimerInput, unpackPlain } from '@cluster/core';
+import type { TraceView } from '@cluster/core/support';
 
 export type QueryMessage =
   | { readonly type: 'query'; readonly id: string }

@@ -31,9 +31,14 @@ const source = (name: string): string => fileURLToPath(new URL(`../../src/cluste
 const substitutes: readonly (readonly [RegExp, Readonly<Record<string, string>>])[] = [
   [
     /packages\/(?:cli|manager|raft)\/src/,
-    { '@cluster/core/node': 'core-node', 'node:crypto': 'crypto', 'node:timers/promises': 'timers-promises' },
+    {
+      '@cluster/core/node': 'core-node',
+      '@cluster/core/node/support': 'core-node',
+      'node:crypto': 'crypto',
+      'node:timers/promises': 'timers-promises',
+    },
   ],
-  [/packages\/cli\/src/, { '@cluster/manager/node': 'manager-node' }],
+  [/packages\/cli\/src/, { '@cluster/manager/node/support': 'manager-node' }],
   [/commands\/restart\.ts$/, { 'node:child_process': 'child-process' }],
   [/manager\/src\/node\/backup-file\.ts$/, { 'node:fs/promises': 'fs-promises' }],
   [

@@ -1,5 +1,6 @@
 /** The outcome of a call into another process. */
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 
 export type Result<T> =
   | { readonly ok: true; readonly value: T }

@@ -1,7 +1,7 @@
 /** Runs a scenario of whole nodes on the simulated host. */
 import process from 'node:process';
 import { setImmediate } from 'node:timers/promises';
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { SimulationFailure, type World } from '@cluster/sim';
 import type { Deployment } from './deployment.ts';
 import { ambient } from './host/ambient.ts';

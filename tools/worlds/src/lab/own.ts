@@ -1,12 +1,6 @@
 /** Worlds and machines that a user has written, for the page: it runs them as it runs ours. */
-import {
-  describeError,
-  MachineCore,
-  type TraceBreak,
-  type TraceEvent,
-  type TraceHeader,
-  type Typed,
-} from '@cluster/core';
+import { MachineCore, type TraceEvent, type TraceHeader, type Typed } from '@cluster/core';
+import { describeError, type TraceBreak } from '@cluster/core/support';
 import { type Fault, type OwnWorld, runCore, SimulationFailure, World } from '@cluster/sim';
 import type { AnyStateMachine } from 'xstate';
 import { Selection } from '../selection.ts';

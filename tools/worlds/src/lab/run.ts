@@ -1,5 +1,6 @@
 /** A simulated run that a person watches: event by event, with the person's choices as data. */
-import type { TraceBreak, TraceEvent, TraceHeader } from '@cluster/core';
+import type { TraceEvent, TraceHeader } from '@cluster/core';
+import type { TraceBreak } from '@cluster/core/support';
 import { type Fault, type MessageUnderWay, SimulationFailure, type World } from '@cluster/sim';
 import type { Scenario, Stretch } from '../scenario.ts';
 import { Selection } from '../selection.ts';

@@ -2,7 +2,8 @@
  * The spec of a run that a person watches: plain JSON, short enough for a link. The same spec gives the same run, both
  * in Node and in a browser.
  */
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { Fault } from '@cluster/sim';
 import * as z from 'zod';
 

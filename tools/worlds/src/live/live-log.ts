@@ -2,7 +2,8 @@
  * One replicated log of live nodes in the simulator. Commands are empty, disks and state machines answer after a
  * millisecond, and a crash loses nothing that was written.
  */
-import { type CoreState, packPlain, Prng } from '@cluster/core';
+import { packPlain, Prng } from '@cluster/core';
+import type { CoreState } from '@cluster/core/internal';
 import type { Entry, SnapshotId, SnapshotMeta } from '@cluster/raft';
 import {
   type CoreCheckpoint,

@@ -1,8 +1,14 @@
 /** The membership of live nodes in the simulator. Packets and exchanges travel as the inputs that they become. */
-import { type Address, type CoreState, formatAddress, packPlain, unpackPlain } from '@cluster/core';
+import { type Address, formatAddress, packPlain, unpackPlain } from '@cluster/core';
+import type { CoreState } from '@cluster/core/internal';
 import type { NodePorts } from '@cluster/sim';
-import type { SwimConfig } from '@cluster/swim';
-import { encodeMessage, SwimCore, type SwimEffect, type SwimInput } from '@cluster/swim/internal';
+import {
+  encodeMessage,
+  type SwimConfig,
+  SwimCore,
+  type SwimEffect,
+  type SwimInput,
+} from '@cluster/swim/internal';
 import { LiveProcess } from './live-process.ts';
 
 type Process = LiveProcess<SwimInput, SwimEffect>;

@@ -1,4 +1,5 @@
-import { type Clock, type CoreState, Driver, type DriverOptions, type Typed } from '@cluster/core';
+import { type Clock, Driver, type DriverOptions, type Typed } from '@cluster/core';
+import type { CoreState } from '@cluster/core/internal';
 import type { NodePorts } from '@cluster/sim';
 
 /** A core of a live node in a simulated process. Its clock continues from the time of the checkpoint. */

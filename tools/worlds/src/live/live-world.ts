@@ -2,7 +2,8 @@
  * Continues from the checkpoints of live nodes. Their membership and their Raft logs run with the same code, settings and state.
  * What the nodes do not expose does not run: databases, and the leases, sessions and transactions in the logs.
  */
-import { type CoreState, parsePlain } from '@cluster/core';
+import type { CoreState } from '@cluster/core/internal';
+import { parsePlain } from '@cluster/core/support';
 import { World } from '@cluster/sim';
 import { passForever, type Scenario } from '../scenario.ts';
 import type { SeedOptions } from '../world-kind.ts';

@@ -3,8 +3,8 @@
  * prepared transactions stay until it ends them itself.
  */
 import { Prng } from '@cluster/core';
-import { formatRecord } from '@cluster/leases';
-import { formatTransactionId, recordsNameOf } from '@cluster/transactions';
+import { formatRecord } from '@cluster/leases/support';
+import { formatTransactionId, recordsNameOf } from '@cluster/transactions/support';
 import type { Vault } from './bank-vault.ts';
 import type { Frame } from './frame.ts';
 

@@ -8,11 +8,10 @@ import {
   applyTransactionEntry,
   type DatabaseTransactions,
   type Holder,
-  HolderWatch,
-  type ParticipantLog,
   type Statement,
   type TransactionEntry,
 } from '@cluster/transactions';
+import { HolderWatch, type ParticipantLog } from '@cluster/transactions/support';
 import type { BankLedger } from './bank-ledger.ts';
 import { accounts, openingBalance } from './bank-vault.ts';
 import type { SimulatedLog, SimulatedReplica } from './log-simulation.ts';

@@ -2,8 +2,8 @@
  * Simulates `manager.catalogue` on three or five voters and a gateway, whose operator keeps restarting them with other `shards`, wipes them
  * and restores the cluster. The main log is a model: entries commit slowly or are lost with their leader, and every node lags.
  */
-import { ClusterError, plainEqual, type Prng } from '@cluster/core';
-import { decodeJson, encodeJson } from '@cluster/core/support';
+import { ClusterError, type Prng } from '@cluster/core';
+import { decodeJson, encodeJson, plainEqual } from '@cluster/core/support';
 import {
   CatalogueEngine,
   type CatalogueEngineOptions,

@@ -1,7 +1,6 @@
 /** Tests distributed locks: callers at all nodes contend for a few names, hold each for a while, and sometimes cancel their wait. */
 import { Prng } from '@cluster/core';
-import { type Claim, claimRecord, Claims, type Line } from '@cluster/leases';
-import { readLine } from '@cluster/leases/internal';
+import { type Claim, claimRecord, Claims, type Line, readLine } from '@cluster/leases/internal';
 import type { Frame, ManagerNode, Part, PartKind } from './frame.ts';
 
 interface ClaimsMutant {

@@ -1,6 +1,7 @@
 /** Planted bugs in leases and of the lease controller. The checker has to find each of them. */
 import type { Done } from '@cluster/core';
-import { type LeaseTimings, leaseTimings, LeaseControllerCore } from '@cluster/leases';
+import { type LeaseTimings, leaseTimings } from '@cluster/leases';
+import { LeaseControllerCore } from '@cluster/leases/internal';
 import { worldTtlMs } from './frame.ts';
 import { leases } from './leases-part.ts';
 import type { ManagerMutant } from './manager-world.ts';

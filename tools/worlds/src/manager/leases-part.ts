@@ -1,11 +1,6 @@
 /** Tests leases and failovers. Nodes need a lease most of the time, and sometimes release it gracefully. */
-import {
-  type Cancellable,
-  failoverRecord,
-  type NodeLeaseChange,
-  nodeLeaseRecord,
-  nodeOfLease,
-} from '@cluster/leases';
+import type { Cancellable, NodeLeaseChange } from '@cluster/leases';
+import { failoverRecord, nodeLeaseRecord, nodeOfLease } from '@cluster/leases/support';
 import type { Frame, ManagerNode, Part, PartKind } from './frame.ts';
 
 export const leases: PartKind = {

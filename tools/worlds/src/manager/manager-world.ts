@@ -3,7 +3,9 @@
  * faults.
  */
 import { type Logger, Prng } from '@cluster/core';
-import { Coordination, leaseTimings, MemberStore, type LeaseControllerCore } from '@cluster/leases';
+import { Coordination, leaseTimings } from '@cluster/leases';
+import type { LeaseControllerCore } from '@cluster/leases/internal';
+import { MemberStore } from '@cluster/leases/support';
 import { type Fault, nemesis, type NemesisOptions, type NodePorts, type Process, World } from '@cluster/sim';
 import { suspendingClock } from '../raft/leases.ts';
 import { pass, passForever, type Scenario, until } from '../scenario.ts';

@@ -1,8 +1,8 @@
 /** Planted bugs in rolling restarts, graceful leave and the command version upgrade. The checkers have to find each. */
 import type { Done } from '@cluster/core';
-import { restartRecord } from '@cluster/leases';
-import { commandVersionMachine, leaveMachine, leavePermitsMachine } from '@cluster/manager/machines';
+import { restartRecord } from '@cluster/leases/support';
 import type { NodeReport } from '@cluster/manager/internal';
+import { commandVersionMachine, leaveMachine, leavePermitsMachine } from '@cluster/manager/machines';
 import { assign } from 'xstate';
 import { leases } from './leases-part.ts';
 import type { ManagerMutant } from './manager-world.ts';

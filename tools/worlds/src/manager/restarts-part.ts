@@ -5,7 +5,7 @@
  * Some of the seeds without rolling restarts have graceful leaves instead (`leaves-part.ts`).
  */
 import { ClusterError, type Prng } from '@cluster/core';
-import { nodeOfLease } from '@cluster/leases';
+import { nodeOfLease } from '@cluster/leases/support';
 import {
   type NodeReport,
   RestartAgent,

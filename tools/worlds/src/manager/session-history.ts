@@ -4,7 +4,7 @@
  * The state of a session in this world is the epoch at which it began, and all requests that it has run, in order. Each response
  * contains the whole state, which is compared with earlier responses.
  */
-import type { TraceSubject } from '@cluster/core';
+import type { TraceSubject } from '@cluster/core/support';
 import type { World } from '@cluster/sim';
 
 /** `<epoch at which it began>:<request>,<request>,…` */

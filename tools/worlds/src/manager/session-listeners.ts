@@ -2,8 +2,10 @@
  * Listens to the sessions of the simulated manager. Each request is emitted as an event, so a listener has to hear every answered request
  * once, in order, and under one number, whichever nodes serve the session meanwhile.
  */
-import type { TraceSubject } from '@cluster/core';
-import { answerKinds, decodeEventPage, type SessionEngine } from '@cluster/sessions';
+import type { TraceSubject } from '@cluster/core/support';
+import type { SessionEngine } from '@cluster/sessions';
+import { decodeEventPage } from '@cluster/sessions/internal';
+import { answerKinds } from '@cluster/sessions/support';
 import type { World } from '@cluster/sim';
 
 const questionMs = 1000;

@@ -1,13 +1,13 @@
 /** Planted bugs in sessions. The checker has to find each of them. */
+import type { SessionChannel } from '@cluster/sessions';
 import {
   CopyMessage,
   decodeCopies,
   decodeSessionRequest,
-  encodeSessionRequest,
   eventsCaller,
   requestsIn,
-  type SessionChannel,
-} from '@cluster/sessions';
+} from '@cluster/sessions/internal';
+import { encodeSessionRequest } from '@cluster/sessions/support';
 import type { ManagerNode } from './frame.ts';
 import { leases } from './leases-part.ts';
 import type { ManagerMutant } from './manager-world.ts';

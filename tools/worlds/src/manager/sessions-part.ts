@@ -1,21 +1,21 @@
 /** Tests sessions, with callers at all nodes, and a few slots that are moved on purpose and by failures. */
-import { failoverRecord, nodeLeaseRecord, nodeOfLease } from '@cluster/leases';
+import { failoverRecord, nodeLeaseRecord, nodeOfLease } from '@cluster/leases/support';
 import { NodeReplacement } from '@cluster/manager/internal';
+import { type OpenSession, type SessionChannel, SessionEngine } from '@cluster/sessions';
 import {
   type AnswerEpochs,
-  answerKinds,
   CallNumbers,
   countAnswers,
   decodeFailure,
-  type OpenSession,
   requestsIn,
-  type SessionChannel,
+} from '@cluster/sessions/internal';
+import {
+  answerKinds,
   sessionReconcilers,
-  SessionEngine,
   slotOf,
   type SlotRecord,
   slotRecord,
-} from '@cluster/sessions';
+} from '@cluster/sessions/support';
 import { ofNode, ofSlot } from '../subjects.ts';
 import { simulatedCalls } from './calls.ts';
 import type { Frame, ManagerNode, Part, PartKind } from './frame.ts';

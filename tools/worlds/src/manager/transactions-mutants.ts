@@ -1,11 +1,7 @@
 /** Planted bugs in transactions. Each changes the ports of the engines, so that production code stays unchanged. */
 import type { Commit, ControlStore, NodeLease, OwnedCommitOptions, Snapshot } from '@cluster/leases';
-import {
-  type Participant,
-  type Statement,
-  type StatementResult,
-  transactionRecord,
-} from '@cluster/transactions';
+import type { Participant, Statement, StatementResult } from '@cluster/transactions';
+import { transactionRecord } from '@cluster/transactions/support';
 import type { ManagerNode } from './frame.ts';
 import { leases } from './leases-part.ts';
 import type { ManagerMutant } from './manager-world.ts';

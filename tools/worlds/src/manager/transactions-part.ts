@@ -4,26 +4,29 @@
  * none may stay in doubt.
  */
 import { ClusterError, type Done, type Prng } from '@cluster/core';
-import { type ControlStore, formatRecord, type NodeLease, nodeLeaseRecord } from '@cluster/leases';
+import type { ControlStore, NodeLease } from '@cluster/leases';
+import { formatRecord, nodeLeaseRecord } from '@cluster/leases/support';
+import {
+  type DatabaseTransactions,
+  type Participant,
+  ParticipationEngine,
+  type PartKey,
+  type Statement,
+  TransactionEngine,
+  type TransactionOutcome,
+} from '@cluster/transactions';
 import {
   CheckedParticipant,
-  type DatabaseTransactions,
   TransactionReconciler,
   HolderSettling,
   type HolderWatch,
   LogParticipant,
   parseTransactionId,
   recordsNameOf,
-  type Participant,
   ParticipantRouter,
-  ParticipationEngine,
-  type PartKey,
   type RemoteParticipants,
-  type Statement,
-  TransactionEngine,
-  type TransactionOutcome,
   transactionRecord,
-} from '@cluster/transactions';
+} from '@cluster/transactions/support';
 import { BankLedger } from './bank-ledger.ts';
 import { addNeighbour } from './bank-neighbour.ts';
 import { participantLog, propose, ShardReplica } from './bank-shard.ts';

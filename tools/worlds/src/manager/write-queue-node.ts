@@ -4,15 +4,14 @@
  */
 import type { Clock, Done, Prng } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
-import { type HolderWatch, LogParticipant } from '@cluster/transactions';
 import {
   type DatabaseLock,
   type InteractiveTransaction,
   InteractiveTransactions,
   type InteractiveTransactionsOptions,
   type TransactionExecution,
-  turnOf,
 } from '@cluster/transactions/database';
+import { type HolderWatch, LogParticipant, turnOf } from '@cluster/transactions/support';
 import { participantLog, propose } from './bank-shard.ts';
 import type { LogSimulation, SimulatedLog } from './log-simulation.ts';
 import { clientIdOf, type Entry, type ListReplica, type Script } from './write-queue-replica.ts';

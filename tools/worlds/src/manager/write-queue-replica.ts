@@ -7,11 +7,11 @@ import {
   applyTransactionEntry,
   type DatabaseTransactions,
   type Holder,
-  HolderWatch,
   type StateMachine,
   type TransactionEntry,
 } from '@cluster/transactions';
 import { type LockOutcome, lockOutcomeOf } from '@cluster/transactions/database';
+import { HolderWatch } from '@cluster/transactions/support';
 import type { SimulatedReplica } from './log-simulation.ts';
 
 /** The commit of a transaction that has read the last element, and appends its own id. */

@@ -4,8 +4,8 @@
  */
 import type { Logger } from '@cluster/core';
 import { nemesis, type NodePorts, type Process, World } from '@cluster/sim';
-import { diskIncarnations, parseSwimConfig } from '@cluster/swim';
 import { SwimEngine } from '@cluster/swim/internal';
+import { diskIncarnations, parseSwimConfig } from '@cluster/swim/support';
 import { pass, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';
 import { MetadataChecker, textOf } from './checker.ts';

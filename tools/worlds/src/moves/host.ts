@@ -1,5 +1,5 @@
 /** One process of the world `raft-moves`. It starts, stops and deletes replicas as a `GroupStore` does. */
-import { runTask, type Task, wait } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import {
   groupChannels,
   type LogStorage,
@@ -9,7 +9,8 @@ import {
   SnapshotFiles,
   type WriteAheadLog,
 } from '@cluster/raft';
-import { GroupStorage, type OpenGroup, RaftReplica } from '@cluster/raft/internal';
+import { RaftReplica } from '@cluster/raft/internal';
+import { GroupStorage, type OpenGroup } from '@cluster/raft/support';
 import type { NodePorts, World } from '@cluster/sim';
 import { LogWithoutReadBack } from '../raft/eviction.ts';
 import type { GroupChecker } from './checker.ts';

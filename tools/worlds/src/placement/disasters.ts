@@ -1,7 +1,7 @@
 /** Backups, restores and recoveries, by the real `cluster` command. */
 import { readFileSync } from 'node:fs';
 import type { ShardRecoveryOptions } from '@cluster/manager';
-import { snapshotInBackup } from '@cluster/raft/node';
+import { snapshotInBackup } from '@cluster/raft/node/support';
 import { listsAt, snapshotContents } from '../cluster/contents.ts';
 import type { Pending } from '../cluster/history.ts';
 import { elementIn } from '../cluster/list-database.ts';

@@ -1,10 +1,8 @@
 /** Simulates the coordinator: it has the agreed roster and the lease. Nodes reach it late or not at all. */
-import { changeRoster, type Roster, type RosterChange } from '@cluster/swim';
-import { LeaseLedger } from '@cluster/swim/internal';
 import type { Clock, Done } from '@cluster/core';
-import type { LeasePort, RosterPort } from '@cluster/swim';
-import type { LeaseAnswer } from '@cluster/swim/internal';
 import type { NodePorts, World } from '@cluster/sim';
+import type { LeasePort, Roster, RosterChange, RosterPort } from '@cluster/swim';
+import { changeRoster, type LeaseAnswer, LeaseLedger } from '@cluster/swim/internal';
 import { LeaseLog, type LeaseLogOptions } from './lease-log.ts';
 
 export interface CoordinatorOptions {

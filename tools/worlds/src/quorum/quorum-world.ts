@@ -6,15 +6,13 @@ import { nemesis, type NemesisOptions, type NodePorts, type Process, World } fro
 import {
   type LeasePort,
   type MembershipView,
-  parseQuorumConfig,
-  parseSwimConfig,
   type PartitionHappening,
   QuorumEngine,
   type QuorumChannel,
   type RosterPort,
-  type Strategy,
 } from '@cluster/swim';
-import { SwimEngine } from '@cluster/swim/internal';
+import { type Strategy, SwimEngine } from '@cluster/swim/internal';
+import { parseQuorumConfig, parseSwimConfig } from '@cluster/swim/support';
 import { pass, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';
 import { QuorumChecker } from './checker.ts';

@@ -7,6 +7,7 @@
  * finished.
  */
 import type { Clock, Done, Prng } from '@cluster/core';
+import { runTask, type Task, wait } from '@cluster/core/support';
 import type {
   AppliedEntry,
   ByteSource,
@@ -16,7 +17,6 @@ import type {
   StateImages,
   StateMachine,
 } from '@cluster/raft';
-import { runTask, type Task, wait } from '@cluster/core';
 import { decodeNumber, encodeResult, type RegisterValue, writeRegister } from './commands.ts';
 import type { History } from './history.ts';
 

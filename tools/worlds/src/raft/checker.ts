@@ -5,7 +5,7 @@
  * term, together with the term of the entry before it. If no record contradicts another one, two logs that share an
  * entry also share all entries before it.
  */
-import type { TraceSubject } from '@cluster/core';
+import type { TraceSubject } from '@cluster/core/support';
 import { type World } from '@cluster/sim';
 import { AgreedStorages } from './agreed-storages.ts';
 import { describeCommand, sameBytes } from './commands.ts';

@@ -3,9 +3,9 @@
  * adds them again. Some changes overlap, and some request the existing configuration.
  */
 import { Prng } from '@cluster/core';
+import type { MemberChange } from '@cluster/raft';
+import type { MemberKind, RaftReplica, Transition } from '@cluster/raft/internal';
 import type { World } from '@cluster/sim';
-import type { MemberChange, MemberKind, Transition } from '@cluster/raft';
-import type { RaftReplica } from '@cluster/raft/internal';
 
 const everyMs = 350;
 const againMs = 50;

@@ -7,7 +7,8 @@
  * its high-water mark back, and a rollback of all files and the state machine within one run.
  */
 import type { Prng } from '@cluster/core';
-import { type FileDamage, fileDamages, nemesis, type World } from '@cluster/sim';
+import { type FileDamage, nemesis, type World } from '@cluster/sim';
+import { fileDamages } from '@cluster/sim/internal';
 import { pass, type Scenario, until } from '../scenario.ts';
 import { isMinority } from './storage-losses.ts';
 import type { VotersView } from './views.ts';

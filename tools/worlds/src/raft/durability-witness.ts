@@ -2,10 +2,12 @@
  * Sits between a replica and its storage, and records what the storage has reported as durable. After a restart, all of it must be
  * there. This is how a missing flush is found.
  */
-import type { Done, TraceSubject } from '@cluster/core';
+import type { Done } from '@cluster/core';
+import type { TraceSubject } from '@cluster/core/support';
 import type { World } from '@cluster/sim';
 import { atIndex, inTerm } from '../subjects.ts';
-import type { HardState, LogBase, LogStorage, LogWrite, RecoveredLog } from '@cluster/raft';
+import type { HardState, LogStorage, LogWrite, RecoveredLog } from '@cluster/raft';
+import type { LogBase } from '@cluster/raft/internal';
 import { watchedRead } from './eviction.ts';
 import type { DurableView } from './views.ts';
 

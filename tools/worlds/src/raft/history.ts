@@ -2,7 +2,7 @@
  * Records the commands that state machines applied, and the responses to clients. All replicas must have the same order, which
  * contains each acknowledged operation once.
  */
-import type { TraceSubject } from '@cluster/core';
+import type { TraceSubject } from '@cluster/core/support';
 import type { World } from '@cluster/sim';
 import { atIndex, ofNode } from '../subjects.ts';
 import {

@@ -2,7 +2,8 @@
  * Planted bugs. They change ports or replace a rule of the core, so that production code stays unchanged. The checkers have to find
  * each of them.
  */
-import { assert, type Clock, type Disk, type Done, type WallClock } from '@cluster/core';
+import type { Clock, Disk, Done, WallClock } from '@cluster/core';
+import { assert } from '@cluster/core/support';
 import {
   LogCache,
   type LogStorage,

@@ -8,7 +8,7 @@
  * Older configurations are not considered here: a replica may still have one because it was cut off while all members
  * that it knows were replaced. Another check, of the votes themselves, makes sure that such a replica is not elected.
  */
-import type { TraceSubject } from '@cluster/core';
+import type { TraceSubject } from '@cluster/core/support';
 import { isElectable } from './electable.ts';
 import type { LoggedConfiguration, LoggedVoters } from './logged-voters.ts';
 import { atIndex } from '../subjects.ts';

@@ -3,7 +3,7 @@
  * one order must explain everything, with each operation between its call and its return (Herlihy and Wing 1990).
  * Unlike the other checks, this one knows nothing of indexes, and only uses what clients can see.
  */
-import type { TraceSubject } from '@cluster/core';
+import type { TraceSubject } from '@cluster/core/support';
 import { checkHistory, type Operation, type Value } from '@cluster/nemesis/history';
 import type { World } from '@cluster/sim';
 import { type RegisterValue, type RegisterWrite, unwritten } from './commands.ts';

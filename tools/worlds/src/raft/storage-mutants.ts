@@ -3,8 +3,8 @@
  * production code stays unchanged.
  */
 import type { Clock, Done } from '@cluster/core';
-import type { LogLoss, RaftChannel, RecoveredLog } from '@cluster/raft';
-import { decodeMessage, encodeMessage, type Envelope } from '@cluster/raft/internal';
+import type { RaftChannel, RecoveredLog } from '@cluster/raft';
+import { decodeMessage, encodeMessage, type Envelope, type LogLoss } from '@cluster/raft/internal';
 import type { Mutant } from './mutants.ts';
 
 type Label = NonNullable<Envelope['label']>;

@@ -1,5 +1,6 @@
 /** Corrupts the files in the snapshot directory of a running node. */
-import { type Disk, type DiskFile, type Prng, type Task, wait } from '@cluster/core';
+import type { Disk, DiskFile, Prng } from '@cluster/core';
+import { type Task, wait } from '@cluster/core/support';
 
 export const directory = 'snapshots';
 const trailerBytes = 8;

@@ -3,7 +3,8 @@
  * power cuts and network faults. The databases and snapshot files of a minority are also corrupted and rolled back. At the end, all
  * databases but one are corrupted together.
  */
-import { type Disk, Prng, runTask } from '@cluster/core';
+import { type Disk, Prng } from '@cluster/core';
+import { runTask } from '@cluster/core/support';
 import {
   type RaftChannel,
   type RaftConfigInput,

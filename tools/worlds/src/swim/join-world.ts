@@ -3,8 +3,8 @@
  * periodic push/pull would close them only after up to 90 s.
  */
 import { World } from '@cluster/sim';
-import { parseSwimConfig } from '@cluster/swim';
 import { SwimEngine } from '@cluster/swim/internal';
+import { parseSwimConfig } from '@cluster/swim/support';
 import { pass, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';
 import type { SwimMutant } from './mutants.ts';

@@ -8,8 +8,16 @@
  */
 import type { DatagramPort, Logger, Metrics } from '@cluster/core';
 import { nemesis, type NodePorts, type Process, World } from '@cluster/sim';
-import { diskIncarnations, type MemberHappening, type MemberState, parseSwimConfig } from '@cluster/swim';
-import { decodePacket, encodeMessage, encodePacket, redialSeqNo, SwimEngine } from '@cluster/swim/internal';
+import type { MemberState } from '@cluster/swim';
+import {
+  decodePacket,
+  encodeMessage,
+  encodePacket,
+  type MemberHappening,
+  redialSeqNo,
+  SwimEngine,
+} from '@cluster/swim/internal';
+import { diskIncarnations, parseSwimConfig } from '@cluster/swim/support';
 import { pass, passForever, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';
 import { SwimChecker } from './checker.ts';

@@ -2,7 +2,7 @@
  * The messages that simulated nodes send. Their bytes name the sender and a sequence number, and show whether a message
  * is complete.
  */
-import { assert } from '@cluster/core';
+import { assert } from '@cluster/core/support';
 
 export const headBytes = 24;
 

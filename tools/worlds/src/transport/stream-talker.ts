@@ -5,8 +5,12 @@
  */
 import { ClusterError, type Prng } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
-import { priorities } from '@cluster/transport';
-import type { ByteStream, StreamHandlers, TransportEngine } from '@cluster/transport/internal';
+import {
+  type ByteStream,
+  priorities,
+  type StreamHandlers,
+  type TransportEngine,
+} from '@cluster/transport/internal';
 import { onLink } from '../subjects.ts';
 import type { TransportChecker } from './checker.ts';
 

@@ -4,8 +4,8 @@
  */
 import { ClusterError, type Done, type Outcome, Prng } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
-import { priorities, type Priority } from '@cluster/transport';
-import type { Call, EngineHandler, TransportEngine } from '@cluster/transport/internal';
+import type { Priority } from '@cluster/transport';
+import { type Call, type EngineHandler, priorities, type TransportEngine } from '@cluster/transport/internal';
 import { onLink } from '../subjects.ts';
 import type { TransportChecker, Until } from './checker.ts';
 import { StreamTalker } from './stream-talker.ts';

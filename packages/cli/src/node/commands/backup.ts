@@ -57,7 +57,7 @@ async function backUp(
 ): Promise<void> {
   if (file === '-' && terminal !== null)
     throw usageError('A backup is binary: redirect standard output to a file or a pipe', 'backup');
-  const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node');
+  const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node/support');
   const omit: number[] = [];
   for (const shard of shards)
     omit.push(('group' in shard ? shard : await shardOfRunning(dataDir, shard, 1000 * timeout)).group);

@@ -3,7 +3,7 @@ import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { SocketAddress } from 'node:net';
 import { join } from 'node:path';
 import { ClusterError } from '@cluster/core';
-import { readTextFile } from '@cluster/core/node';
+import { readTextFile } from '@cluster/core/node/support';
 import type { CertificateAndKey, IssueOptions } from '@cluster/manager/certificates';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';

@@ -25,7 +25,7 @@ export const configCommand: MakeCommand = ({ err, out }, done) =>
     .option('--schema', 'print the JSON schema of the config file')
     .option('--json', 'print one line of JSON')
     .action(async ({ config, schema, json }: Options) => {
-      const { managerConfigSchema, parseManagerConfig } = await import('@cluster/manager');
+      const { managerConfigSchema, parseManagerConfig } = await import('@cluster/manager/support');
       if (schema) {
         const text = managerConfigSchema.toJSONSchema({ io: 'input', unrepresentable: 'any' });
         const properties = {
@@ -37,7 +37,8 @@ export const configCommand: MakeCommand = ({ err, out }, done) =>
         out(`${JSON.stringify({ ...text, properties }, null, 2)}\n`);
         return done(0);
       }
-      const { givenSettings, settings } = await import('@cluster/manager/node');
+      const { settings } = await import('@cluster/manager/node');
+      const { givenSettings } = await import('@cluster/manager/node/support');
       const sources = await sourcesOf(config === undefined ? {} : { config });
       // Reports invalid settings as `node` would.
       const { sql, ...given }: NodeConfiguration = await settings({

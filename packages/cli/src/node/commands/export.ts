@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { rm, stat } from 'node:fs/promises';
 import { ClusterError } from '@cluster/core';
-import { renameDurably } from '@cluster/core/node';
+import { renameDurably } from '@cluster/core/node/support';
 import type { BackupLog } from '@cluster/raft/node';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
@@ -34,9 +34,10 @@ export const exportCommand: MakeCommand = ({ out, err }, done) =>
         );
       if (/\.(?:sql|txt|jsonl?|xlsx?|gz|zip)$/i.test(file))
         err(line`Warning: ${file} will be a SQLite database, despite its extension.`);
-      const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node');
-      const { snapshotInBackup, verifyBackup } = await import('@cluster/raft/node');
-      const { stripInternalTables } = await import('@cluster/sql');
+      const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node/support');
+      const { verifyBackup } = await import('@cluster/raft/node');
+      const { snapshotInBackup } = await import('@cluster/raft/node/support');
+      const { stripInternalTables } = await import('@cluster/sql/support');
       const group = shard === undefined ? 0 : await groupOf(shard, source, 1000 * timeout);
       let omitted: readonly { readonly groupId: number }[] = [];
       const onPartial = (groups: readonly number[]): void =>

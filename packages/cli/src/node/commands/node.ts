@@ -1,5 +1,6 @@
-import { describeError, type LogLevel } from '@cluster/core';
+import type { LogLevel } from '@cluster/core';
 import { jsonLogger } from '@cluster/core/node';
+import { describeError } from '@cluster/core/support';
 import type { ClusterNetworkManager, CreateOptions } from '@cluster/manager/node';
 import type { ServeSqlOptions, SqlServer } from '@cluster/sql/server';
 import { Command } from 'commander';
@@ -164,7 +165,8 @@ async function run(
   out: Context['out'],
   say: Say,
 ): Promise<number> {
-  const { saveCrashTrace, saveTrace } = await import('@cluster/manager/node');
+  const { saveCrashTrace } = await import('@cluster/manager/node');
+  const { saveTrace } = await import('@cluster/manager/node/support');
   let failure: { readonly line: string; readonly exitCode: number } | null = null;
   const signals = new StopSignals();
   const told = new Promise<'to end'>((resolve) => signals.onNext(() => resolve('to end')));

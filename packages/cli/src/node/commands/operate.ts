@@ -1,6 +1,7 @@
 /** Commands sent to a local node through its data directory: `status`, `add`, `remove`, `revoke`, `readmit`. */
 import { setTimeout } from 'node:timers/promises';
-import type { ClusterStatus, NodeActivity, NodeStatus, Survival } from '@cluster/manager';
+import type { ClusterStatus, NodeStatus, Survival } from '@cluster/manager';
+import type { NodeActivity } from '@cluster/manager/support';
 import { Command, Option } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
 import { localDataDir } from '../database.ts';

@@ -1,5 +1,6 @@
-import { printable } from '@cluster/core';
-import type { NodePath, PathMatrix } from '@cluster/manager';
+import { printable } from '@cluster/core/support';
+import type { PathMatrix } from '@cluster/manager';
+import type { NodePath } from '@cluster/manager/support';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { connect, type RemoteOptions } from '../remote.ts';

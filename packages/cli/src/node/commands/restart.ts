@@ -30,7 +30,7 @@ export const restartCommand: MakeCommand = ({ out, err }, done) =>
       integer(0, 86_400),
     )
     .action(async ({ data, run, soak, json }: Options) => {
-      const { restartRunning } = await import('@cluster/manager/node');
+      const { restartRunning } = await import('@cluster/manager/node/support');
       await restartRunning(data, {
         ...(soak === undefined ? {} : { soakMs: 1000 * soak }),
         restart: (nodeId, epoch) =>

@@ -1,6 +1,7 @@
 import { ClusterError } from '@cluster/core';
 import type { ClusterClient, Consistency } from '@cluster/manager/node';
-import type { Querying, ShellCluster, ShellResult } from '@cluster/sql';
+import type { Querying } from '@cluster/sql';
+import type { ShellCluster, ShellResult } from '@cluster/sql/support';
 import { Command, Option } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
 import { connect, connectByFile, isConnectionFile, type RemoteOptions } from '../remote.ts';
@@ -99,7 +100,7 @@ async function ranAsQuery(
   const printer = async (): Promise<ResultPrinter> => {
     const [output, { ShellConnection }] = await Promise.all([
       import('../sql-output.ts'),
-      import('@cluster/sql'),
+      import('@cluster/sql/support'),
     ]);
     return new output.ResultPrinter(new ShellConnection(cluster), format, context);
   };
@@ -133,7 +134,8 @@ export async function withCluster<T>(
     return await work(await throughClient(client, shard, limit, consistency));
   }
   if (nodes === undefined) {
-    const { askRunning, queryRunning } = await import('@cluster/manager/node');
+    const { askRunning } = await import('@cluster/manager/node');
+    const { queryRunning } = await import('@cluster/manager/node/support');
     // The node enforces its own `queryTimeoutMs`, unless it is frozen.
     if (timeout === undefined) await askRunning(data, '/livez', undefined, { timeoutMs: responseMs });
     const patience = timeout === undefined ? {} : { timeoutMs: 1000 * timeout + responseMs };

@@ -1,7 +1,8 @@
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { ClusterError, describeError } from '@cluster/core';
-import type { CollectedTrace } from '@cluster/manager/node';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
+import type { CollectedTrace } from '@cluster/manager/node/support';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
 import { line } from '../safe-output.ts';
@@ -52,7 +53,7 @@ export const traceCommand: MakeCommand = ({ out, err, terminal }, done) =>
       const directory = !target || isArchive ? `cluster-trace-${timestamp(Date.now())}` : target;
       if (!isArchive && (await readdir(directory).catch(() => [])).length > 0)
         throw usageError(`The directory ${directory} is not empty`, 'trace');
-      const { collectTraces } = await import('@cluster/manager/node');
+      const { collectTraces } = await import('@cluster/manager/node/support');
       const collecting = collectTraces(data, 1000 * timeout);
       const { status, traces, problems } = await withElapsedTime('collecting', err, collecting);
       for (const { nodeId, reason } of problems) err(line`Warning: cannot collect from ${nodeId}: ${reason}`);

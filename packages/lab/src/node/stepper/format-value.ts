@@ -1,5 +1,5 @@
 /** Formats plain data for display: one line, quotes only where needed, long values truncated. */
-import { printable } from '@cluster/core';
+import { printable } from '@cluster/core/support';
 
 const depthMax = 4;
 const itemsMax = 12;

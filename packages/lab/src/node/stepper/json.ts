@@ -1,6 +1,5 @@
 /** Steps as JSON for other tools. Bytes become base64, and other values that JSON lacks become strings. */
-import { printable } from '@cluster/core';
-import { toBase64 } from '@cluster/core/support';
+import { printable, toBase64 } from '@cluster/core/support';
 import type { TraceCursor } from './trace-cursor.ts';
 
 /** `{header, steps}` in chunks, because the whole may exceed the maximum string length. */

@@ -1,4 +1,5 @@
-import { ClusterError, describeError, encodeTraceRecord, type TraceRecord } from '@cluster/core';
+import { ClusterError, type TraceRecord } from '@cluster/core';
+import { describeError, encodeTraceRecord } from '@cluster/core/support';
 import { mergeTraces } from '../../merge.ts';
 import { isModule } from '../write-page.ts';
 import { TraceCursor } from './trace-cursor.ts';

@@ -1,5 +1,5 @@
 /** Renders a step as lines of text. The caller supplies the colours: identity functions if there is no terminal. */
-import type { MachineStep } from '@cluster/core';
+import type { MachineStep } from '@cluster/core/support';
 import type { StoryLine } from '../../story/lines.ts';
 import type { Story } from '../../story/story.ts';
 import { formatNumber, formatRest, formatValue } from './format-value.ts';

@@ -1,5 +1,6 @@
 /** The interactive stepper without its terminal: keys in, lines out. */
-import { describeError, type TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { type Breakpoint, formatBreakpoint, hitsBreakpoint, parseBreakpoint } from '../../breakpoint.ts';
 import type { Key } from './keys.ts';
 import { type Palette, renderHappening, renderStep, renderStory, truncatedNotice } from './render.ts';

@@ -1,5 +1,5 @@
 /** The terminal of the interactive stepper: it uses the alternate screen, and always restores the terminal. */
-import { printable } from '@cluster/core';
+import { printable } from '@cluster/core/support';
 import type { ReadStream, WriteStream } from 'node:tty';
 import { readKeys } from './keys.ts';
 import type { StepperScreen } from './stepper-screen.ts';

@@ -2,7 +2,8 @@
  * An index of a trace file, built in one pass: about 50 bytes per step, plus occasional state snapshots from which any later state is
  * computed. Records are sorted by the start of their step, because a nested step is written before the one that contains it.
  */
-import { decodeTraceRecord, decodeTraceStart, type TraceHeader } from '@cluster/core';
+import type { TraceHeader } from '@cluster/core';
+import { decodeTraceRecord, decodeTraceStart } from '@cluster/core/support';
 import { type Change, Moment } from './moment.ts';
 import type { TraceLines } from './trace-lines.ts';
 

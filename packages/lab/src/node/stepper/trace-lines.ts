@@ -1,7 +1,7 @@
 /** Reads trace lines on demand, by offset: a file may exceed memory or the maximum string length. */
 import { closeSync, fstatSync, openSync, readFileSync, readSync } from 'node:fs';
 import { constants, gunzipSync } from 'node:zlib';
-import { decodeText } from '@cluster/core/node';
+import { decodeText } from '@cluster/core/node/support';
 
 export interface Bytes {
   readonly size: number;

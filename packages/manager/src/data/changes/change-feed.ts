@@ -6,7 +6,7 @@
 import type { Clock, ClusterError } from '@cluster/core';
 import { interruptible } from '@cluster/core/support';
 import type { AppliedEntry, ShardKey } from '@cluster/transactions';
-import { copyOptions } from '@cluster/transactions/database';
+import { copyOptions } from '@cluster/transactions/support';
 import { Deadline } from '../../base/deadline.ts';
 import { asClusterError, codeOf, managerError, remotePermissionError } from '../../base/errors.ts';
 import type { ClusterMessage } from '../../network/messaging/messages.ts';

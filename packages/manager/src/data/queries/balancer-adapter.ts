@@ -1,4 +1,5 @@
-import { Balancer, type BalancerConfigInput, type BalancerPorts, explanationLine } from '@cluster/balancer';
+import { Balancer, type BalancerConfigInput, type BalancerPorts } from '@cluster/balancer';
+import { explanationLine } from '@cluster/balancer/support';
 import type { Clock } from '@cluster/core';
 import type { BalancerPort, Endpoint, PathQuality, PickRequest } from './ports.ts';
 

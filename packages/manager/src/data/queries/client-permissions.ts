@@ -2,7 +2,7 @@
 import type { Clients, ClusterError } from '@cluster/core';
 import { type ClientWish, refusalFor, usualDatabase } from '@cluster/core/support';
 import type { Database } from '@cluster/transactions';
-import { mainParticipant } from '@cluster/transactions/database';
+import { mainParticipant } from '@cluster/transactions/support';
 import { managerError } from '../../base/errors.ts';
 import type { PeerContext } from '../../network/messaging/ports.ts';
 import type { ClusterMessage, MessageOf } from '../../network/messaging/messages.ts';

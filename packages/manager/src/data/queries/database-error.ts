@@ -1,5 +1,6 @@
 /** Errors and results of a user's `Database`, which may throw whatever its driver throws. */
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
 import { isSqlValue } from '@cluster/transactions/database';
 import { managerError } from '../../base/errors.ts';

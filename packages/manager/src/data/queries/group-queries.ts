@@ -4,7 +4,7 @@
  */
 import { Ticket, ticketOf } from '@cluster/core/support';
 import type { QueryResult, SqlParams, SqlValue } from '@cluster/transactions';
-import { withNumbers } from '@cluster/transactions/database';
+import { withNumbers } from '@cluster/transactions/support';
 import { Deadline, renewableDeadline } from '../../base/deadline.ts';
 import { logMissing } from '../../base/errors.ts';
 import type { Priority } from '../../base/types.ts';

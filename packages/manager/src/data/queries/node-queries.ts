@@ -2,7 +2,7 @@
 import type { CallOptions } from '@cluster/core';
 import { Ticket } from '@cluster/core/support';
 import type { QueryResult } from '@cluster/transactions';
-import { copyOptions, withCapturedParams, withNumbers } from '@cluster/transactions/database';
+import { copyOptions, withCapturedParams, withNumbers } from '@cluster/transactions/support';
 import { Deadline } from '../../base/deadline.ts';
 import { logMissing, managerError } from '../../base/errors.ts';
 import type { Callers } from '../../network/messaging/callers.ts';

@@ -8,7 +8,7 @@
 import { ClusterError } from '@cluster/core';
 import { failureOf, TokenBuckets } from '@cluster/core/support';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
-import { mainParticipant, withNumbers } from '@cluster/transactions/database';
+import { mainParticipant, withNumbers } from '@cluster/transactions/support';
 import { Deadline } from '../../base/deadline.ts';
 import { asClusterError, askAnother, managerError, resultUndeliverable } from '../../base/errors.ts';
 import { toNodeInfo } from '../../network/membership/node-info.ts';

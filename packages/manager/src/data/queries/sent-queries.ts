@@ -4,7 +4,7 @@
  */
 import { ClusterError } from '@cluster/core';
 import type { Database, SessionMark } from '@cluster/transactions';
-import { withCapturedParams } from '@cluster/transactions/database';
+import { withCapturedParams } from '@cluster/transactions/support';
 import { type Deadline, messageTimeoutMs } from '../../base/deadline.ts';
 import type { SendMessageOptions } from '../../network/messaging/dispatcher.ts';
 import type { ClusterMessage, ClusterMessageInput } from '../../network/messaging/messages.ts';

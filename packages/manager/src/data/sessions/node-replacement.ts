@@ -3,14 +3,10 @@
  * session has two replicas. An old node leaves once no session depends on it.
  */
 import type { Clock } from '@cluster/core';
-import {
-  type Cancellable,
-  type NodeLease,
-  nodeLeaseRecord,
-  nodeOfLease,
-  type RecordsView,
-} from '@cluster/leases';
-import { type SessionEngine, slotRecord } from '@cluster/sessions';
+import type { Cancellable, NodeLease, RecordsView } from '@cluster/leases';
+import { nodeLeaseRecord, nodeOfLease } from '@cluster/leases/support';
+import type { SessionEngine } from '@cluster/sessions';
+import { slotRecord } from '@cluster/sessions/support';
 import { canServe, slotObstacle } from './slot-coverage.ts';
 
 /** Ports and settings of node replacement. */

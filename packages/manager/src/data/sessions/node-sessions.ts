@@ -2,16 +2,14 @@
 import type { Clock, Done, Tracer, WallClock } from '@cluster/core';
 import { complete } from '@cluster/core/support';
 import type { Coordination } from '@cluster/leases';
+import { type SessionChannel, SessionEngine, SessionService } from '@cluster/sessions';
 import {
   type AsyncContext,
   type PendingRequest,
-  type SessionChannel,
-  SessionEngine,
   sessionReconcilers,
   type SessionsConfig,
-  SessionService,
   type SlotMove,
-} from '@cluster/sessions';
+} from '@cluster/sessions/support';
 import type { ClientGuard } from '../queries/client-permissions.ts';
 import type { MemberView } from '../../network/membership/ports.ts';
 import type { MessengerComponent, SendOptions } from '../../network/messaging/ports.ts';

@@ -1,7 +1,7 @@
 /** Wires sessions into a running node. */
 import type { ClusterError, EventHub } from '@cluster/core';
-import { coordinationSettings } from '@cluster/leases';
-import { sessionsConfigSchema } from '@cluster/sessions';
+import { coordinationSettings } from '@cluster/leases/support';
+import { sessionsConfigSchema } from '@cluster/sessions/support';
 import type { ManagerMetrics } from '../../base/metrics.ts';
 import type { NodeContext } from '../../base/context.ts';
 import type { CoordinationPort } from '../../replication/coordination/ports.ts';

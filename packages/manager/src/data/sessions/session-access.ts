@@ -1,14 +1,14 @@
 /** `manager.sessions`: available from construction, and rejects calls while the manager is not running. */
 import type { CallOptions } from '@cluster/core';
-import {
-  type ListenOptions,
-  type OpenSession,
-  sessionCalls,
-  type SessionEvent,
-  type SessionInfo,
-  type Sessions,
-  type SessionService,
+import type {
+  ListenOptions,
+  OpenSession,
+  SessionEvent,
+  SessionInfo,
+  Sessions,
+  SessionService,
 } from '@cluster/sessions';
+import { sessionCalls } from '@cluster/sessions/support';
 
 type Traced = (work: () => Promise<Uint8Array>) => Promise<Uint8Array>;
 

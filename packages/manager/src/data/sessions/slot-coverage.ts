@@ -1,6 +1,7 @@
 /** Which nodes can serve sessions, and whether every slot is served, according to the control store. */
-import { type NodeLeaseRecord, nodeLeaseRecord, type RecordsView } from '@cluster/leases';
-import { type SlotRecord, slotRecord } from '@cluster/sessions';
+import type { RecordsView } from '@cluster/leases';
+import { type NodeLeaseRecord, nodeLeaseRecord } from '@cluster/leases/support';
+import { type SlotRecord, slotRecord } from '@cluster/sessions/support';
 
 /**
  * Why not every session has an owner and a backup replica. Null also if only one node serves sessions. @param stands

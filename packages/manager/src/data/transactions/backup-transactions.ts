@@ -1,13 +1,15 @@
 /** The part of distributed transactions in a backup: IDs for its write locks, and the decisions in the control store. */
-import { toPromise, type WallClock } from '@cluster/core';
-import { type ControlStore, formatRecord, type Snapshot } from '@cluster/leases';
+import type { WallClock } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
+import type { ControlStore, Snapshot } from '@cluster/leases';
+import { formatRecord } from '@cluster/leases/support';
 import {
   formatTransactionId,
   parseTransactionId,
   recordsNameOf,
   transactionRecord,
-} from '@cluster/transactions';
-import { turnOf } from '@cluster/transactions/database';
+  turnOf,
+} from '@cluster/transactions/support';
 import type { BackupTransactions } from '../../recovery/backup/backup-cut.ts';
 
 /** Stands for the node lease in the ID of a backup's lock, which needs none. */

@@ -2,43 +2,30 @@
  * Distributed transactions on one node: those that it coordinates, its local participants, and the messages to remote
  * ones.
  */
+import type { Clock, ClusterError, Logger, Outcome, Tracer, WallClock } from '@cluster/core';
+import { CancellableClock, toPromise } from '@cluster/core/support';
+import type { Cancellable, ControlStore, Reconciler, NodeLease, RecordsView } from '@cluster/leases';
+import { formatRecord, nodeLeaseRecord } from '@cluster/leases/support';
 import {
-  type Clock,
-  type ClusterError,
-  type Logger,
-  type Outcome,
-  toPromise,
-  type Tracer,
-  type WallClock,
-} from '@cluster/core';
-import { CancellableClock } from '@cluster/core/support';
-import {
-  type Cancellable,
-  type ControlStore,
-  type Reconciler,
-  formatRecord,
-  type NodeLease,
-  nodeLeaseRecord,
-  type RecordsView,
-} from '@cluster/leases';
-import {
-  CheckedParticipant,
-  TransactionReconciler,
-  HolderSettling,
-  parseTransactionId,
   type Participant,
-  ParticipantRouter,
   ParticipationEngine,
   type PartKey,
-  recordsNameOf,
   type Statement,
   type StatementResult,
   TransactionEngine,
   type TransactionOutcome,
-  type TransactionParts,
   type Vote,
 } from '@cluster/transactions';
-import { mainParticipant } from '@cluster/transactions/database';
+import {
+  CheckedParticipant,
+  HolderSettling,
+  mainParticipant,
+  parseTransactionId,
+  ParticipantRouter,
+  recordsNameOf,
+  type TransactionParts,
+  TransactionReconciler,
+} from '@cluster/transactions/support';
 import type { MembershipPort } from '../../network/membership/ports.ts';
 import { growthRefusal } from '../../replication/disk-space.ts';
 import type { OpenTransactions } from '../../replication/handoff.ts';

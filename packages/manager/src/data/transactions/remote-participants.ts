@@ -1,15 +1,8 @@
 /** Calls to the participants of other nodes, over the transport. */
 import { ClusterError, type Done } from '@cluster/core';
 import { complete } from '@cluster/core/support';
-import type {
-  PartKey,
-  RemoteParticipants,
-  Statement,
-  StatementResult,
-  TransactionOutcome,
-  Vote,
-} from '@cluster/transactions';
-import { partName } from '@cluster/transactions/database';
+import type { PartKey, Statement, StatementResult, TransactionOutcome, Vote } from '@cluster/transactions';
+import { partName, type RemoteParticipants } from '@cluster/transactions/support';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { codeOf, managerError } from '../../base/errors.ts';
 import type { Dispatcher } from '../../network/messaging/dispatcher.ts';

@@ -12,7 +12,7 @@ import type {
   TransactionOutcome,
   Vote,
 } from '@cluster/transactions';
-import { mainParticipant } from '@cluster/transactions/database';
+import { mainParticipant } from '@cluster/transactions/support';
 import { managerError } from '../../base/errors.ts';
 import { namingShard } from '../../replication/shard-resolver.ts';
 

@@ -5,7 +5,8 @@
  * certificate.
  */
 import type { Address } from '@cluster/core';
-import type { Place, Relay } from '@cluster/transport';
+import type { Place } from '@cluster/transport';
+import type { Relay } from '@cluster/transport/support';
 import type { IsFar } from '../messaging/ports.ts';
 import type { MembershipChange, MemberView } from './ports.ts';
 import { splitAddress } from '../../base/config.ts';

@@ -2,7 +2,8 @@
  * The voters of the main group, as far as this node knows. A replica reads them from its Raft log. Any other node follows gossip, or else
  * the `voters` setting, so there they are only routing hints.
  */
-import { type Clock, plainEqual } from '@cluster/core';
+import type { Clock } from '@cluster/core';
+import { plainEqual } from '@cluster/core/support';
 import type { NodeContext } from '../../base/context.ts';
 
 /** The Raft log of the main group. */

@@ -16,7 +16,7 @@ import {
   type PeerProcess,
   type Probe,
   refusalError,
-} from '@cluster/transport/engine';
+} from '@cluster/transport/support';
 import { codeOf } from '../../base/errors.ts';
 import { controlTypeIds } from '../messaging/control-messages.ts';
 import { enveloped, envelopeTypeId } from '../messaging/extended-types.ts';

@@ -4,7 +4,7 @@
  */
 import type { ClusterError } from '@cluster/core';
 import { failureOf, isPromise } from '@cluster/core/support';
-import type { AsyncContext } from '@cluster/sessions';
+import type { AsyncContext } from '@cluster/sessions/support';
 import type { Serve } from './dispatcher.ts';
 import type { ClusterMessage } from './messages.ts';
 import type { PeerContext } from './ports.ts';

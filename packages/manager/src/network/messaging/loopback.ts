@@ -3,8 +3,8 @@
  * end like messages to a peer: with its response, a `RemoteHandlerError`, or the transport's errors for a call that timed out or was
  * aborted.
  */
-import { type Clock, ClusterError, describeError, withReason } from '@cluster/core';
-import { formatDuration, onAbort } from '@cluster/core/support';
+import { type Clock, ClusterError } from '@cluster/core';
+import { describeError, formatDuration, onAbort, withReason } from '@cluster/core/support';
 import { RemoteHandlerError } from '@cluster/transport';
 import type { ByteResponder, SendOptions } from './ports.ts';
 

@@ -4,7 +4,8 @@
  */
 import { failureSchema } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
-import { isSqlValue, sqlValueTypes } from '@cluster/transactions/database';
+import { isSqlValue } from '@cluster/transactions/database';
+import { sqlValueTypes } from '@cluster/transactions/support';
 import * as z from 'zod';
 import type { Priority } from '../../base/types.ts';
 

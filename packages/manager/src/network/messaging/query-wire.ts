@@ -2,7 +2,7 @@
 import { ClusterError, type Outcome } from '@cluster/core';
 import { failureOf } from '@cluster/core/support';
 import type { PartKey, Statement, StatementResult } from '@cluster/transactions';
-import { partName } from '@cluster/transactions/database';
+import { partName } from '@cluster/transactions/support';
 import { messageTimeoutMs } from '../../base/deadline.ts';
 import { asClusterError, managerError } from '../../base/errors.ts';
 import { MessageCodec } from './codec.ts';

@@ -1,2 +1,2 @@
 /** The transport's codec, for the manager's messages. */
-export { codecHashOf, RecordPacker } from '@cluster/transport/codec';
+export { codecHashOf, RecordPacker } from '@cluster/transport/support';

@@ -15,13 +15,13 @@ import { asClusterError, formatDuration } from '@cluster/core/support';
 import type {
   PeerDirectory,
   Place,
-  Relay,
   SecureStream,
   SecureStreamPort,
   Transport,
   TransportStream,
 } from '@cluster/transport';
-import { type Attempt, dialPlace } from '@cluster/transport/engine';
+import type { Attempt } from '@cluster/transport/engine';
+import { dialPlace, type Relay } from '@cluster/transport/support';
 
 /** The type of the streams to a relay, as between real nodes. */
 const relayStreamType = 63;

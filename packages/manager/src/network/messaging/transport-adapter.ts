@@ -1,9 +1,10 @@
 import type { Transport } from '@cluster/transport';
-import { engineOf, handlerError } from '@cluster/transport/engine';
+import { engineOf } from '@cluster/transport/engine';
+import { handlerError } from '@cluster/transport/support';
 import type { MessengerComponent, SendOptions, IsFar } from './ports.ts';
 import { managerError } from '../../base/errors.ts';
-import { type ClusterError, type Done, type MetricsRegistry, toPromise, withReason } from '@cluster/core';
-import { CallbackList, complete, onAbort } from '@cluster/core/support';
+import type { ClusterError, Done, MetricsRegistry } from '@cluster/core';
+import { CallbackList, complete, onAbort, toPromise, withReason } from '@cluster/core/support';
 import { controlTypeIds } from './control-messages.ts';
 import { messageTypeIds } from './messages.ts';
 import { withExtendedTypes } from './extended-types.ts';

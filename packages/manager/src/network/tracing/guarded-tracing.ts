@@ -1,5 +1,6 @@
 /** Keeps a failing tracer from changing the outcome of a call, such as that of a write that was applied. */
-import { describeError, type Logger } from '@cluster/core';
+import type { Logger } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { Span, Tracing } from './tracing.ts';
 
 const noSpan: Span = { set: () => undefined };

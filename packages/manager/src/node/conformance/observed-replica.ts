@@ -1,10 +1,11 @@
 /** One instance of the implementation under test. Every call of its `StateMachine` port is checked on the way. */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describeError, type Done } from '@cluster/core';
-import { complete, isPromise, snapshotsOf } from '@cluster/core/support';
-import { type ApplyBatch, toStateMachine } from '@cluster/raft';
+import type { Done } from '@cluster/core';
+import { complete, describeError, isPromise, snapshotsOf } from '@cluster/core/support';
+import type { ApplyBatch } from '@cluster/raft';
 import { EngineStateMachine } from '@cluster/raft/node';
+import { toStateMachine } from '@cluster/raft/support';
 import type { ByteSource, Database, StateImages, StateMachine } from '@cluster/transactions';
 import { ClusterNetworkManager, type CreateOptions } from '../create.ts';
 import { checkParts } from '../given-parts.ts';

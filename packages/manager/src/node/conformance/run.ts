@@ -1,7 +1,7 @@
 /** One run of the suite: its current step, its first failure, and what it must close. */
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
-import { abortable, formatDuration } from '@cluster/core/support';
+import { abortable, describeError, formatDuration } from '@cluster/core/support';
 import type { ConformanceFixture } from './fixture.ts';
 import { type Rule, violation } from './rules.ts';
 import type { StorageModel } from './storage-model.ts';

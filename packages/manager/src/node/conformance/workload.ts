@@ -1,5 +1,5 @@
 /** Sends the writes of the fixture in client sessions, and retries them. */
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { SessionMark } from '@cluster/transactions';
 import { codeOf } from '../../base/errors.ts';
 import type { ClusterNetworkManager } from '../create.ts';

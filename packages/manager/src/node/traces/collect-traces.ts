@@ -1,8 +1,9 @@
 /** Collects the traces of a cluster through the admin socket of a local node, which only relays one chunk at a time. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ClusterError, describeError } from '@cluster/core';
-import { redactGzippedTrace } from '@cluster/core/node';
+import { ClusterError } from '@cluster/core';
+import { redactGzippedTrace } from '@cluster/core/node/support';
+import { describeError } from '@cluster/core/support';
 import { managerError } from '../../base/errors.ts';
 import type { ClusterStatus } from '../../operations/health/cluster-status.ts';
 import { askRunning } from '../admin-client.ts';

@@ -1,8 +1,9 @@
 /** Saves the trace of a node in its data directory. It never throws: a trace that cannot be saved is only logged. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { describeError, type Logger, type Recording } from '@cluster/core';
-import { gzipTrace, gzipTraceSync, systemClock, systemWallClock } from '@cluster/core/node';
-import { withoutCredentials } from '@cluster/core/support';
+import type { Logger, Recording } from '@cluster/core';
+import { systemClock, systemWallClock } from '@cluster/core/node';
+import { gzipTrace, gzipTraceSync } from '@cluster/core/node/support';
+import { describeError, withoutCredentials } from '@cluster/core/support';
 import { type TraceToSave, writeTrace, writeTraceSync } from './saved-traces.ts';
 
 export interface TraceSaverOptions {

@@ -1,5 +1,5 @@
 /** Cluster events as log lines. */
-import { printable } from '@cluster/core';
+import { printable } from '@cluster/core/support';
 import type { ClusterEvent, LifecycleState, MembershipEvent } from '../../base/types.ts';
 
 /** Describes an event in one line. Control characters are escaped, because peers choose their own names and keys. */

@@ -1,6 +1,6 @@
 /** Reports what happens at a node: as events to the application, and as metrics and log lines to operators. */
 import { type ClusterError, EventHub } from '@cluster/core';
-import { type FailoverNews, watchFailovers } from '@cluster/leases';
+import { type FailoverNews, watchFailovers } from '@cluster/leases/support';
 import type { CoordinationPort } from '../../replication/coordination/ports.ts';
 import type { BalancerPort } from '../../data/queries/ports.ts';
 import type { QuorumComponent } from '../../replication/quorum/ports.ts';

@@ -1,7 +1,7 @@
 /** Health reporting: collects the state of a node's features for `healthCheck()`, and that of all nodes for `status()` and `paths()`. */
 import type { CallOptions } from '@cluster/core';
 import { askUser } from '@cluster/core/support';
-import { coordinationSettings } from '@cluster/leases';
+import { coordinationSettings } from '@cluster/leases/support';
 import { loadOf } from '../../base/database-load.ts';
 import type { Bootstrap } from '../../topology/bootstrap/node-bootstrap.ts';
 import type { NodeContext } from '../../base/context.ts';

@@ -2,7 +2,8 @@
  * Gossips that this node is not ready, so that routers prefer other nodes. A ready node has no tag.
  * The tag is only a hint: a rolling restart requests the readiness from the node itself.
  */
-import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
+import type { Clock, Logger, TimerHandle } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { smallClusterNodesMax } from '../../base/cluster-size.ts';
 import { jitterOf } from '../../base/jitter.ts';
 import { tagNames } from '../../network/membership/node-info.ts';

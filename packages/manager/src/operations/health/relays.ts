@@ -4,7 +4,8 @@
  */
 import type { Clock } from '@cluster/core';
 import type { PathHealth } from '@cluster/health';
-import type { Place, Relay } from '@cluster/transport';
+import type { Place } from '@cluster/transport';
+import type { Relay } from '@cluster/transport/support';
 import type { MembershipChange, MemberView } from '../../network/membership/ports.ts';
 
 /** A relay that failed to reach a node is not used for it within this time, while there are others. */

@@ -1,6 +1,5 @@
 /** Wires graceful leave to a running node: this node's own leave, and the permits that it grants as the leader. */
-import { toPromise } from '@cluster/core';
-import { complete, onAbort } from '@cluster/core/support';
+import { complete, onAbort, toPromise } from '@cluster/core/support';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import { tagNames, unreadyAmong } from '../../network/membership/node-info.ts';
 import { handleControl } from '../../network/messaging/control.ts';

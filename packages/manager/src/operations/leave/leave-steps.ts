@@ -1,6 +1,6 @@
 /** The work that a leaving node hands over. If a handover fails, the other nodes take over once the node is gone. */
-import { type ClusterError, describeError, type Done, type EventHub, toPromise } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import type { ClusterError, Done, EventHub } from '@cluster/core';
+import { complete, describeError, toPromise } from '@cluster/core/support';
 import type { Coordination } from '@cluster/leases';
 import { farewellMs } from '../../base/config.ts';
 import type { NodeContext } from '../../base/context.ts';

@@ -5,13 +5,8 @@
  * The `restart` record carries the instruction, because a message could be lost with its sender.
  */
 import type { Clock, TimerHandle } from '@cluster/core';
-import {
-  type Cancellable,
-  type NodeLease,
-  type RecordsView,
-  type RestartRecord,
-  restartRecord,
-} from '@cluster/leases';
+import type { Cancellable, NodeLease, RecordsView } from '@cluster/leases';
+import { type RestartRecord, restartRecord } from '@cluster/leases/support';
 import type { GroupReport, NodeReport } from '../../network/messaging/control-schemas.ts';
 
 /** A Raft group on this node. */

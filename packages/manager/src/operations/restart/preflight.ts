@@ -3,7 +3,8 @@
  * the obstacle as a phrase, or null.
  */
 import { formatDuration } from '@cluster/core/support';
-import { failoverRecord, nodeLeaseRecord, type RecordsView } from '@cluster/leases';
+import type { RecordsView } from '@cluster/leases';
+import { failoverRecord, nodeLeaseRecord } from '@cluster/leases/support';
 import { marginOf } from '../../replication/fault-tolerance.ts';
 import type { NodeReport } from '../../network/messaging/control-schemas.ts';
 import { canAnotherServe, slotObstacle, slotsOf } from '../../data/sessions/slot-coverage.ts';

@@ -1,5 +1,5 @@
 /** The progress of a rolling restart, as its record shows it. */
-import type { RestartRecord } from '@cluster/leases';
+import type { RestartRecord } from '@cluster/leases/support';
 import type { RestartProgress } from '../../base/types.ts';
 
 export const progressOf = ({ step, node, done, order, halted }: RestartRecord): RestartProgress => ({

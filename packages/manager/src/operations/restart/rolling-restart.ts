@@ -8,7 +8,6 @@
 import {
   type Clock,
   ClusterError,
-  describeError,
   type Done,
   Driver,
   type Logger,
@@ -16,20 +15,22 @@ import {
   type Tracer,
   type Typed,
 } from '@cluster/core';
-import { backoffMs, type FailureDetails, FailureLog, formatDuration } from '@cluster/core/support';
 import {
-  type Cancellable,
-  type ControlStore,
+  backoffMs,
+  describeError,
+  type FailureDetails,
+  FailureLog,
+  formatDuration,
+} from '@cluster/core/support';
+import type { Cancellable, ControlStore, NodeLease, OwnedCommit, RecordsView } from '@cluster/leases';
+import {
   type Held,
-  type NodeLease,
   nodeLeaseRecord,
   nodeOfLease,
-  type OwnedCommit,
-  type RecordsView,
   type RestartRecord,
   restartRecord,
   controllerRecord,
-} from '@cluster/leases';
+} from '@cluster/leases/support';
 import { paceMs } from '../../base/cluster-size.ts';
 import { managerError } from '../../base/errors.ts';
 import type { RestartProgress, RestartStep } from '../../base/types.ts';

@@ -1,14 +1,17 @@
 /** `manager.rollingRestart`: checked options, a promise and an AbortSignal on top of the callbacks of `RollingRestart`. */
-import { type CallOptions, describeError, toPromise } from '@cluster/core';
+import type { CallOptions } from '@cluster/core';
 import {
   argumentCheck,
   callOptions,
   callOptionSchemas,
+  describeError,
   isPromise,
   onAbort,
   throwIfAborted,
+  toPromise,
 } from '@cluster/core/support';
-import { type CommitResult, type ControlStore, restartRecord, type Snapshot } from '@cluster/leases';
+import type { CommitResult, ControlStore, Snapshot } from '@cluster/leases';
+import { restartRecord } from '@cluster/leases/support';
 import * as z from 'zod';
 import type { NodeInfo, RestartProgress } from '../../base/types.ts';
 import { RollingRestart, type RollingRestartParts } from './rolling-restart.ts';

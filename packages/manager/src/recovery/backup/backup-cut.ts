@@ -14,8 +14,8 @@
  *
  * None of this requires the replicas to be on one node. Each step ends on all nodes before the next one begins.
  */
-import { type Clock, describeError, plainEqual } from '@cluster/core';
-import { backoffMs } from '@cluster/core/support';
+import type { Clock } from '@cluster/core';
+import { backoffMs, describeError, plainEqual } from '@cluster/core/support';
 import type { TransactionOutcome } from '@cluster/transactions';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';

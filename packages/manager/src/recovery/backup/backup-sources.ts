@@ -1,6 +1,6 @@
 /** Chooses one replica of each Raft group for an attempt at a cut, and presents the parts of all their nodes as one. */
-import { ClusterError, describeError } from '@cluster/core';
-import { throwIfAborted } from '@cluster/core/support';
+import { ClusterError } from '@cluster/core';
+import { describeError, throwIfAborted } from '@cluster/core/support';
 import { managerError } from '../../base/errors.ts';
 import type { CutStep, Finding } from '../../network/messaging/backup-schemas.ts';
 import type { CutPart } from './backup-cut.ts';

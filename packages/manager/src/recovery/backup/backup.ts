@@ -1,7 +1,6 @@
 /** Online backups at any node. A member gathers the replicas that it lacks from other hosts; any other node streams the file from a member. */
-import { describeError } from '@cluster/core';
-import { throwIfAborted } from '@cluster/core/support';
-import type { Entry } from '@cluster/leases';
+import { describeError, throwIfAborted } from '@cluster/core/support';
+import type { Entry } from '@cluster/leases/support';
 import type { NodeContext } from '../../base/context.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';

@@ -1,6 +1,6 @@
 /** This node's part of one attempt at a cut: the locks and snapshots of its replicas. The backup may be that of another node. */
-import { ClusterError, describeError, type TimerHandle, toPromise } from '@cluster/core';
-import { throwIfAborted } from '@cluster/core/support';
+import { ClusterError, type TimerHandle } from '@cluster/core';
+import { describeError, throwIfAborted, toPromise } from '@cluster/core/support';
 import type { NodeContext } from '../../base/context.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';

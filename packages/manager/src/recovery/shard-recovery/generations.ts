@@ -1,5 +1,6 @@
 /** A host's part in the recovery of shards: one `Generation` for each counted shard. */
-import { describeError, type TimerHandle } from '@cluster/core';
+import type { TimerHandle } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { Generation, type GenerationOptions } from './generation.ts';
 import { groupsSetAside } from './set-aside-adapter.ts';
 

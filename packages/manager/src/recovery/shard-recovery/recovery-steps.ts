@@ -1,5 +1,6 @@
 /** Carries out the effects of `shard-recovery.machine.ts` for one recovery. */
-import { assert, type ClusterError, Prng } from '@cluster/core';
+import { type ClusterError, Prng } from '@cluster/core';
+import { assert } from '@cluster/core/support';
 import { Deadline } from '../../base/deadline.ts';
 import { asClusterError, codeOf, managerError } from '../../base/errors.ts';
 import { type ControlMessage, unwrap } from '../../network/messaging/control.ts';

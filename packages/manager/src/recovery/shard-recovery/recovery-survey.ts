@@ -1,8 +1,7 @@
 /** Gathers what the plan of a shard's recovery depends on. It changes nothing. */
-import { describeError, toPromise } from '@cluster/core';
-import { throwIfAborted } from '@cluster/core/support';
+import { describeError, throwIfAborted, toPromise } from '@cluster/core/support';
 import type { Snapshot } from '@cluster/leases';
-import { transactionRecord } from '@cluster/transactions';
+import { transactionRecord } from '@cluster/transactions/support';
 import { queryDeadline } from '../../base/context.ts';
 import type { CoordinationPort } from '../../replication/coordination/ports.ts';
 import { controlStoreMissing } from '../../base/errors.ts';

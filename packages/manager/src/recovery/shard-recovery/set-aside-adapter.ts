@@ -4,9 +4,9 @@
  *
  * A replica is copied, not moved. Its tombstone is then the one step that ends it, and no crash leaves half of it in either place.
  */
-import { type Disk, toPromise } from '@cluster/core';
-import { decodeJson, encodeJson } from '@cluster/core/support';
-import { LogCopy } from '@cluster/raft';
+import type { Disk } from '@cluster/core';
+import { decodeJson, encodeJson, toPromise } from '@cluster/core/support';
+import { LogCopy } from '@cluster/raft/support';
 import * as z from 'zod';
 import { readStateFile, replaceStateFile } from '../../base/state-file.ts';
 import { codeOf } from '../../base/errors.ts';
@@ -15,7 +15,7 @@ import { numberedShard } from '../../replication/catalogue/catalogue.ts';
 import { setAsideFolder as root } from '../../replication/durable-state.ts';
 import type { HeldReplica, ShardFiles } from '../../replication/hosting/ports.ts';
 
-export { type BackedUpLog, LogCopy } from '@cluster/raft';
+export { type BackedUpLog, LogCopy } from '@cluster/raft/support';
 
 const manifestName = 'replica.json';
 /** The most that a copy leaves free for the other groups. */

@@ -1,5 +1,6 @@
 /** Runs `catalogue.machine.ts` at one node. */
-import { type Clock, Driver, MachineCore, type MachineEffect, plainEqual, type Tracer } from '@cluster/core';
+import { type Clock, Driver, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
+import { plainEqual } from '@cluster/core/support';
 import type { FoundingLog, MainLogView } from '../founding/ports.ts';
 import type { ShardSettings } from '../../network/messaging/catalogue-schemas.ts';
 import { catalogueIn, closedFoundings, foundedShards, withCatalogue } from './catalogue-annotations.ts';

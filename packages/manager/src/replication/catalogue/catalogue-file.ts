@@ -3,15 +3,8 @@
  *
  * A restored or recovered log has no annotations. The catalogue then arrives as a seed, which the first start turns into this file.
  */
-import {
-  type ClusterError,
-  describeError,
-  type Disk,
-  type Logger,
-  plainEqual,
-  toPromise,
-} from '@cluster/core';
-import { decodeJson, encodeJson } from '@cluster/core/support';
+import type { ClusterError, Disk, Logger } from '@cluster/core';
+import { decodeJson, describeError, encodeJson, plainEqual, toPromise } from '@cluster/core/support';
 import * as z from 'zod';
 import { reservedNameOf, SharedNameFile } from '../../base/shared-name-file.ts';
 import { readStateFile } from '../../base/state-file.ts';

@@ -1,6 +1,6 @@
 /** The catalogue at a running node: connects the engine to the peers and the data directory, and refuses what contradicts the catalogue. */
-import { type Clock, type ClusterError, type Logger, plainEqual, type Tracer } from '@cluster/core';
-import { CancellableClock } from '@cluster/core/support';
+import type { Clock, ClusterError, Logger, Tracer } from '@cluster/core';
+import { CancellableClock, plainEqual } from '@cluster/core/support';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
 import type { ShardSettings } from '../../network/messaging/catalogue-schemas.ts';

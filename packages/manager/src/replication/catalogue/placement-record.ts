@@ -1,5 +1,6 @@
 /** Reads and changes what the main log records about placement: the shards' generations and floors, and the draining nodes. */
-import { type ClusterError, plainEqual, toPromise } from '@cluster/core';
+import type { ClusterError } from '@cluster/core';
+import { plainEqual, toPromise } from '@cluster/core/support';
 import type { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
 import type { FloorRequest } from '../../network/messaging/lineage-schemas.ts';

@@ -3,9 +3,10 @@
  * that needs no coordination has no second Raft log. The main log decides its founders, and its
  * configuration then follows that of the main group.
  */
-import { type Clock, type ClusterError, describeError, type Logger } from '@cluster/core';
-import { CancellableClock, onAbort } from '@cluster/core/support';
-import { type LeaseTimings, LogStore, type Records, RecordsReplica } from '@cluster/leases';
+import type { Clock, ClusterError, Logger } from '@cluster/core';
+import { CancellableClock, describeError, onAbort } from '@cluster/core/support';
+import { type LeaseTimings, LogStore, RecordsReplica } from '@cluster/leases';
+import type { Records } from '@cluster/leases/support';
 import type { Raft, RaftChannel } from '@cluster/raft';
 import type { StateMachine } from '@cluster/transactions';
 import { asClusterError } from '../../base/errors.ts';

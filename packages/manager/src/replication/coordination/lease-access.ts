@@ -1,18 +1,16 @@
 /** `manager.locks`: available from construction, and rejects calls while the manager is not running. */
 import type { CallOptions } from '@cluster/core';
-import {
-  type HeldLease,
-  jobCalls,
-  leaseCalls,
-  type LeaseHolder,
-  type Locks,
-  type NamedLeases,
-  type OnceKey,
-  type OnceOptions,
-  type OnceResult,
-  type OnceRun,
-  type SingletonRun,
+import type {
+  HeldLease,
+  LeaseHolder,
+  Locks,
+  OnceKey,
+  OnceOptions,
+  OnceResult,
+  OnceRun,
+  SingletonRun,
 } from '@cluster/leases';
+import { jobCalls, leaseCalls, type NamedLeases } from '@cluster/leases/support';
 
 export class LeaseAccess implements Locks {
   readonly #running: (what: string) => Locks;

@@ -1,6 +1,7 @@
 import type { Clock, Logger } from '@cluster/core';
 import { throwIfAborted } from '@cluster/core/support';
-import { coordinationSettings, leaseTimings } from '@cluster/leases';
+import { leaseTimings } from '@cluster/leases';
+import { coordinationSettings } from '@cluster/leases/support';
 import type { ManagerConfig } from '../../base/config.ts';
 import { Deadline } from '../../base/deadline.ts';
 

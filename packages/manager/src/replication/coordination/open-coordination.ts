@@ -1,28 +1,17 @@
 /** Opens the control store of a node, in a Raft group or in etcd, and registers its messages. */
-import {
-  type Clock,
-  describeError,
-  type Done,
-  type Logger,
-  toPromise,
-  type Tracer,
-  type WallClock,
-} from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import type { Clock, Done, Logger, Tracer, WallClock } from '@cluster/core';
+import { complete, describeError, toPromise } from '@cluster/core/support';
 import {
   type Ask,
   Candidacy,
   Coordination,
-  coordinationSettings,
-  type EtcdConfig,
   type EtcdStore,
   type LeaseTimings,
   leaseTimings,
   type LogStore,
-  MemberStore,
-  type Records,
   type Snapshot,
 } from '@cluster/leases';
+import { coordinationSettings, type EtcdConfig, MemberStore, type Records } from '@cluster/leases/support';
 import type { CoordinationPort } from './ports.ts';
 import type { LogPort } from '../ports.ts';
 import type { MembershipPort, MemberView } from '../../network/membership/ports.ts';

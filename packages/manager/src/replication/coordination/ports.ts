@@ -1,6 +1,7 @@
 /** The ports of the control store and of certificate revocation. */
 import type { ClusterError } from '@cluster/core';
-import type { Coordination, Entry } from '@cluster/leases';
+import type { Coordination } from '@cluster/leases';
+import type { Entry } from '@cluster/leases/support';
 import type { Deadline } from '../../base/deadline.ts';
 import type { GroupLocator, GroupLocatorOptions } from '../group-locator.ts';
 import type { LogPort, LogStatus } from '../ports.ts';

@@ -2,8 +2,10 @@
  * Certificate revocation. The list is in the control store. Each node also caches it on disk, because it must reject
  * revoked certificates from its start, before it has read the control store.
  */
-import { type Disk, type DiskFile, toPromise } from '@cluster/core';
-import { type CommitResult, type Coordination, revokedRecord, type Snapshot } from '@cluster/leases';
+import type { Disk, DiskFile } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
+import type { CommitResult, Coordination, Snapshot } from '@cluster/leases';
+import { revokedRecord } from '@cluster/leases/support';
 import type { RevocationsComponent } from './ports.ts';
 import type { Deadline } from '../../base/deadline.ts';
 import { asClusterError } from '../../base/errors.ts';

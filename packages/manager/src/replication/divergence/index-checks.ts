@@ -3,9 +3,9 @@
  * during a rolling upgrade leave different entries on each. The members need not agree on anything, because a rebuild is an ordinary write
  * and is idempotent.
  */
-import { describeError, type Logger } from '@cluster/core';
-import { backoffMs } from '@cluster/core/support';
-import type { IndexCheck } from '@cluster/transactions';
+import type { Logger } from '@cluster/core';
+import { backoffMs, describeError } from '@cluster/core/support';
+import type { IndexCheck } from '@cluster/transactions/support';
 import { Deadline } from '../../base/deadline.ts';
 import type { ComparisonOptions } from './comparison.ts';
 import type { Replica } from '../replica.ts';

@@ -1,5 +1,6 @@
 /** Implements the ports of the founding with `@cluster/raft`. */
-import { annotationsMax, type Raft } from '@cluster/raft';
+import type { Raft } from '@cluster/raft';
+import { annotationsMax } from '@cluster/raft/support';
 import type { GroupFoundings } from './group-foundings.ts';
 import type { MainLogView } from './ports.ts';
 

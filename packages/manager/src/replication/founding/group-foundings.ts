@@ -1,14 +1,6 @@
 /** Runs `group-bootstrap.machine.ts` for all Raft groups of a node, and responds to the surveys of other members. */
-import {
-  type Clock,
-  describeError,
-  Driver,
-  type Logger,
-  MachineCore,
-  type MachineEffect,
-  type Tracer,
-} from '@cluster/core';
-import { CancellableClock } from '@cluster/core/support';
+import { type Clock, Driver, type Logger, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
+import { CancellableClock, describeError } from '@cluster/core/support';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import type { FoundingReport } from '../../network/messaging/control-schemas.ts';

@@ -2,7 +2,8 @@
  * The directories of the shards on a simulated disk. It is not for real files: a `Disk` cannot remove a directory, and closing a descriptor
  * would release the database's POSIX locks.
  */
-import { type Disk, type DiskFile, toPromise } from '@cluster/core';
+import type { Disk, DiskFile } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { directoryOf, readStateFile, replaceStateFile } from '../../base/state-file.ts';
 import { codeOf } from '../../base/errors.ts';
 import type { ShardDirectories } from './ports.ts';

@@ -4,8 +4,14 @@
  * A database may open its files as soon as it is created. So files are removed only while the shard's database is released, and a
  * replica only ever runs on a database that was created after the last removal.
  */
-import { assert, describeError, type Logger } from '@cluster/core';
-import { callUser, type EngineContents, engineContentsOf } from '@cluster/core/support';
+import type { Logger } from '@cluster/core';
+import {
+  assert,
+  callUser,
+  describeError,
+  type EngineContents,
+  engineContentsOf,
+} from '@cluster/core/support';
 import type { OpenGroup } from '../raft-adapter.ts';
 import type { Database } from '@cluster/transactions';
 import { asClusterError, managerError } from '../../base/errors.ts';

@@ -5,8 +5,8 @@
  * The proof is a fingerprint of the engine's metadata, in a file beside the Raft log of the shards. It is written or removed before every
  * tombstone, and read only while that tombstone stands. So it never matches a replica that was set aside, or that a crash has left in place.
  */
-import { ClusterError, type Disk, toPromise } from '@cluster/core';
-import { decodeJson, encodeJson, type EngineContents } from '@cluster/core/support';
+import { ClusterError, type Disk } from '@cluster/core';
+import { decodeJson, encodeJson, type EngineContents, toPromise } from '@cluster/core/support';
 import * as z from 'zod';
 import { readStateFile, replaceStateFile } from '../../base/state-file.ts';
 import { codeOf } from '../../base/errors.ts';

@@ -1,5 +1,5 @@
 /** The request with which the leader of a shard makes a node open a replica. */
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { NodeContext } from '../../base/context.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';

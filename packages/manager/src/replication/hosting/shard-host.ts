@@ -2,7 +2,8 @@
  * The replicas of shards that a node hosts. It opens every stored replica without asking anyone, because a quorum may depend on it.
  * A replica that is added later starts without voters, so it can never found its shard again.
  */
-import { describeError, type Logger, type MetricsRegistry, toPromise } from '@cluster/core';
+import type { Logger, MetricsRegistry } from '@cluster/core';
+import { describeError, toPromise } from '@cluster/core/support';
 import type { StateMachine } from '@cluster/transactions';
 import { asClusterError } from '../../base/errors.ts';
 import type { CatalogueComponent } from '../catalogue/ports.ts';

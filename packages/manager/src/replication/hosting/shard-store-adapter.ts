@@ -1,7 +1,7 @@
 /** The write-ahead log and the snapshots that the shards of a node share, through `GroupStorage` of `@cluster/raft`. */
-import { runTask, type Task, toPromise } from '@cluster/core';
-import { complete } from '@cluster/core/support';
-import { GroupStorage, type OpenGroup, SnapshotFiles, WriteAheadLog } from '@cluster/raft';
+import { complete, runTask, type Task, toPromise } from '@cluster/core/support';
+import { SnapshotFiles, WriteAheadLog } from '@cluster/raft';
+import { GroupStorage, type OpenGroup } from '@cluster/raft/support';
 import { managerError } from '../../base/errors.ts';
 import type { LogFolder, WatchedFolder } from '../raft-groups.ts';
 import type { ReplicaPosition, ShardDirectories } from './ports.ts';

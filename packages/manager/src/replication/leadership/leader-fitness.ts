@@ -1,5 +1,6 @@
 /** Derives this node's handicap as a leader from its disk problems and the drains, and acts on it. */
-import { type Disk, toPromise } from '@cluster/core';
+import type { Disk } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { handicapOf } from '../successors.ts';
 import { ShortageAnnouncer, type ShortageAnnouncerOptions } from './shortage-announcer.ts';
 import { UnfitLeader, type UnfitLeaderOptions } from './unfit-leader.ts';

@@ -1,5 +1,6 @@
 /** Gossips the worst disk problem of this node, so that no other node transfers leadership to it. The tag is only a hint. */
-import { type Clock, describeError, type Logger, type TimerHandle } from '@cluster/core';
+import type { Clock, Logger, TimerHandle } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { DiskProblem } from '../../base/disk-problem.ts';
 import { tagNames } from '../../network/membership/node-info.ts';
 import type { MembershipPort } from '../../network/membership/ports.ts';

@@ -1,7 +1,6 @@
 /** The instances of `leader-gate.machine.ts` for one replica: one for each sender that is being verified, or was just refused. */
 import {
   type MachineEffect,
-  type MachineStep,
   MachineTable,
   packPlain,
   type ProtocolCore,
@@ -9,9 +8,9 @@ import {
   Stepper,
   type TableCheckpoint,
   type TimerInput,
-  type TraceView,
   unpackPlain,
 } from '@cluster/core';
+import type { MachineStep, TraceView } from '@cluster/core/support';
 import { type LeaderGateEvent, leaderGateMachine } from './leader-gate.machine.ts';
 
 export type LeaderGateEffect = MachineEffect<typeof leaderGateMachine> & { readonly from: string };

@@ -7,7 +7,8 @@
  * A replica that contradicts either is *superseded*: it does not serve, change its members, or report a configuration.
  * `lineage.machine.ts` decides when to check that, and what to do about it.
  */
-import { assert, type Clock, Driver, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
+import { type Clock, Driver, MachineCore, type MachineEffect, type Tracer } from '@cluster/core';
+import { assert } from '@cluster/core/support';
 import type { Floor, FloorRequest, ReplicaHistory } from '../../network/messaging/lineage-schemas.ts';
 import type { Reply } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';

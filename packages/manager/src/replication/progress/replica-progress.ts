@@ -13,7 +13,8 @@ import {
   type Tracer,
 } from '@cluster/core';
 import { hashText } from '@cluster/core/support';
-import type { Database, HolderWatch } from '@cluster/transactions';
+import type { Database } from '@cluster/transactions';
+import type { HolderWatch } from '@cluster/transactions/support';
 import { loadOf } from '../../base/database-load.ts';
 import { keyHash } from '../key-hash-adapter.ts';
 import type { LogPort, LogStatus } from '../ports.ts';

@@ -2,7 +2,7 @@
  * The quorum lease as a Raft state machine. It is in memory, and is rebuilt at each start from the latest snapshot and
  * the log.
  */
-import { runTask, type Task } from '@cluster/core';
+import { runTask, type Task } from '@cluster/core/support';
 import type { LeaseReplica } from '@cluster/swim/quorum-lease';
 import type { ByteSource, StateMachine } from '@cluster/transactions';
 import { managerError } from '../../base/errors.ts';

@@ -4,8 +4,9 @@
  */
 import type { Clock, Logger, Metrics, Tracer } from '@cluster/core';
 import type { Raft } from '@cluster/raft';
-import { parseQuorumConfig, type QuorumConfigInput, type QuorumEngine, type Swim } from '@cluster/swim';
+import type { QuorumConfigInput, QuorumEngine, Swim } from '@cluster/swim';
 import { LeaseReplica, LoggedLease } from '@cluster/swim/quorum-lease';
+import { parseQuorumConfig } from '@cluster/swim/support';
 import type { LogPort } from '../ports.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { QuorumComponent } from './ports.ts';

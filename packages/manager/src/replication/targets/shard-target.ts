@@ -2,7 +2,8 @@
  * The planner's target for one shard, at the shard's leader. It is accepted only for the log ID and the configuration that the planner has
  * seen, and lasts only for this leader's term. A deposed planner can therefore cause at most one needless move, which is as safe as any other.
  */
-import { type Clock, describeError } from '@cluster/core';
+import type { Clock } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { Deadline } from '../../base/deadline.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import { tryControl } from '../../network/messaging/peer-support.ts';

@@ -3,18 +3,16 @@
  * effects.
  */
 import {
-  assert,
   MachineCore,
   type MachineEffect,
   packPlain,
-  plainEqual,
   type ProtocolCore,
   type Sink,
   type TimerEffect,
   type TimerInput,
   unpackPlain,
 } from '@cluster/core';
-import type { CheckpointOf } from '@cluster/core/support';
+import { assert, type CheckpointOf, plainEqual } from '@cluster/core/support';
 import { type BootstrapEvent, bootstrapMachine, type BootstrapTimings } from './bootstrap.machine.ts';
 import type { BootstrapEffect, BootstrapInput, NewLog, RequestResult } from './inputs-and-effects.ts';
 import { Inquiry } from './inquiry.ts';

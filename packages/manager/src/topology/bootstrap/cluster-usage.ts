@@ -1,8 +1,8 @@
 /**
  * Tracks whether the cluster of this node has been used. Locks and sessions count like writes when two clusters meet, or one starts over.
  */
-import { nodeLeaseRecord } from '@cluster/leases';
-import { slotRecord } from '@cluster/sessions';
+import { nodeLeaseRecord } from '@cluster/leases/support';
+import { slotRecord } from '@cluster/sessions/support';
 import type { CoordinationPort } from '../../replication/coordination/ports.ts';
 import { usageSpans } from '../../replication/durable-state.ts';
 import type { Replicas } from '../../replication/replicas.ts';

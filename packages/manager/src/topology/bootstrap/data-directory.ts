@@ -1,6 +1,6 @@
 /** The files that bootstrap keeps in the data directory, and the deletion of empty Raft logs. */
-import { type Disk, toPromise } from '@cluster/core';
-import { decodeJson, encodeJson } from '@cluster/core/support';
+import type { Disk } from '@cluster/core';
+import { decodeJson, encodeJson, toPromise } from '@cluster/core/support';
 import * as z from 'zod';
 import { readStateFile, replaceStateFile, withFile } from '../../base/state-file.ts';
 import { managerError } from '../../base/errors.ts';

@@ -1,5 +1,6 @@
 /** Runs `discovery.machine.ts` at a node. */
-import { type ClusterError, describeError, Driver, MachineCore, type MachineEffect } from '@cluster/core';
+import { type ClusterError, Driver, MachineCore, type MachineEffect } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { NodeContext } from '../../base/context.ts';
 import { asClusterError } from '../../base/errors.ts';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';

@@ -2,8 +2,8 @@
  * The file `_cluster.growth`: this node has bootstrapped its Raft log without the setting `voters`, and has been its only voter since.
  * Only such a cluster grows by itself. Releases before 0.11 neither write nor read the file.
  */
-import { type Disk, toPromise } from '@cluster/core';
-import { decodeJson, encodeJson } from '@cluster/core/support';
+import type { Disk } from '@cluster/core';
+import { decodeJson, encodeJson, toPromise } from '@cluster/core/support';
 import * as z from 'zod';
 import { managerError } from '../../base/errors.ts';
 import { readStateFile, replaceStateFile, reservedPrefix } from '../../base/state-file.ts';

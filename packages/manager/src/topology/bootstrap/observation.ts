@@ -2,7 +2,7 @@
  * What bootstrap reads from gossip, Raft and the joins. The core is given only the changes, so that a trace step stays small in a large
  * cluster.
  */
-import { plainDifference, plainEqual } from '@cluster/core';
+import { plainDifference, plainEqual } from '@cluster/core/support';
 import type { Peer, Situation } from './survey.ts';
 
 type Facts = Pick<Situation, 'log' | 'hasJoined' | 'hasAskedSeeds' | 'isAlone' | 'isJoining'>;

@@ -2,7 +2,7 @@
  * Bootstrap waits for nodes by name, but names are reused. This remembers which storage each name stood for, so that a tombstone ends the
  * wait for that storage and for no other.
  */
-import { plainEqual } from '@cluster/core';
+import { plainEqual } from '@cluster/core/support';
 import { tagNames } from '../../network/membership/node-info.ts';
 import type { MembershipPort, MemberView } from '../../network/membership/ports.ts';
 import type { KnownNode, Storage } from '../../network/messaging/removal-schemas.ts';

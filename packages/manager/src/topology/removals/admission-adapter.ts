@@ -1,7 +1,8 @@
 /** Connects `namesakes.ts` to the transport's handshake. The IDs travel as capabilities. */
 import type { ClusterError } from '@cluster/core';
 import type { Transport } from '@cluster/transport';
-import { type AdmissionPolicy, engineOf, type PeerProcess, type Verdict } from '@cluster/transport/engine';
+import { engineOf } from '@cluster/transport/engine';
+import type { AdmissionPolicy, PeerProcess, Verdict } from '@cluster/transport/support';
 import { managerError } from '../../base/errors.ts';
 import type { PeerReleases } from '../../network/membership/peer-releases-adapter.ts';
 import { type Admission, type Namesake, Namesakes, type NamesakesOptions } from './namesakes.ts';

@@ -2,7 +2,8 @@
  * The one place that applies tombstones. It takes a removed node out of the member list, which every other feature reads, and out of
  * bootstrap's memory. It never changes a Raft configuration.
  */
-import { describeError, type TimerHandle } from '@cluster/core';
+import type { TimerHandle } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { Bootstrap } from '../bootstrap/node-bootstrap.ts';
 import { knownNode, storageOf } from '../bootstrap/storage-memory.ts';
 import type { NodeContext } from '../../base/context.ts';

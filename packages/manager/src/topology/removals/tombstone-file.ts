@@ -1,6 +1,6 @@
 /** `tombstones.json` in the data directory: the ID of this node's storage, and the tombstones that it keeps. */
-import { describeError, type Disk, type Logger } from '@cluster/core';
-import { decodeJson, encodeJson } from '@cluster/core/support';
+import type { Disk, Logger } from '@cluster/core';
+import { decodeJson, describeError, encodeJson } from '@cluster/core/support';
 import * as z from 'zod';
 import { readStateFile, replaceStateFile } from '../../base/state-file.ts';
 import { storageIdSchema, tombstonesSchema } from '../../network/messaging/removal-schemas.ts';

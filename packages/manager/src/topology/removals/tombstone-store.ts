@@ -1,5 +1,6 @@
 /** Keeps the tombstones of a node and the ID of its storage, and runs `tombstones.machine.ts` to store and spread them. */
-import { describeError, Driver, MachineCore, type MachineEffect, plainEqual } from '@cluster/core';
+import { Driver, MachineCore, type MachineEffect } from '@cluster/core';
+import { describeError, plainEqual } from '@cluster/core/support';
 import type { NodeContext } from '../../base/context.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';

@@ -2,8 +2,8 @@
  * The file `_cluster.left`: the members that this node has seen leave. After a restart, gossip has neither them nor the members that are
  * still down, but only a voter that has left may be replaced early. Releases before 0.10 ignore the file.
  */
-import { describeError, type Disk, type Logger } from '@cluster/core';
-import { decodeJson, encodeJson } from '@cluster/core/support';
+import type { Disk, Logger } from '@cluster/core';
+import { decodeJson, describeError, encodeJson } from '@cluster/core/support';
 import * as z from 'zod';
 import { readStateFile, replaceStateFile, reservedPrefix } from '../../base/state-file.ts';
 import type { MembershipPort, MemberView } from '../../network/membership/ports.ts';

@@ -1,10 +1,12 @@
 /** Far more concurrent calls than may be in flight: they wait in order, and each costs the same however many there are. */
-import { type ClusterError, type Done, type TimerHandle, toPromise } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import type { ClusterError, Done, TimerHandle } from '@cluster/core';
+import { complete, toPromise } from '@cluster/core/support';
 import { CountingClock, encode, failure, rejection, settle } from '@cluster/sim/testing';
 import type { SessionMark } from '@cluster/transactions';
 import { describe, expect, it } from 'vitest';
-import { answerKinds, decodeSessionRequest, SessionCalls } from '@cluster/sessions';
+import { SessionCalls } from '@cluster/sessions';
+import { decodeSessionRequest } from '@cluster/sessions/internal';
+import { answerKinds } from '@cluster/sessions/support';
 import { ClientSender } from '../../../src/client/client-sender.ts';
 import type { Committed } from '../../../src/replication/ports.ts';
 import { WaitQueue } from '../../../src/base/semaphore.ts';

@@ -1,4 +1,4 @@
-import { slotOf } from '@cluster/sessions';
+import { slotOf } from '@cluster/sessions/support';
 import { encode } from '@cluster/sim/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { ManagerCluster } from '../../manager-cluster.ts';

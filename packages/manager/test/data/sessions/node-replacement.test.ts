@@ -1,6 +1,6 @@
 import { MemoryStore, RecordsView } from '@cluster/leases';
 import { FakeLease } from '@cluster/leases/testing';
-import { slotRecord } from '@cluster/sessions';
+import { slotRecord } from '@cluster/sessions/support';
 import { CountingClock } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
 import { NodeReplacement, type NodeReplacementOptions } from '../../../src/data/sessions/node-replacement.ts';

@@ -1,4 +1,4 @@
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { encode, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import type { SessionMark } from '@cluster/transactions';
 import { KvDatabase } from '@cluster/transactions/testing';

@@ -1,5 +1,6 @@
 /** Nodes whose messages arrive immediately, with all transaction code as in production. */
-import { type Reconciler, formatRecord, MemoryStore, RecordsView } from '@cluster/leases';
+import { type Reconciler, MemoryStore, RecordsView } from '@cluster/leases';
+import { formatRecord } from '@cluster/leases/support';
 import { FakeLease } from '@cluster/leases/testing';
 import { ManualClock, settle } from '@cluster/sim/testing';
 import { type Participant, Transactions } from '@cluster/transactions';

@@ -1,19 +1,18 @@
-import { type Done, toPromise } from '@cluster/core';
-import type { PassReport, ControllerContext } from '@cluster/leases';
+import type { Done } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
+import type { PassReport, ControllerContext } from '@cluster/leases/support';
 import { failure, rejection, settle } from '@cluster/sim/testing';
 import {
   participant,
   type Participant,
-  ParticipantRouter,
   type ParticipationEngine,
-  type RemoteParticipants,
   type Statement,
   type StatementResult,
   type Transaction,
   type TransactionOutcome,
-  transactionRecord,
   type Vote,
 } from '@cluster/transactions';
+import { ParticipantRouter, type RemoteParticipants, transactionRecord } from '@cluster/transactions/support';
 import { Bank } from '@cluster/transactions/testing';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { Network, type NetworkNode } from './network.ts';

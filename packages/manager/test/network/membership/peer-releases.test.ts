@@ -1,7 +1,7 @@
 // What a handshake and a probe prove about a peer's release. `tools/nemesis/test/outdated-peers.system.test.ts` runs the real releases.
 import { readFileSync } from 'node:fs';
 import { RemoteHandlerError } from '@cluster/transport';
-import { type AdmissionPolicy, outdatedRelease } from '@cluster/transport/engine';
+import { type AdmissionPolicy, outdatedRelease } from '@cluster/transport/support';
 import { expect, it } from 'vitest';
 import { PeerReleases } from '../../../src/network/membership/peer-releases-adapter.ts';
 

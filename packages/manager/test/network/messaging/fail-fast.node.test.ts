@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { MetricsRegistry, silentLogger, toPromise } from '@cluster/core';
+import { MetricsRegistry, silentLogger } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { rejection, until } from '@cluster/sim/testing';
 import { startTransport } from '@cluster/transport/node';
 import { expect, it, onTestFinished } from 'vitest';

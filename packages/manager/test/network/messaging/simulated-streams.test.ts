@@ -1,4 +1,4 @@
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { type NodePorts, World } from '@cluster/sim';
 import { rejection } from '@cluster/sim/testing';
 import { type Place, Transport } from '@cluster/transport';

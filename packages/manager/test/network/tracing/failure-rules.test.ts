@@ -1,4 +1,4 @@
-import type { StateDefinition } from '@cluster/core';
+import type { StateDefinition } from '@cluster/core/internal';
 import { definitionOf, failureRulesOf, findFailureRule } from '@cluster/core/support';
 import * as leases from '@cluster/leases/machines';
 import * as sessions from '@cluster/sessions/machines';

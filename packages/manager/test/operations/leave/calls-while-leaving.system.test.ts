@@ -1,5 +1,5 @@
 // Whole nodes in virtual time: the leader leaves while there are calls of every kind, also its own.
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { World } from '@cluster/sim';
 import { encode } from '@cluster/sim/testing';
 import { KvDatabase } from '@cluster/transactions/testing';

@@ -1,6 +1,6 @@
 /** A bug stops its component and fails the node's readiness. It never throws into the host process, which would fail the world. */
-import { assert } from '@cluster/core';
-import { ClaimsCore } from '@cluster/leases';
+import { assert } from '@cluster/core/support';
+import { ClaimsCore } from '@cluster/leases/internal';
 import { RaftCore } from '@cluster/raft/internal';
 import { encode } from '@cluster/sim/testing';
 import { afterEach, expect, it, vi } from 'vitest';

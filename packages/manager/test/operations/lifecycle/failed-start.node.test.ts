@@ -1,4 +1,4 @@
-import { lockFolder } from '@cluster/core/node';
+import { lockFolder } from '@cluster/core/node/support';
 import { Swim } from '@cluster/swim';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { Transport } from '@cluster/transport';

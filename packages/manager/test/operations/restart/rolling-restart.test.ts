@@ -5,9 +5,8 @@ import {
   type OwnedCommit,
   type OwnedCommitOptions,
   RecordsView,
-  type RestartRecord,
-  restartRecord,
 } from '@cluster/leases';
+import { type RestartRecord, restartRecord } from '@cluster/leases/support';
 import { FakeLease } from '@cluster/leases/testing';
 import { ManualClock } from '@cluster/sim/testing';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';

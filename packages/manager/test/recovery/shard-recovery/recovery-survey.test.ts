@@ -1,7 +1,7 @@
 // The plan of a shard's recovery, from scripted responses of five members.
 import type { Done } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
-import { transactionRecord } from '@cluster/transactions';
+import { transactionRecord } from '@cluster/transactions/support';
 import { expect, it } from 'vitest';
 import { controlMessages } from '../../../src/network/messaging/control-messages.ts';
 import type { ReplicaHistory } from '../../../src/network/messaging/lineage-schemas.ts';

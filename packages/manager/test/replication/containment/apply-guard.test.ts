@@ -1,5 +1,5 @@
 // What the markers of a replay cost, and which entry they blame.
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { World } from '@cluster/sim';
 import type { StateMachine } from '@cluster/transactions';
 import { expect, it } from 'vitest';

@@ -2,8 +2,8 @@
  * The failure table of sessions and transactions, row by row: what callers get, which events are emitted, and which metrics change.
  * The session and transaction guides promise it. The last row also needs real Raft logs: see `failures.system.test.ts`.
  */
-import { nodeOfLease } from '@cluster/leases';
-import { slotOf, slotRecord } from '@cluster/sessions';
+import { nodeOfLease } from '@cluster/leases/support';
+import { slotOf, slotRecord } from '@cluster/sessions/support';
 import { counter } from '@cluster/sessions/testing';
 import { decode, encode, rejection } from '@cluster/sim/testing';
 import { Bank } from '@cluster/transactions/testing';

@@ -2,11 +2,11 @@
  * A control store commit allows 100 conditions and 100 writes, including those added for a node's lease or the lease controller's
  * record.
  */
-import { toPromise } from '@cluster/core';
-import { formatRecord } from '@cluster/leases';
+import { toPromise } from '@cluster/core/support';
+import { formatRecord } from '@cluster/leases/support';
 import { TestCluster } from '@cluster/leases/testing';
-import { sessionReconcilers, slotRecord } from '@cluster/sessions';
-import { TransactionReconciler, transactionRecord } from '@cluster/transactions';
+import { sessionReconcilers, slotRecord } from '@cluster/sessions/support';
+import { TransactionReconciler, transactionRecord } from '@cluster/transactions/support';
 import { expect, test } from 'vitest';
 
 test('the slots of many nodes that die simultaneously get new owners', async () => {

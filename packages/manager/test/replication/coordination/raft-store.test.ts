@@ -1,6 +1,7 @@
 import { type Done, memoryDisk } from '@cluster/core';
-import { leaseTimings, LogStore, MemberStore, Records, RecordsReplica } from '@cluster/leases';
+import { leaseTimings, LogStore, RecordsReplica } from '@cluster/leases';
 import { decodeQuestion, serveRecords, type StoreQuestion } from '@cluster/leases/internal';
+import { MemberStore, Records } from '@cluster/leases/support';
 import { storeConformance, type StoreHarness } from '@cluster/leases/testing';
 import { MemoryLogStorage, SnapshotFiles } from '@cluster/raft';
 import { RaftReplica } from '@cluster/raft/internal';

@@ -1,10 +1,11 @@
 // Real sockets and certificates, on loopback, several nodes in this process.
 import { join } from 'node:path';
 import { formatAddress, MetricsRegistry, silentLogger } from '@cluster/core';
-import { fileDisk, lockFolder, systemClock } from '@cluster/core/node';
-import { openLogFolder } from '@cluster/raft/node';
-import type { Swim } from '@cluster/swim';
+import { fileDisk, systemClock } from '@cluster/core/node';
+import { lockFolder } from '@cluster/core/node/support';
+import { openLogFolder } from '@cluster/raft/node/support';
 import { until } from '@cluster/sim/testing';
+import type { Swim } from '@cluster/swim';
 import { afterEach, describe, expect, it } from 'vitest';
 import { GroupFoundings } from '../../../src/replication/founding/group-foundings.ts';
 import { Logs } from '../../../src/replication/raft-groups.ts';

@@ -1,4 +1,4 @@
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { encode, failure, ManualClock, rejection } from '@cluster/sim/testing';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it, vi } from 'vitest';

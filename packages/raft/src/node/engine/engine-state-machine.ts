@@ -1,7 +1,7 @@
 /** Adapts a `StorageEngine` to the `StateMachine` port, and pairs each `open()` with a `close()`. */
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { type FolderLock, lockFolder, makeFolder } from '@cluster/core/node';
+import { type FolderLock, lockFolder, makeFolder } from '@cluster/core/node/support';
 import { complete, type EngineContents, engineContentsKey } from '@cluster/core/support';
 import { dataNotTaken } from '../../errors.ts';
 import type { ByteSource, StateImages, StateMachine } from '../../ports.ts';

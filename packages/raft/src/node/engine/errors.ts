@@ -1,5 +1,6 @@
 /** The errors of a storage engine's adapter. */
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { stateMachineAdvice } from '../../errors.ts';
 
 export const engineNotEmpty = (path: string): ClusterError =>

@@ -1,8 +1,8 @@
 /** An empty file beside the engine's directory. It exists durably for as long as the engine may hold part of a snapshot. */
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { toPromise } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
+import { toPromise } from '@cluster/core/support';
 import { storageFailed } from '../../errors.ts';
 
 const name = 'engine.installing';

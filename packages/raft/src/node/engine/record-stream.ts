@@ -4,8 +4,7 @@
  *     stream  magic 8 · (length u32 · record+)* · 0 u32
  *     record  fields u32 · (isText u8 · blob)*
  */
-import { toPromise } from '@cluster/core';
-import { rules } from '@cluster/core/support';
+import { rules, toPromise } from '@cluster/core/support';
 import { ByteReader, ByteWriter, u32At } from '../../bytes.ts';
 import type { ByteSource } from '../../ports.ts';
 import type { EngineIterable, SnapshotRecord } from './storage-engine.ts';

@@ -1,6 +1,5 @@
 /** The rules that make an open engine a safe replica: what it may hold at startup, what a batch stores, and the order of an install. */
-import { toPromise } from '@cluster/core';
-import { type EngineState, rules, signalFor } from '@cluster/core/support';
+import { type EngineState, rules, signalFor, toPromise } from '@cluster/core/support';
 import { applyCallOf } from '../../errors.ts';
 import type { ApplyBatch } from '../../ports.ts';
 import type { AppliedState, VerifiableSource } from '../../snapshots/executor.ts';

@@ -12,8 +12,15 @@
 import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { ClusterError, type Done, type TimerHandle, toPromise } from '@cluster/core';
-import { FairQueue, formatDuration, onAbort, throwIfAborted, ticketOf } from '@cluster/core/support';
+import { ClusterError, type Done, type TimerHandle } from '@cluster/core';
+import {
+  FairQueue,
+  formatDuration,
+  onAbort,
+  throwIfAborted,
+  ticketOf,
+  toPromise,
+} from '@cluster/core/support';
 import type { WriteAdmission } from '@cluster/transactions';
 import type { Script, SqlStep } from '../../script.ts';
 import { isSchemaChange, parseStatements } from '../../statements.ts';

@@ -4,7 +4,7 @@
  * It cannot share a transaction with the applied index. A replica that crashes in between runs it again, which changes nothing: the rowids
  * are dense.
  */
-import { describeError } from '@cluster/core/thread';
+import { describeError } from '@cluster/core/thread/support';
 import { noRows, type SqlResult } from '../../results.ts';
 import { type Settings, usualSettings } from '../../settings.ts';
 import type { Connection } from '../sqlite/connection.ts';

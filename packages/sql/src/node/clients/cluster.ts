@@ -8,8 +8,8 @@ import {
   type DatabaseManager,
   type DatabaseSpans,
   InteractiveTransactions,
-  turnOf,
 } from '@cluster/transactions/database';
+import { turnOf } from '@cluster/transactions/support';
 import { mayShareEntry } from '../../packed.ts';
 import { noRows, type SqlColumn } from '../../results.ts';
 import {

@@ -2,8 +2,8 @@
  * Interactive transactions at a node without a replica. Each runs as a `LocalTransaction` on one replica, the leader's if possible, and
  * this node forwards its calls: see `gateway-service.ts`.
  */
-import { ClusterError, describeError } from '@cluster/core';
-import { formatDuration } from '@cluster/core/support';
+import { ClusterError } from '@cluster/core';
+import { describeError, formatDuration } from '@cluster/core/support';
 import { transactionsError } from '@cluster/transactions';
 import type { DatabaseHost } from '@cluster/transactions/database';
 import { noRows, type SqlColumn, type SqlSuccess } from '../../results.ts';

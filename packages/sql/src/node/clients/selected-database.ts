@@ -1,7 +1,8 @@
 /** Applies the options `group` and `shardKey` of this package's calls. The manager or client resolves them. */
 import { argumentError } from '@cluster/core/support';
 import type { ShardKey } from '@cluster/transactions';
-import { type DatabaseManager, hasShardKey, mainParticipant } from '@cluster/transactions/database';
+import type { DatabaseManager } from '@cluster/transactions/database';
+import { hasShardKey, mainParticipant } from '@cluster/transactions/support';
 
 /** Selects the database of a call. */
 export interface ShardOptions {

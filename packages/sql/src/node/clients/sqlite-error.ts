@@ -1,5 +1,6 @@
 /** Errors as SQLite clients expect them: with a code such as `SQLITE_CONSTRAINT`, and SQLite's own message. */
-import { type BrokenConstraint, brokenConstraint, ClusterError, describeError } from '@cluster/core';
+import { type BrokenConstraint, brokenConstraint, ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { sqlErrors } from '../../error-codes.ts';
 import { errorOf, statementFailure } from '../../errors.ts';
 import type { SqlFailure, SqlResult, SqlSuccess } from '../../results.ts';

@@ -1,6 +1,6 @@
 /** Tells an operator which limit of open files was reached, and what the node needs. The sizing guide has the same figures. */
 // oxlint-disable-next-line no-restricted-imports -- only the text of an error depends on it, and no simulation lacks descriptors
-import { describeOpenFilesLimit } from '@cluster/core/node';
+import { describeOpenFilesLimit } from '@cluster/core/node/support';
 import { shortageCodeIn } from './descriptor-shortage.ts';
 
 /** File descriptors of a node with its main database and all its threads, and of each replica of a shard. */

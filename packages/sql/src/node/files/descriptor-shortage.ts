@@ -1,7 +1,7 @@
 /** Detects a lack of file descriptors, on any thread. SQLite does not tell why it cannot open a file. */
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
-import { describeError } from '@cluster/core/thread';
+import { describeError } from '@cluster/core/thread/support';
 
 /** By the time of the probe, the failed work has closed what it had opened, and other threads may have freed more. */
 const probedCount = 16;

@@ -4,8 +4,9 @@
  */
 import { chmodSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { ClusterError, describeError, toPromise } from '@cluster/core';
-import type { FolderLock } from '@cluster/core/node';
+import { ClusterError } from '@cluster/core';
+import type { FolderLock } from '@cluster/core/node/support';
+import { describeError, toPromise } from '@cluster/core/support';
 import { Corruption } from '../integrity/corruption.ts';
 import type { ApplyOptions } from '../apply/worker/engine.ts';
 import { checkFreeDescriptors, describeFailure, shortageCodeIn } from './descriptor-shortage.ts';

@@ -1,7 +1,7 @@
 /** Decodes a script or CSV file: UTF-8, or UTF-16 with a byte order mark, gzipped or not. Anything else is rejected, and never guessed. */
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { type InputKind, invalidInput, invalidLine } from './import-errors.ts';
 import { convertAdvice, MarkingDecoder } from './invalid-bytes.ts';
 

@@ -1,7 +1,8 @@
 /** Loads the parts of an import. Each is one write, which also records it as done. */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { ShardOptions } from '../clients/selected-database.ts';
 import { initialCounters, packScript, type PragmaStep, readOutcome, scriptSql } from '../../script.ts';
 import { succeeded } from '../clients/sqlite-error.ts';

@@ -1,6 +1,7 @@
 /** Plain SQLite database files, on their way into and out of the cluster. */
 import { isUtf8 } from 'node:buffer';
-import { ClusterError, describeError } from '@cluster/core';
+import { ClusterError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
 import { quickCheck } from '../files/file-inspection.ts';
 import { reserved } from '../sqlite/authorizer.ts';

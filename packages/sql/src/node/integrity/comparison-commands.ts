@@ -2,7 +2,7 @@
  * The Raft log entries of a full comparison. They are not database commands: every release applies them without any effect on the data, and
  * with the same result. So they need no command version, and do not prevent a downgrade.
  */
-import { packPlain, unpackPlain } from '@cluster/core/thread';
+import { packPlain, unpackPlain } from '@cluster/core/thread/support';
 import { sqliteVersion } from '../sqlite/driver.ts';
 
 export type ComparisonStep =

@@ -1,5 +1,6 @@
 /** Verifies the pages of the database in the background. Each step is a short call to the writer thread, so writes continue in between. */
-import { type TimerHandle, toPromise } from '@cluster/core';
+import type { TimerHandle } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { sqliteDefaults } from '../../defaults.ts';
 import type { NodeResources } from '../node-resources.ts';
 import type { SqlPorts } from '../ports.ts';

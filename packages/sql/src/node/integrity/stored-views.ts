@@ -1,5 +1,6 @@
 /** The first command of version 5 corrects the views of an earlier release: see `stored-groups.ts`. This writes one, if nothing else does. */
-import type { Database, IndexCheck, IndexCheckHost } from '@cluster/transactions';
+import type { Database } from '@cluster/transactions';
+import type { IndexCheck, IndexCheckHost } from '@cluster/transactions/support';
 import { predates, supports } from '../../command-version.ts';
 
 export class StoredViews implements IndexCheck {

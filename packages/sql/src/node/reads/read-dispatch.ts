@@ -5,8 +5,8 @@
  * threads run only queries whose plan bounds their run time. Any other query runs in a child process, which is killed when the caller
  * cancels. The threads and processes belong to the node, and serve all its databases.
  */
-import { type Clock, type Done, type TimerHandle, toPromise } from '@cluster/core';
-import { onAbort, StatementTimes, type Ticket } from '@cluster/core/support';
+import type { Clock, Done, TimerHandle } from '@cluster/core';
+import { onAbort, StatementTimes, type Ticket, toPromise } from '@cluster/core/support';
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { accepted, errorOf } from '../../errors.ts';
 import { columnsOf, type SqlColumn, type SqlResult } from '../../results.ts';

@@ -2,8 +2,8 @@
  * The threads of a node for short queries: usually one, and more while queries have to wait. A node with several databases has a spare one
  * for a database that has none, so that its query does not wait for a slow query of another.
  */
-import { type Clock, type ClusterError, type Done, type TimerHandle, toPromise } from '@cluster/core';
-import { aborted, onAbort, Shares, ticketOf } from '@cluster/core/support';
+import type { Clock, ClusterError, Done, TimerHandle } from '@cluster/core';
+import { aborted, onAbort, Shares, ticketOf, toPromise } from '@cluster/core/support';
 import { DatabaseQueue } from '../threads/database-queue.ts';
 import { IdleConnections } from '../threads/idle-connections.ts';
 import type { ReaderCalls } from '../threads/messages.ts';

@@ -2,7 +2,7 @@
  * Keeps the read transactions of one database on a thread of the node. They share it, so that those on the same data share a connection.
  * One of several databases returns its thread when its last transaction has ended.
  */
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { shortageCodeIn } from '../files/descriptor-shortage.ts';
 import type { SnapshotCalls } from '../threads/messages.ts';
 import type { SharedFile } from '../threads/shared-thread.ts';

@@ -3,9 +3,8 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { describeError } from '@cluster/core';
-import { readTextFile } from '@cluster/core/node';
-import { formatDuration } from '@cluster/core/support';
+import { readTextFile } from '@cluster/core/node/support';
+import { describeError, formatDuration } from '@cluster/core/support';
 import type { DatabaseHost } from '@cluster/transactions/database';
 
 const reloadMs = 5000;

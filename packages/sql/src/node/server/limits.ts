@@ -1,7 +1,7 @@
 /** The connections and the memory of one SQL server, and their division among its clients. */
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { HttpConnections, openFilesLimit } from '@cluster/core/node';
+import { HttpConnections, openFilesLimit } from '@cluster/core/node/support';
 import { Shares } from '@cluster/core/support';
 import { serverDefaults } from '../../defaults.ts';
 import { HttpError } from './http-error.ts';

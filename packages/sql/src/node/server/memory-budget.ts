@@ -12,7 +12,7 @@
  *    may be waiting for them.
  */
 import { formatDuration, Shares } from '@cluster/core/support';
-import { mainParticipant } from '@cluster/transactions/database';
+import { mainParticipant } from '@cluster/transactions/support';
 import { HttpError } from './http-error.ts';
 
 const allowanceBytes = 16 * 1024;

@@ -1,6 +1,6 @@
 /** Which database a request uses: the shard in its path, `/shards/<name>/…`, or else the default database of its token. */
 import { ClusterError } from '@cluster/core';
-import { requestTarget } from '@cluster/core/node';
+import { requestTarget } from '@cluster/core/node/support';
 import { missingRight, usualDatabase } from '@cluster/core/support';
 import { hostOf, type SqlCluster } from '../clients/cluster.ts';
 import { databaseNameOf } from '../clients/selected-database.ts';

@@ -2,7 +2,7 @@
 import { ClusterError, type TimerHandle } from '@cluster/core';
 import { failureOf, formatDuration, refusalFor } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
-import { mainParticipant } from '@cluster/transactions/database';
+import { mainParticipant } from '@cluster/transactions/support';
 import { ClusterAccess, type SqlCluster } from '../clients/cluster.ts';
 import { bytesOf } from '../sqlite/rows.ts';
 import type { CursorRequest, CursorResponse } from './shell-wire.ts';

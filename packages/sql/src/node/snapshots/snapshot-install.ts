@@ -1,7 +1,7 @@
 /** Replaces the database by a snapshot: one copy, and then a rename. The old files may be corrupt or missing. */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { StateImages } from '@cluster/transactions';
 import { DiskSpace } from '../apply/disk-space.ts';
 import { checksumFileOf, encodeChecksums } from '../integrity/checksum-file.ts';

@@ -1,5 +1,6 @@
 /** Raft snapshots: the whole database as a SQLite file, for a replica that lags or is corrupt, and for backups. */
-import { type Done, toPromise } from '@cluster/core';
+import type { Done } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { PinnedPages } from '../integrity/worker/page-checksums.ts';
 import type { ReplicaFiles } from '../files/replica-files.ts';
 import { settle } from '../threads/settle.ts';

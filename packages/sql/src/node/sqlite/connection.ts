@@ -1,5 +1,5 @@
 /** A connection to the database file. Every statement of a user is compiled under the authorizer; our own statements are not restricted. */
-import { describeError } from '@cluster/core/thread';
+import { describeError } from '@cluster/core/thread/support';
 import type { SqlValue } from '@cluster/transactions';
 import { newestRules, predates, supports } from '../../command-version.ts';
 import { mayGroup, withSortedGroups } from '../../group-order.ts';

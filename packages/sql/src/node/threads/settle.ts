@@ -1,5 +1,6 @@
 /** Passes the result of a promise to a callback, which is called once. */
-import { ClusterError, describeError, type Done, type Outcome } from '@cluster/core';
+import { ClusterError, type Done, type Outcome } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { failed } from './thread.ts';
 
 export async function settle<T>(promise: Promise<T>, done: Done<T>): Promise<void> {

@@ -14,7 +14,8 @@
  *
  * Once a second, the pool also splits a thread that is busy with short calls, merges quiet ones, and ends those that stay empty.
  */
-import { type Clock, describeError, type TimerHandle } from '@cluster/core';
+import type { Clock, TimerHandle } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { NodeResources } from '../node-resources.ts';
 import type { SharedWriterPorts, SqlPorts } from '../ports.ts';
 import { type Forecast, forecastOf, riskOf, risks } from './call-forecast.ts';

@@ -1,5 +1,6 @@
 /** Sends calls to the writer thread in order, and holds them back while a dry run has the write lock of the file. */
-import { type Done, toPromise } from '@cluster/core';
+import type { Done } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { ReplicaFiles } from '../files/replica-files.ts';
 import type { WriterCalls } from './messages.ts';
 import { settle } from './settle.ts';

@@ -1,5 +1,5 @@
 /** What interactive transactions need from the replica on this node: its writer thread, read snapshots and dry runs. */
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { DatabaseHost, InteractiveTransactions, LockOutcome } from '@cluster/transactions/database';
 import type { SqlColumn, SqlResult } from '../../results.ts';
 import {

@@ -2,7 +2,8 @@
  * This replica as a participant of two-phase commit: it validates a transaction's statements, executes them provisionally, and encodes its
  * entries.
  */
-import { type ClusterError, toPromise } from '@cluster/core';
+import type { ClusterError } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { DatabaseTransactions, Statement, StatementResult } from '@cluster/transactions';
 import type { LockOutcome } from '@cluster/transactions/database';
 import { checkClockIndexes } from '../../clock-indexes.ts';

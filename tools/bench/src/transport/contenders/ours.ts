@@ -1,6 +1,7 @@
 /** `@cluster/transport` as shipped: mutual TLS, reliable, every default. */
-import { startTransport, type StartOptions } from '@cluster/transport/node';
 import type { HandlerOptions, Priority, Transport } from '@cluster/transport';
+import { startTransport } from '@cluster/transport/node';
+import type { StartOptions } from '@cluster/transport/node/support';
 import { type Contender, type Place, serverId } from '../contender.ts';
 
 /** 64 and up are free for applications. */

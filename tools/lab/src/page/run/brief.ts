@@ -1,5 +1,5 @@
 /** Shows any value on one line. A machine that runs in the page passes its own objects, which may be cyclic or huge. */
-import { printable } from '@cluster/core';
+import { printable } from '@cluster/core/support';
 
 const depthMax = 12;
 

@@ -1,6 +1,6 @@
 /** The Raft groups of a run. A node may lead some groups and follow others, so the page shows one group at a time. */
 import { signal } from '@preact/signals';
-import type { TraceView } from '@cluster/core';
+import type { TraceView } from '@cluster/core/support';
 
 /** The core of a manager's main group, and of a standalone Raft with the default group ID. */
 export const mainGroup = 'raft:0';

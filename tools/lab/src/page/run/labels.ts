@@ -1,5 +1,7 @@
 /** Short texts about steps and values, for the log, the diagram and the tooltips. */
-import { notableOf, printable, type TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import { notableOf } from '@cluster/core/internal';
+import { printable } from '@cluster/core/support';
 import { brief } from './brief.ts';
 import { isSummary } from './gaps.ts';
 import { mainGroup } from './groups.ts';

@@ -1,12 +1,7 @@
 /** Finds the point from which the simulator can continue a run of live nodes, and the external events after it. */
-import {
-  type CoreState,
-  type MachineDefinition,
-  plainEqual,
-  type TraceCheckpoint,
-  type TraceStep,
-  unpackPlain,
-} from '@cluster/core';
+import { type TraceCheckpoint, type TraceStep, unpackPlain } from '@cluster/core';
+import type { CoreState, MachineDefinition } from '@cluster/core/internal';
+import { plainEqual } from '@cluster/core/support';
 import type { LiveStart } from '@cluster/worlds/lab';
 import type { RunLog } from './run-log.ts';
 

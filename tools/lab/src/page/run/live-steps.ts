@@ -1,13 +1,8 @@
 /** Reads the steps that a live node sends, and reports an error when they are not a valid trace. */
-import {
-  ClusterError,
-  decodeTraceHeader,
-  decodeTraceRecord,
-  type TraceCheckpoint,
-  type TraceHeader,
-  type TraceStep,
-} from '@cluster/core';
-import { liveNodeError } from '@cluster/lab';
+import { ClusterError, type TraceCheckpoint, type TraceHeader, type TraceStep } from '@cluster/core';
+import { decodeTraceHeader } from '@cluster/core/internal';
+import { decodeTraceRecord } from '@cluster/core/support';
+import { liveNodeError } from '@cluster/lab/internal';
 import { trackKey } from './silences.ts';
 
 /** The longest line that is accepted. No step of a node is nearly as long. */

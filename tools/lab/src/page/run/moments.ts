@@ -2,7 +2,8 @@
  * Computes the state of every node after a step. Steps can only be applied forwards. To go back, the state is computed
  * again from the nearest earlier snapshot. So a step looks the same however the reader got there.
  */
-import type { MachineStep, TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import type { MachineStep } from '@cluster/core/support';
 import { type Missed, missedBy } from './gaps.ts';
 import type { Groups } from './groups.ts';
 import type { RunLog } from './run-log.ts';

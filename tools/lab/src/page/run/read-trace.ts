@@ -1,5 +1,7 @@
 /** Reads trace files in chunks, and explains what is wrong with a file that cannot be opened. */
-import { ClusterError, decodeTraceRecord, decodeTraceStart, nodeCore, type TraceEvent } from '@cluster/core';
+import { ClusterError, type TraceEvent } from '@cluster/core';
+import { nodeCore } from '@cluster/core/internal';
+import { decodeTraceRecord, decodeTraceStart } from '@cluster/core/support';
 import { OpenRun } from './open-run.ts';
 import { RunLog } from './run-log.ts';
 

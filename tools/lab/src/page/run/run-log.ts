@@ -1,17 +1,9 @@
 /**
  * The records of a run: its steps and messages in order, and which step has caused which. Records are only added, never removed.
  */
-import {
-  type MachineDefinition,
-  nodeCore,
-  type TraceBreak,
-  type TraceCheckpoint,
-  type TraceEvent,
-  type TraceFate,
-  type TraceHeader,
-  type TraceMessage,
-  type TraceStep,
-} from '@cluster/core';
+import type { TraceCheckpoint, TraceEvent, TraceHeader, TraceStep } from '@cluster/core';
+import { type MachineDefinition, nodeCore } from '@cluster/core/internal';
+import type { TraceBreak, TraceFate, TraceMessage } from '@cluster/core/support';
 import { type Gap, missedBy } from './gaps.ts';
 import { Groups } from './groups.ts';
 import { MemberNames } from './member-names.ts';

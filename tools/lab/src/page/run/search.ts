@@ -1,5 +1,6 @@
 /** Finds steps by everything that they contain. */
-import { notableOf, type TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import { notableOf } from '@cluster/core/internal';
 import { changesOf } from './labels.ts';
 import type { RunLog } from './run-log.ts';
 import { exactTimeOfDay, utcTime } from './times.ts';

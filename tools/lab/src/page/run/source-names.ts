@@ -1,5 +1,5 @@
 /** The guards and actions that a statechart names, and where their source is. */
-import type { MachineDefinition } from '@cluster/core';
+import type { MachineDefinition } from '@cluster/core/internal';
 import type { Chart, ChartTransition } from '@cluster/diagrams/chart';
 
 /** A machine of the page's own version, with the layout that was computed when the page was built. */

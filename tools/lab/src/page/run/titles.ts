@@ -1,5 +1,6 @@
 /** Says in a few words what a step was. */
-import { printable, type TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import { printable } from '@cluster/core/support';
 import { isSummary, type Missed } from './gaps.ts';
 import { brief, grouped, noDataSince, spaced, timeOfDay, timerName } from './labels.ts';
 import { messageKindOf } from './message-kind.ts';

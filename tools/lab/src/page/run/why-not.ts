@@ -1,7 +1,8 @@
 /** Why a machine has not taken a transition: what was missing the last time, down to the guard and the values that it saw. */
-import type { MachineDefinition, MachineStep, StateDefinition } from '@cluster/core';
+import type { MachineDefinition, StateDefinition } from '@cluster/core/internal';
+import type { MachineStep } from '@cluster/core/support';
 import type { ChartTransition } from '@cluster/diagrams/chart';
-import type { Breakpoint } from '@cluster/lab';
+import type { Breakpoint } from '@cluster/lab/internal';
 import { type MachineNow, machineKey } from './moments.ts';
 import type { OpenRun } from './open-run.ts';
 

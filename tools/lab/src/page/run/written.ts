@@ -1,5 +1,6 @@
 /** Finds the steps that wrote a value, and those that an invariant violation refers to. */
-import type { MachineDefinition, TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import type { MachineDefinition } from '@cluster/core/internal';
 import type { RunLog } from './run-log.ts';
 import { activePaths } from './why-not.ts';
 import { brief, spaced } from './labels.ts';

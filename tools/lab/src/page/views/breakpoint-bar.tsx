@@ -1,6 +1,6 @@
 /** Lists the breakpoints, adds one from text, and runs to the previous or next hit. */
 import type { JSX } from 'preact';
-import { formatBreakpoint, parseBreakpoint } from '@cluster/lab';
+import { formatBreakpoint, parseBreakpoint } from '@cluster/lab/internal';
 import { breakpointHitBy, breakpoints, runToBreakpoint, toggleBreakpoint } from '../breakpoints.ts';
 import { notice, refuse, step } from '../state.ts';
 

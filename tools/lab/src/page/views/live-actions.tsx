@@ -1,5 +1,5 @@
 /** Buttons that load the checkpoints of live nodes into the simulator. */
-import { stringifyPlain } from '@cluster/core';
+import { stringifyPlain } from '@cluster/core/support';
 import type { JSX } from 'preact';
 import { dependOn } from '../depend-on.ts';
 import { embeddedCharts } from '../embedded.ts';

@@ -2,7 +2,8 @@
  * The details of the current step: its cause, its changes and its consequences. If a message is selected, its details
  * are shown instead.
  */
-import { notableOf, type TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import { notableOf } from '@cluster/core/internal';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { dependOn } from '../depend-on.ts';

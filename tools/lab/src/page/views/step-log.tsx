@@ -1,6 +1,7 @@
 /** The list of all steps. Only the visible rows are rendered. */
 import { computed, signal } from '@preact/signals';
-import { notableOf, type TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import { notableOf } from '@cluster/core/internal';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { dependOn } from '../depend-on.ts';

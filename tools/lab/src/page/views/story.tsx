@@ -1,6 +1,6 @@
 /** The steps that explain a violated invariant. They take the place of the ring, so that they make no other panel smaller. */
 import { computed, signal } from '@preact/signals';
-import type { StoryLine } from '@cluster/lab';
+import type { StoryLine } from '@cluster/lab/internal';
 import type { JSX } from 'preact';
 import { milliseconds } from '../run/labels.ts';
 import { reveal, run, step } from '../state.ts';

@@ -1,10 +1,11 @@
-/** Replaces `@cluster/core/node`. */
+/** Replaces `@cluster/core/node` and its `/support`. */
 import { mkdirSync, renameSync } from 'node:fs';
 import type { Clock, Random, WallClock } from '@cluster/core';
-import type { FolderLock } from '@cluster/core/node';
+import type { FolderLock } from '@cluster/core/node/support';
 import { ambient, fillRandomly } from './ambient.ts';
 
 export * from '@cluster/core/node';
+export * from '@cluster/core/node/support';
 
 export const systemClock: Clock = {
   nowMs: () => ambient.host().clock.nowMs(),

@@ -4,8 +4,8 @@
  * When a node fails, the write is retried on the next one with the same client ID and sequence number, so a write whose
  * response was lost is not executed twice.
  */
-import { type Clock, ClusterError, describeError } from '@cluster/core';
-import { ticketOf } from '@cluster/core/support';
+import { type Clock, ClusterError } from '@cluster/core';
+import { describeError, ticketOf } from '@cluster/core/support';
 import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
 import type { Deadline } from '../../../base/deadline.ts';
 import { managerError, remotePermissionError } from '../../../base/errors.ts';

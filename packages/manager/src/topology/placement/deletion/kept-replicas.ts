@@ -1,5 +1,6 @@
 /** Sets aside the replicas that may be neither deleted nor overwritten, and lists them until an operator removes their directories. */
-import { describeError, type TimerHandle } from '@cluster/core';
+import type { TimerHandle } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { NodeContext } from '../../../base/context.ts';
 import { managerError } from '../../../base/errors.ts';
 import { numberedShard } from '../../../replication/catalogue/catalogue.ts';

@@ -1,5 +1,6 @@
 /** Runs `deletion.machine.ts` for this node's replica of one shard. */
-import { assert, describeError, Driver, MachineCore, type MachineEffect } from '@cluster/core';
+import { Driver, MachineCore, type MachineEffect } from '@cluster/core';
+import { assert, describeError } from '@cluster/core/support';
 import type { NodeContext } from '../../../base/context.ts';
 import type { DeletionRequest, DeletionResponse } from '../../../network/messaging/deletion-schemas.ts';
 import { numberedShard } from '../../../replication/catalogue/catalogue.ts';

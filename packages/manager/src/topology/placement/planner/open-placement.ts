@@ -1,5 +1,6 @@
 /** Starts the planner where the node may come to run it, and lets any node ask for its moves. */
-import { type CallOptions, describeError } from '@cluster/core';
+import type { CallOptions } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import { tagNames } from '../../../network/membership/node-info.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
 import { tryControl } from '../../../network/messaging/peer-support.ts';

@@ -4,7 +4,7 @@
  */
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { assert, ClusterError, packPlain, unpackPlain } from '@cluster/core/thread';
+import { assert, ClusterError, packPlain, unpackPlain } from '@cluster/core/thread/support';
 import {
   applyTransactionEntry,
   type Holder,

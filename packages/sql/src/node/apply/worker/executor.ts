@@ -2,7 +2,7 @@
  * Executes writes and scripts inside the open transaction of the writer connection, deterministically. A failure is a result like any
  * other.
  */
-import { ClusterError } from '@cluster/core/thread';
+import { ClusterError } from '@cluster/core/thread/support';
 import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
 import { predates, supports } from '../../../command-version.ts';
 import type { Write } from '../../../commands.ts';

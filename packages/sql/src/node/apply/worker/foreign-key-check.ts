@@ -1,5 +1,5 @@
 /** Checks the foreign keys of all tables, before and after a change that runs without them. */
-import { describeError } from '@cluster/core/thread';
+import { describeError } from '@cluster/core/thread/support';
 import type { Connection } from '../../sqlite/connection.ts';
 import { isNodeFailure } from '../../sqlite/node-failures.ts';
 import { reserved } from '../../sqlite/authorizer.ts';

@@ -3,7 +3,7 @@
  * every replica and every snapshot has both or neither. Keys expire by the timestamps in the Raft log, never by the local clock.
  */
 import { createHash } from 'node:crypto';
-import { packPlain, unpackPlain } from '@cluster/core/thread';
+import { packPlain, unpackPlain } from '@cluster/core/thread/support';
 import { predates } from '../../../command-version.ts';
 import type { SqlResult } from '../../../results.ts';
 import type { Write } from '../../../write.ts';

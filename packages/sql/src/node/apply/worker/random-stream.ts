@@ -1,6 +1,6 @@
 /** The random bytes of one statement, which depend on its seed alone. Replicas must agree on them, so neither generator may ever change. */
 import { createCipheriv, createHash } from 'node:crypto';
-import { Prng } from '@cluster/core/thread';
+import { Prng } from '@cluster/core/thread/support';
 import type { Seed } from '../../../seed.ts';
 
 export interface RandomStream {

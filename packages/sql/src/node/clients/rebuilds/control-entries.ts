@@ -1,5 +1,5 @@
 /** Reads and writes single entries of the control store. */
-import { toPromise } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { DatabaseHost } from '@cluster/transactions/database';
 
 export type Store = NonNullable<ReturnType<NonNullable<DatabaseHost['controlStore']>>>;

@@ -2,7 +2,7 @@
  * The settings that all streams of a token in `sharedPragmas` have in common, for one database. They are one linearizable register in the
  * control store. Nothing is cached or assumed: a call that cannot reach the register fails.
  */
-import { describeError } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { Step } from '../../../script.ts';
 import { randomId, sleep } from '../../ports.ts';
 import type { ClusterAccess } from '../cluster.ts';

@@ -7,7 +7,7 @@
  * stamp no longer matches, and a comparison is due.
  */
 import { crc32 } from 'node:zlib';
-import { packPlain, unpackPlain } from '@cluster/core/thread';
+import { packPlain, unpackPlain } from '@cluster/core/thread/support';
 import { reserved } from '../../sqlite/authorizer.ts';
 import type { Connection } from '../../sqlite/connection.ts';
 import { sqliteVersion } from '../../sqlite/driver.ts';

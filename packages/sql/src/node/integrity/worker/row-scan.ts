@@ -1,6 +1,6 @@
 /** Checksums the rows of all tables, a few at a time and in the same order on every replica. */
 import { crc32 } from 'node:zlib';
-import { packPlain, unpackPlain } from '@cluster/core/thread';
+import { packPlain, unpackPlain } from '@cluster/core/thread/support';
 import type { DataSample, SqlValue } from '@cluster/transactions';
 import { supports } from '../../../command-version.ts';
 import { hasNul, textCast } from '../../../values.ts';

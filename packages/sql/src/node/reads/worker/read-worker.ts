@@ -1,6 +1,6 @@
 /** A reader thread or process. A statement sees the data that was committed when it began, whatever is written meanwhile. */
 import { statSync } from 'node:fs';
-import { ClusterError } from '@cluster/core/thread';
+import { ClusterError } from '@cluster/core/thread/support';
 import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
 import { mayBeLong, type SqlFailure, type SqlResult } from '../../../results.ts';
 import {

@@ -2,7 +2,8 @@
  * The rare transitions of a run, and what they prove about a node that its peers did not hear from. A cause must account for the
  * silence: that something happened at about the same time is not enough.
  */
-import { type Notable, notableOf, type TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import { type Notable, notableOf } from '@cluster/core/internal';
 import { groupOf } from '../groups.ts';
 import type { RunLog } from '../run-log.ts';
 import { timeIn } from '../times.ts';

@@ -1,5 +1,6 @@
 /** Measures how long one node did not hear from another, although one of them tried to make contact. */
-import type { Notable, TraceStep } from '@cluster/core';
+import type { TraceStep } from '@cluster/core';
+import type { Notable } from '@cluster/core/internal';
 import { lastNotAfter, type RunLog } from '../run-log.ts';
 
 type Fields = Readonly<Record<string, unknown>>;

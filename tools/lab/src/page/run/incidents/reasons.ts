@@ -1,5 +1,5 @@
 /** The reason of a failure: with its error code for the list, and in words for the headline. */
-import type { Notable } from '@cluster/core';
+import type { Notable } from '@cluster/core/internal';
 import { brief } from '../brief.ts';
 import { spaced } from '../labels.ts';
 

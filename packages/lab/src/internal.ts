@@ -1,0 +1,6 @@
+/** @packageDocumentation Internals, for tests and tools. They may change in any release. */
+export { type Breakpoint, formatBreakpoint, hitsBreakpoint, parseBreakpoint } from './breakpoint.ts';
+export { liveNodeError, parseLiveUrl } from './live-url.ts';
+export { TraceMerger } from './merge.ts';
+export { stepLine, type StoryLine } from './story/lines.ts';
+export { explainViolation, type Story } from './story/story.ts';

@@ -1,0 +1,7 @@
+/** @packageDocumentation What the other @cluster packages and the tools use on Node. It is not public API, and may change in any release. */
+export { queryRunning, restartRunning } from './admin-client.ts';
+export { backupOfRunning, writeBackupFile } from './backup-file.ts';
+export { givenSettings } from './gathered-settings.ts';
+export { completeAddress } from './short-addresses.ts';
+export { type CollectedTrace, collectTraces } from './traces/collect-traces.ts';
+export { saveTrace } from './traces/trace-saver.ts';
