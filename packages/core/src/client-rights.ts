@@ -4,7 +4,7 @@ import type { ClusterError } from './errors.ts';
 import { type ErrorKind, errorMaker } from './shared-errors.ts';
 
 /** The permissions of one client. */
-export const clientRulesSchema = z.strictObject({
+const clientRulesSchema = z.strictObject({
   may: z
     .enum(['write', 'read', 'nothing'])
     .default('write')

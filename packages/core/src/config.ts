@@ -3,13 +3,6 @@ import * as z from 'zod';
 import { ClusterError } from './errors.ts';
 import { checkWithDerivedDefaults } from './derived-defaults.ts';
 
-/** Metadata of a setting, for the reference page: `z.number().default(5).meta({ unit: 'ms', advice: '…' })`. */
-export interface ConfigMeta {
-  readonly unit?: string;
-  /** When to change it, and what it costs. */
-  readonly advice?: string;
-}
-
 /**
  * Frees unused schemas. Methods like `min` and `describe` return a copy of a schema that refers to the one before it, and each takes
  * some kilobytes of V8's heap.

@@ -94,5 +94,11 @@ export {
   type TraceTimer,
 } from './trace.ts';
 export { Tracer, type TracerOptions, type WatchedCore } from './tracer.ts';
-export type { DumpTraceOptions, Recording, SharedTrace, TraceOptions } from './tracing/recording.ts';
+export type {
+  DumpTraceOptions,
+  Recording,
+  SharedTrace,
+  TraceOptions,
+  TraceSettings,
+} from './tracing/recording.ts';
 export { Workers, type WorkersOptions } from './workers.ts';

@@ -5,7 +5,7 @@ export type { Reconciler, FailoverWork } from './controller/reconciler.ts';
 export type { LeasesErrorCode } from './errors.ts';
 export { localCoordination } from './local-coordination.ts';
 export type { Jobs, OnceKey, OnceOptions, OnceResult, OnceRun } from './locks/jobs.ts';
-export { type HeldLease, type LeaseHolder, Leases, type Locks } from './locks/leases.ts';
+export { type HeldLease, type LeaseHolder, Leases, type Locks, type NamedLeases } from './locks/leases.ts';
 export type { SingletonRun } from './locks/singletons.ts';
 export type { NodeLease, NodeLeaseChange, LeaseNeed } from './node-lease/node-lease.ts';
 export { LeaseKeeper } from './node-lease/lease-keeper.ts';

@@ -4,7 +4,7 @@ export { ClaimsCore } from './locks/claims-core.ts';
 export { type Claim, Claims } from './locks/claims.ts';
 export { type Line, readQueue as readLine } from './locks/lock-queues.ts';
 export { OnceKeys, type OnceKeysOptions } from './locks/once-keys.ts';
-export { type SingletonRun, Singletons, type SingletonsOptions } from './locks/singletons.ts';
+export { Singletons, type SingletonsOptions } from './locks/singletons.ts';
 export { claimRecord, onceRecord } from './store/keys.ts';
 export { serveRecords } from './store/member-store.ts';
 export { decodeQuestion, type StoreQuestion } from './store/wire.ts';

@@ -4,7 +4,7 @@ export { type FailoverNews, watchFailovers } from './controller/failover-events.
 export { type ControllerContext, passChangesMax, type PassReport } from './controller/reconciler.ts';
 export { leasesErrors } from './errors.ts';
 export { jobCalls } from './locks/jobs.ts';
-export { leaseCalls, type NamedLeases } from './locks/leases.ts';
+export { leaseCalls } from './locks/leases.ts';
 export { type Entry, recordLimits } from './store/control-store.ts';
 export {
   controllerRecord,

@@ -1,6 +1,5 @@
 /** Minimal fake components, for tests of the code above them. */
-import { type Clock, type ClusterError, type Done, silentLogger } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import { type Clock, type ClusterError, complete, type Done, silentLogger } from '@cluster/core';
 import { decode, encode, failure } from '@cluster/sim/testing';
 import type { Database, SessionMark, SqlValue, StateMachine } from '@cluster/transactions';
 import type { BalancerPort, PickRequest } from '../src/data/queries/ports.ts';

@@ -1,6 +1,6 @@
 // A `KvDatabase` with snapshots, which stores its state in one file of a simulated disk.
-import { type ByteSource, packPlain, unpackPlain } from '@cluster/core';
-import { complete, toPromise } from '@cluster/core/support';
+import { type ByteSource, complete, packPlain, unpackPlain } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import type { World } from '@cluster/sim';
 import type { Holder, SessionRecord, StateMachine } from '@cluster/transactions';
 import type { DatabaseHost } from '@cluster/transactions/database';

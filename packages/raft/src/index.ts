@@ -2,6 +2,7 @@
  * @packageDocumentation Raft consensus: leader election and a replicated, durable log. Portable; `./node` binds it to
  * Node.
  */
+export { crc32c } from './crc32c.ts';
 export { ClusterError, type RaftErrorCode } from './error-codes.ts';
 export type { ChangeOptions, ProposeOptions, RaftEvent, RaftStatus, ReadOptions } from './api.ts';
 export type { Backup } from './backup/backup.ts';
@@ -17,6 +18,7 @@ export type {
   AppliedEntry,
   Entry,
   HardState,
+  LogBase,
   Role,
   SessionChange,
   SessionKey,

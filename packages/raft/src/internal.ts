@@ -8,7 +8,7 @@ export { type CoreCheckpoint, RaftCore } from './core/raft-core.ts';
 export { confirmsRead, type Rules, thesisRules } from './core/rules.ts';
 export type { CoreConfig } from './core/state.ts';
 export { drawStart, lastStart, type LogLoss, withStart } from './core/storages.ts';
-export type { LogBase, Transition } from './core/types.ts';
+export type { Transition } from './core/types.ts';
 export { RaftReplica } from './replica.ts';
 export { decodeStorages, encodeStorages } from './storages-codec.ts';
 export { raftView } from './view.ts';

@@ -26,6 +26,7 @@ export {
   type StoredGroup,
 } from './node/group-store.ts';
 export type { GroupStoreOptions } from './node/log-folder.ts';
+export type { NewLogOwner } from './node/new-data-directory.ts';
 export type { ReplicaOptions, StartRaftPorts } from './node/start-replica.ts';
 export { EngineStateMachine };
 export { importEngine, type ImportEngineOptions } from './node/engine/import-engine.ts';
@@ -49,6 +50,7 @@ export type { WalReport } from './wal/repair.ts';
 export {
   type BackupInput,
   type BackupLog,
+  type BackupReadOptions,
   type BackupVerifyOptions,
   verifyBackup,
 } from './node/backup-reader.ts';

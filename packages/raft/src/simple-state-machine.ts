@@ -4,7 +4,8 @@
  * The adapter reports an empty state at every start. The replica then installs its latest snapshot, which also holds
  * the client sessions, and replays the Raft log after it. So the application stores neither an index nor sessions.
  */
-import { complete, isPromise, refuseRemoved, rules, runTask, type Task, wait } from '@cluster/core/support';
+import { complete } from '@cluster/core';
+import { isPromise, refuseRemoved, rules, runTask, type Task, wait } from '@cluster/core/support';
 import { stateMachineFailed } from './errors.ts';
 import type { ApplyBatch, ByteSource, SimpleStateMachine, StateImages, StateMachine } from './ports.ts';
 

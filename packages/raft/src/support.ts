@@ -4,7 +4,6 @@ export { backupOfSeed, type LogSeed } from './backup/seed.ts';
 export { raftConfigSchema, walConfigSchema } from './config.ts';
 export type { Epoch, Lineage } from './core/epochs.ts';
 export { isRestoredFrom } from './core/origin.ts';
-export { crc32c } from './crc32c.ts';
 export type { DiskWatch } from './disk-retry.ts';
 export { GroupStorage, type OpenGroup, type StoredPosition } from './group-storage.ts';
 export { toStateMachine } from './simple-state-machine.ts';

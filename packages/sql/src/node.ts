@@ -1,4 +1,5 @@
 /** @packageDocumentation Replicated SQL: an embedded SQLite database, replicated through the Raft log. */
+export type { ConnectionOptions } from './node/clients/connection.ts';
 export { sqlite, SqliteDatabase, type SqliteOptions } from './node/database.ts';
 export { ClusterError, type SqlErrorCode } from './error-codes.ts';
 export type { SqlColumn } from './results.ts';

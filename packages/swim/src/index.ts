@@ -27,6 +27,7 @@ export type {
 } from './ports.ts';
 export { Metadata, type MetadataOverflow } from './metadata.ts';
 export type { MetadataChange } from './engine/metadata-layer.ts';
+export { LeaseLedger, type LeaseLedgerState } from './quorum/lease-ledger.ts';
 export type { Coordinate } from './serf/vivaldi.ts';
 export type { KeyChange } from './engine/gossip-keys.ts';
 export type { PingTrain } from './engine/path-pings.ts';

@@ -11,8 +11,6 @@ export type { MemberHappening } from './member.ts';
 export type { MetadataEffect } from './metadata/effects.ts';
 export type { MetadataMessage } from './metadata/messages.ts';
 export { MetadataCore } from './metadata/metadata-core.ts';
-export { type LeaseAnswer, LeaseLedger, type LeaseRequest } from './quorum/lease-ledger.ts';
-export { LeaseReplica, LoggedLease } from './quorum/lease-log.ts';
 export { permits } from './quorum/modes.ts';
 export { changeRoster } from './quorum/roster.ts';
 export { stabilityWindowMs } from './quorum/stability.ts';

@@ -1,7 +1,8 @@
 import type { Done } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
 import { describe, expect, it } from 'vitest';
-import { type LeaseAnswer, LeaseReplica, LoggedLease } from '../src/internal.ts';
+import type { LeaseAnswer } from '../src/quorum/lease-ledger.ts';
+import { LeaseReplica, LoggedLease } from '../src/quorum/lease-log.ts';
 
 const outlastMs = 5500;
 const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value));

@@ -1,7 +1,6 @@
 /** `leaseTimeoutMs` of lease-majority, when gossip detects the lost members one after another. */
 import { ManualClock } from '@cluster/sim/testing';
-import { fixedRoster, QuorumEngine } from '@cluster/swim';
-import { LeaseLedger } from '@cluster/swim/internal';
+import { fixedRoster, LeaseLedger, QuorumEngine } from '@cluster/swim';
 import { parseQuorumConfig } from '@cluster/swim/support';
 import { expect, test } from 'vitest';
 

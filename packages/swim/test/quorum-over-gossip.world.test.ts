@@ -3,6 +3,7 @@ import type { Clock } from '@cluster/core';
 import { World } from '@cluster/sim';
 import {
   fixedRoster,
+  LeaseLedger,
   type LeasePort,
   type MembershipEvent,
   type QuorumConfigInput,
@@ -10,7 +11,6 @@ import {
   type QuorumPorts,
   Swim,
 } from '@cluster/swim';
-import { LeaseLedger } from '@cluster/swim/internal';
 import { describe, expect, it } from 'vitest';
 
 const port = 7946;

@@ -3,20 +3,16 @@ import { type Clock, ClusterError } from '@cluster/core';
 import { World } from '@cluster/sim';
 import {
   fixedRoster,
+  LeaseLedger,
   type PartitionHappening,
-  QuorumEngine,
   type QuorumConfigInput,
+  QuorumEngine,
   type Roster,
   type RosterPort,
   Swim,
 } from '@cluster/swim';
-import {
-  changeRoster,
-  LeaseLedger,
-  type LeaseRequest,
-  permits,
-  stabilityWindowMs,
-} from '@cluster/swim/internal';
+import { changeRoster, permits, stabilityWindowMs } from '@cluster/swim/internal';
+import type { LeaseRequest } from '@cluster/swim/quorum-lease';
 import { parseQuorumConfig } from '@cluster/swim/support';
 import { describe, expect, it } from 'vitest';
 import { decodeQuorumMessage, encodeQuorumMessage } from '../src/quorum/messages.ts';

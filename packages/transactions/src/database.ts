@@ -15,9 +15,13 @@ export {
 } from './ports/database-conformance.ts';
 export type {
   Database,
+  DatabaseEngine,
+  DatabaseMonitoring,
+  DatabaseReading,
   DatabaseRules,
   DatabaseSpace,
-  DatabaseEngine,
+  DatabaseStorage,
+  DatabaseWriting,
   DataSample,
   ReplicaChecksums,
   StateMachine,

@@ -1,4 +1,5 @@
-import { chunkSource, complete, readChunks } from '@cluster/core/support';
+import { complete } from '@cluster/core';
+import { chunkSource, readChunks } from '@cluster/core/support';
 import { describe, expect, test } from 'vitest';
 import { databaseConformance, type DatabaseFixture } from '../src/database.ts';
 import type { SessionRecord, StateMachine } from '../src/index.ts';

@@ -4,6 +4,7 @@ export type { TransportConfigInput } from './generated/options.ts';
 export type { PeerIdentity } from './peer/lifecycle/identity.ts';
 export type { Priority } from './peer/outgoing.ts';
 export type { Refusal } from './peer/lifecycle/refusal.ts';
+export type { Counts } from './traffic.ts';
 export type { HandlerOptions, MessageContext } from './handlers.ts';
 export type {
   ReadableBytes,

@@ -5,8 +5,5 @@ export type { Hello } from './wire/messages.ts';
 export type { Certified, TransportEffect, TransportInput } from './peer/lifecycle/protocol.ts';
 export { TransportCore } from './peer/lifecycle/transport-core.ts';
 export type { ByteStream, StreamHandlers } from './peer/byte-stream.ts';
-export type { Call } from './peer/calls.ts';
-export { TransportEngine } from './transport-engine.ts';
-export type { EngineContext, EngineHandler } from './handlers.ts';
 export { encodeFrame, flagBits, frameTypes, type FrameType, headerBytes, writeHeader } from './wire/frame.ts';
 export { FrameParser } from './wire/parser.ts';

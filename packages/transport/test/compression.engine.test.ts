@@ -2,14 +2,8 @@
 import { deflateRawSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { Prng } from '@cluster/core';
-import {
-  encodeFrame,
-  flagBits,
-  frameTypes,
-  headerBytes,
-  TransportEngine,
-  writeHeader,
-} from '@cluster/transport/internal';
+import { TransportEngine } from '@cluster/transport/engine';
+import { encodeFrame, flagBits, frameTypes, headerBytes, writeHeader } from '@cluster/transport/internal';
 import { nodeDeflate } from '@cluster/transport/node/support';
 import { type Booted, type BootOptions, EngineWorld, number } from './engine-world.ts';
 import { greeting } from './greeting.ts';

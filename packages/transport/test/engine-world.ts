@@ -1,6 +1,6 @@
 import { type ClusterError, MetricsRegistry, type Tracer } from '@cluster/core';
 import type { PeerEvent, PeerIdentity, Refusal, TransportConfigInput } from '@cluster/transport';
-import { TransportEngine } from '@cluster/transport/internal';
+import { TransportEngine } from '@cluster/transport/engine';
 import { nodeDeflate } from '@cluster/transport/node/support';
 import { FakeClock, MemoryNetwork, ProcessClock } from './memory-network.ts';
 

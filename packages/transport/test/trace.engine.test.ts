@@ -1,6 +1,6 @@
 /** Trace context propagation, and traffic counters. */
 import { describe, expect, it } from 'vitest';
-import type { EngineContext } from '@cluster/transport/internal';
+import type { EngineContext } from '@cluster/transport/engine';
 import { readTrace, withTrace } from '../src/wire/trace-context.ts';
 import { type Booted, EngineWorld, number, toNumber } from './engine-world.ts';
 

@@ -9,7 +9,7 @@ import * as z from 'zod';
 import type { GeneratedFolder } from './generated.ts';
 import { workspacePackages } from './workspace.ts';
 
-/** The part of JSON Schema that is needed here, with the annotations of core's `ConfigMeta`. */
+/** The part of JSON Schema that is needed here, with our annotations `unit` and `advice`. */
 interface Setting {
   readonly type?: string;
   readonly properties?: Readonly<Record<string, Setting>>;

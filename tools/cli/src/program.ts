@@ -1,5 +1,6 @@
 /** The `cluster` command of a checkout: the published commands, plus those for contributors. Each loads its code when it runs. */
-import { type Context, type MakeCommand, operatorCommands, runCommands } from '@cluster/cli/internal';
+import type { Context } from '@cluster/cli';
+import { type MakeCommand, operatorCommands, runCommands } from '@cluster/cli/internal';
 import { benchCommand } from './commands/bench.ts';
 import { checkCommand } from './commands/check.ts';
 import { demoCommand } from './commands/demo.ts';

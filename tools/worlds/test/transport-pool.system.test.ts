@@ -1,6 +1,6 @@
 /** How many connections a node of a cluster of 100 holds. */
 import { World } from '@cluster/sim';
-import { TransportEngine } from '@cluster/transport/internal';
+import { TransportEngine } from '@cluster/transport/engine';
 import { expect, test } from 'vitest';
 import { secureStreams } from '../src/transport/secure-streams.ts';
 

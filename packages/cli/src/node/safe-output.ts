@@ -6,7 +6,7 @@ import type { Context } from './context.ts';
 const colours = /(\u001b\[\d+m)/;
 
 /** @param isColoured whether colour codes are kept; otherwise they are escaped like any other control character. */
-export const safeLine = (line: string, isColoured: boolean): string =>
+const safeLine = (line: string, isColoured: boolean): string =>
   isColoured
     ? line
         .split(colours)

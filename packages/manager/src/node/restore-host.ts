@@ -6,8 +6,13 @@
  * wait for its hosts instead of being founded again.
  */
 import type { ClusterError } from '@cluster/core';
-import { type BackupInput, restoreBackup, type RestoredLog } from '@cluster/raft/node';
-import type { BackupReadOptions, RestoreShare } from '@cluster/raft/node/support';
+import {
+  type BackupInput,
+  type BackupReadOptions,
+  restoreBackup,
+  type RestoredLog,
+} from '@cluster/raft/node';
+import type { RestoreShare } from '@cluster/raft/node/support';
 import type { LogSeed } from '@cluster/raft/support';
 import { label } from '../base/config.ts';
 import { managerError } from '../base/errors.ts';

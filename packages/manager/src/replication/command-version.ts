@@ -2,8 +2,7 @@
  * Wires the command version upgrade (`command-version.machine.ts`) to the databases of a node. The same request also
  * reports how far a member has applied the Raft log.
  */
-import type { Clock, TimerHandle, Tracer } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import { type Clock, complete, type TimerHandle, type Tracer } from '@cluster/core';
 import type { Database } from '@cluster/transactions';
 import { handleControl } from '../network/messaging/control.ts';
 import { controlMessages } from '../network/messaging/control-messages.ts';

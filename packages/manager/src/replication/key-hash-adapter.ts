@@ -1,4 +1,4 @@
-import { crc32c } from '@cluster/raft/support';
+import { crc32c } from '@cluster/raft';
 import type { ShardKey } from '@cluster/transactions';
 
 const encoder = new TextEncoder();

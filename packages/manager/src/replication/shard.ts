@@ -1,6 +1,6 @@
 /** A replicated database at this node: the main one or a further shard. */
-import type { CallOptions, Clock, ClusterError, Done } from '@cluster/core';
-import { complete, describeError, toPromise, wrapStateMachine } from '@cluster/core/support';
+import { type CallOptions, type Clock, type ClusterError, complete, type Done } from '@cluster/core';
+import { describeError, toPromise, wrapStateMachine } from '@cluster/core/support';
 import type { Database, DatabaseTransactions, Participant, StateMachine } from '@cluster/transactions';
 import { HolderWatch, LogParticipant } from '@cluster/transactions/support';
 import type { LogPort } from './ports.ts';

@@ -1,5 +1,6 @@
 /** A key-value store in each released form of state machine, with bugs to inject. */
-import { chunkSource, complete, readChunks } from '@cluster/core/support';
+import { complete } from '@cluster/core';
+import { chunkSource, readChunks } from '@cluster/core/support';
 import type { SessionRecord, StateMachine } from '@cluster/transactions';
 import { engineDatabase, type QueryEngine } from '../../src/node.ts';
 import type { ConformanceFixture } from '../../src/node/conformance/index.ts';

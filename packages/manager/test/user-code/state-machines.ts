@@ -1,5 +1,6 @@
 /** The calls of `{ apply, snapshot, restore }`, and of the callback port. */
-import { chunkSource, complete, readChunks } from '@cluster/core/support';
+import { complete } from '@cluster/core';
+import { chunkSource, readChunks } from '@cluster/core/support';
 import type { SimpleStateMachine } from '@cluster/raft';
 import { toStateMachine } from '@cluster/raft/support';
 import type { ByteSource, StateImages, StateMachine } from '@cluster/transactions';

@@ -1,5 +1,5 @@
 /** Reads the snapshot and the entries of one Raft log in a backup. */
-import { complete } from '@cluster/core/support';
+import { complete } from '@cluster/core';
 import type { Entry } from '../core/types.ts';
 import { crc32c } from '../crc32c.ts';
 import type { ByteSource } from '../ports.ts';

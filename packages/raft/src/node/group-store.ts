@@ -1,9 +1,10 @@
 /** The replicas of one process that share a data directory: starting, listing, restarting and deleting them. */
 import { lstat, readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { complete } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
 import { fromDiskFailure } from '@cluster/core/node/support';
-import { complete, runTask, type Task, toPromise } from '@cluster/core/support';
+import { runTask, type Task, toPromise } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import { groupInUse, storageClosed } from '../errors.ts';
 import { GroupStorage } from '../group-storage.ts';

@@ -1,5 +1,5 @@
 /** @packageDocumentation What the other @cluster packages and the tools use on Node. It is not public API, and may change in any release. */
-export { type BackupReadOptions, snapshotInBackup } from './backup-reader.ts';
+export { snapshotInBackup } from './backup-reader.ts';
 export { openLogFolder } from './log-folder.ts';
 export type { RestoreShare } from './restore.ts';
 export { readSurvivingLog, survivingGroups } from './surviving-logs.ts';

@@ -6,7 +6,6 @@ export { Reader } from './reads/worker/read-worker.ts';
 export { baselineVersion } from '../command-version.ts';
 export { encodeCommand, readCommand, type Write } from '../commands.ts';
 export { isPacked, packWrite } from '../packed.ts';
-export type { Querying } from './import/migrate.ts';
 export { DatabaseFile, resultCodeOf } from './sqlite/driver.ts';
 export { sqliteOn } from './database.ts';
 export { simulatedFiles, SimulatedPorts } from './simulated-ports.ts';

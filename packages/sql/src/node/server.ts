@@ -19,6 +19,7 @@ import { Tokens } from './server/tokens.ts';
 import { WebSockets } from './server/websocket.ts';
 
 export type { SqlCluster } from './clients/cluster.ts';
+export type { ConnectionOptions } from './clients/connection.ts';
 
 /** The address of the server, and how clients authenticate. */
 export interface ServeSqlOptions extends ConnectionOptions {

@@ -1,6 +1,6 @@
 /** The API of a member of a datacenter's LAN pool and of the WAN pool. */
-import { formatAddress } from '@cluster/core';
-import { complete, guardedLogger } from '@cluster/core/support';
+import { complete, formatAddress } from '@cluster/core';
+import { guardedLogger } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import type { Member } from '../member.ts';
 import type { SwimPorts } from '../ports.ts';

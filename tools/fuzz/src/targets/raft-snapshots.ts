@@ -3,8 +3,7 @@
  * Checksums stop accidents but not forgery, so here they are mostly valid, and the input reaches the decoder.
  */
 import { type Disk, type DiskFile, memoryDisk, type Outcome, type Prng } from '@cluster/core';
-import { SnapshotFiles, type SnapshotMeta, type StoredSnapshot } from '@cluster/raft';
-import { crc32c } from '@cluster/raft/support';
+import { crc32c, SnapshotFiles, type SnapshotMeta, type StoredSnapshot } from '@cluster/raft';
 import { hostile } from '../hostile.ts';
 import { demand, type FuzzTarget } from '../target.ts';
 

@@ -1,8 +1,7 @@
 /** Schema migrations, as programs make them: some rebuild a referenced table, some fail, some are repeated in another form. */
 import { ClusterError, type Prng } from '@cluster/core';
 import { describeError } from '@cluster/core/support';
-import type { migrate as migrateOfToday } from '@cluster/sql';
-import type { Querying } from '@cluster/sql/internal';
+import type { migrate as migrateOfToday, Querying } from '@cluster/sql';
 import { demand } from '../target.ts';
 
 const first = `CREATE TABLE people (id INTEGER PRIMARY KEY, name TEXT);

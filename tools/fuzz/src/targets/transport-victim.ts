@@ -2,7 +2,8 @@
 import { MetricsRegistry } from '@cluster/core';
 import { VirtualClock } from '@cluster/sim';
 import type { SecureStream, SecureStreamPort, TransportConfigInput } from '@cluster/transport';
-import { type Certified, TransportEngine } from '@cluster/transport/internal';
+import { TransportEngine } from '@cluster/transport/engine';
+import type { Certified } from '@cluster/transport/internal';
 import { nodeDeflate } from '@cluster/transport/node/support';
 import { demand } from '../target.ts';
 import { FuzzStream, nobody } from './transport-stream.ts';

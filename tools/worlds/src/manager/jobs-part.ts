@@ -1,10 +1,10 @@
 /** Tests `singleton()` and `once()`: every node campaigns for one singleton job, and calls `once()` at every tick of a schedule. */
 import { type Clock, Prng, silentLogger } from '@cluster/core';
+import type { SingletonRun } from '@cluster/leases';
 import {
   OnceKeys,
   type OnceKeysOptions,
   onceRecord,
-  type SingletonRun,
   Singletons,
   type SingletonsOptions,
 } from '@cluster/leases/internal';

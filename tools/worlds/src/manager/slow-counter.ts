@@ -1,6 +1,6 @@
 /** A database for simulated nodes in which some writes take seconds. */
-import type { Clock } from '@cluster/core';
-import { chunkSource, complete, readChunks } from '@cluster/core/support';
+import { type Clock, complete } from '@cluster/core';
+import { chunkSource, readChunks } from '@cluster/core/support';
 import type { Database } from '@cluster/manager';
 
 const decoder = new TextDecoder();

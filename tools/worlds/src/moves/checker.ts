@@ -1,7 +1,6 @@
 /** Checks one group of the world `raft-moves`, from what its replicas send and apply. It also replays old messages. */
-import type { RaftChannel, RaftEvent, SimpleStateMachine } from '@cluster/raft';
+import { crc32c, type RaftChannel, type RaftEvent, type SimpleStateMachine } from '@cluster/raft';
 import { decodeMessage, type RaftReplica } from '@cluster/raft/internal';
-import { crc32c } from '@cluster/raft/support';
 import type { World } from '@cluster/sim';
 import { moveInvariants } from './invariants.ts';
 

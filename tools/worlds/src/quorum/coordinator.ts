@@ -1,8 +1,9 @@
 /** Simulates the coordinator: it has the agreed roster and the lease. Nodes reach it late or not at all. */
 import type { Clock, Done } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
-import type { LeasePort, Roster, RosterChange, RosterPort } from '@cluster/swim';
-import { changeRoster, type LeaseAnswer, LeaseLedger } from '@cluster/swim/internal';
+import { LeaseLedger, type LeasePort, type Roster, type RosterChange, type RosterPort } from '@cluster/swim';
+import { changeRoster } from '@cluster/swim/internal';
+import type { LeaseAnswer } from '@cluster/swim/quorum-lease';
 import { LeaseLog, type LeaseLogOptions } from './lease-log.ts';
 
 export interface CoordinatorOptions {

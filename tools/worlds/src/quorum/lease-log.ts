@@ -2,7 +2,7 @@
 import type { Clock } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
 import type { LeasePort } from '@cluster/swim';
-import { LeaseReplica, LoggedLease } from '@cluster/swim/internal';
+import { LeaseReplica, LoggedLease } from '@cluster/swim/quorum-lease';
 import { LogSimulation, type SimulatedReplica } from '../manager/log-simulation.ts';
 
 export interface LeaseLogOptions {

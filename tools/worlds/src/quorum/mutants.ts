@@ -1,6 +1,6 @@
 /** Planted bugs in quorum. They change its ports, so that production code stays unchanged. The checker has to find each of them. */
 import type { QuorumChannel, Roster } from '@cluster/swim';
-import { type LeaseAnswer, LeaseReplica } from '@cluster/swim/internal';
+import { type LeaseAnswer, LeaseReplica } from '@cluster/swim/quorum-lease';
 import type { QuorumMutant } from './quorum-world.ts';
 
 interface Raw {

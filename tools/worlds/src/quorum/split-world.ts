@@ -3,8 +3,14 @@
  * exactly the side that its rule names. The `quorum` world has harsher faults, but sets its own timings.
  */
 import { type NodePorts, type Process, World } from '@cluster/sim';
-import { fixedRoster, type MembershipView, QuorumEngine, type SwimConfigInput } from '@cluster/swim';
-import { LeaseLedger, type Strategy, SwimEngine } from '@cluster/swim/internal';
+import {
+  fixedRoster,
+  LeaseLedger,
+  type MembershipView,
+  QuorumEngine,
+  type SwimConfigInput,
+} from '@cluster/swim';
+import { type Strategy, SwimEngine } from '@cluster/swim/internal';
 import { parseQuorumConfig, parseSwimConfig } from '@cluster/swim/support';
 import { pass, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';

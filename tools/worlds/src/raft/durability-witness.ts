@@ -6,8 +6,7 @@ import type { Done } from '@cluster/core';
 import type { TraceSubject } from '@cluster/core/support';
 import type { World } from '@cluster/sim';
 import { atIndex, inTerm } from '../subjects.ts';
-import type { HardState, LogStorage, LogWrite, RecoveredLog } from '@cluster/raft';
-import type { LogBase } from '@cluster/raft/internal';
+import type { HardState, LogBase, LogStorage, LogWrite, RecoveredLog } from '@cluster/raft';
 import { watchedRead } from './eviction.ts';
 import type { DurableView } from './views.ts';
 

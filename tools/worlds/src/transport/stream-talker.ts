@@ -5,12 +5,8 @@
  */
 import { ClusterError, type Prng } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
-import {
-  type ByteStream,
-  priorities,
-  type StreamHandlers,
-  type TransportEngine,
-} from '@cluster/transport/internal';
+import type { TransportEngine } from '@cluster/transport/engine';
+import { type ByteStream, priorities, type StreamHandlers } from '@cluster/transport/internal';
 import { onLink } from '../subjects.ts';
 import type { TransportChecker } from './checker.ts';
 

@@ -5,7 +5,8 @@
 import { ClusterError, type Done, type Outcome, Prng } from '@cluster/core';
 import type { NodePorts, World } from '@cluster/sim';
 import type { Priority } from '@cluster/transport';
-import { type Call, type EngineHandler, priorities, type TransportEngine } from '@cluster/transport/internal';
+import type { Call, EngineHandler, TransportEngine } from '@cluster/transport/engine';
+import { priorities } from '@cluster/transport/internal';
 import { onLink } from '../subjects.ts';
 import type { TransportChecker, Until } from './checker.ts';
 import { StreamTalker } from './stream-talker.ts';

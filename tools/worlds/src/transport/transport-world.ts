@@ -8,7 +8,7 @@
 import { type Logger, MetricsRegistry } from '@cluster/core';
 import { nemesis, type NemesisOptions, type NodePorts, type Process, World } from '@cluster/sim';
 import type { TransportConfigInput } from '@cluster/transport';
-import { TransportEngine } from '@cluster/transport/internal';
+import { TransportEngine } from '@cluster/transport/engine';
 import { pass, passForever, type Scenario, until } from '../scenario.ts';
 import { pickCounts, playedKind, type SeedOptions, type SeedResult, type WorldKind } from '../world-kind.ts';
 import { ofNode, onLink } from '../subjects.ts';

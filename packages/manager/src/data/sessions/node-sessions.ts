@@ -1,6 +1,5 @@
 /** Sessions on one node: the session engine, its messages, and the service that the manager exposes. */
-import type { Clock, Done, Tracer, WallClock } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import { type Clock, complete, type Done, type Tracer, type WallClock } from '@cluster/core';
 import type { Coordination } from '@cluster/leases';
 import { type SessionChannel, SessionEngine, SessionService } from '@cluster/sessions';
 import {

@@ -1,6 +1,5 @@
 /** Calls to the participants of other nodes, over the transport. */
-import { ClusterError, type Done } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import { ClusterError, complete, type Done } from '@cluster/core';
 import type { PartKey, Statement, StatementResult, TransactionOutcome, Vote } from '@cluster/transactions';
 import { partName, type RemoteParticipants } from '@cluster/transactions/support';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';

@@ -2,8 +2,7 @@
  * Encodes messages as msgpackr records, which carry no field names. A decoded message is then validated against the
  * schema of its kind.
  */
-import { describeError } from '@cluster/core';
-import { checkInput, failureSchema } from '@cluster/core/support';
+import { checkInput, describeError, failureSchema } from '@cluster/core/support';
 import * as z from 'zod';
 import { managerError } from '../../base/errors.ts';
 import {

@@ -1,6 +1,6 @@
 /** Typed messages over the transport: registers their handlers, and sends them. */
-import { type CallOptions, type Clock, ClusterError, type Done, type Outcome } from '@cluster/core';
-import { complete, failureOf, isPromise } from '@cluster/core/support';
+import { type CallOptions, type Clock, ClusterError, complete, type Done, type Outcome } from '@cluster/core';
+import { failureOf, isPromise } from '@cluster/core/support';
 import type { ShardKey } from '@cluster/transactions';
 import type { BeginCall, ByteResponder, DirectMessenger, MessengerComponent, PeerContext } from './ports.ts';
 import { asClusterError, managerError, resultUndeliverable } from '../../base/errors.ts';

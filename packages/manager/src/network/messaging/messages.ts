@@ -129,7 +129,7 @@ export const customSchema = z.strictObject({
 });
 
 /** The zod schema of all message kinds. */
-export const clusterMessageSchema = z.discriminatedUnion('kind', [
+const clusterMessageSchema = z.discriminatedUnion('kind', [
   querySchema,
   queryResultSchema,
   replicationLogSchema,

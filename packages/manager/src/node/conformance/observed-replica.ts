@@ -1,8 +1,8 @@
 /** One instance of the implementation under test. Every call of its `StateMachine` port is checked on the way. */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Done } from '@cluster/core';
-import { complete, describeError, isPromise, snapshotsOf } from '@cluster/core/support';
+import { complete, type Done } from '@cluster/core';
+import { describeError, isPromise, snapshotsOf } from '@cluster/core/support';
 import type { ApplyBatch } from '@cluster/raft';
 import { EngineStateMachine } from '@cluster/raft/node';
 import { toStateMachine } from '@cluster/raft/support';

@@ -1,5 +1,6 @@
 /** Wires graceful leave to a running node: this node's own leave, and the permits that it grants as the leader. */
-import { complete, onAbort, toPromise } from '@cluster/core/support';
+import { complete } from '@cluster/core';
+import { onAbort, toPromise } from '@cluster/core/support';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import { tagNames, unreadyAmong } from '../../network/membership/node-info.ts';
 import { handleControl } from '../../network/messaging/control.ts';

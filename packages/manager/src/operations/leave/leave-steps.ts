@@ -1,6 +1,6 @@
 /** The work that a leaving node hands over. If a handover fails, the other nodes take over once the node is gone. */
-import type { ClusterError, Done, EventHub } from '@cluster/core';
-import { complete, describeError, toPromise } from '@cluster/core/support';
+import { type ClusterError, complete, type Done, type EventHub } from '@cluster/core';
+import { describeError, toPromise } from '@cluster/core/support';
 import type { Coordination } from '@cluster/leases';
 import { farewellMs } from '../../base/config.ts';
 import type { NodeContext } from '../../base/context.ts';

@@ -1,6 +1,5 @@
 /** Wires rolling restarts into a running node: its own part in any restart, and the service that coordinates one. */
-import type { EventHub } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import { complete, type EventHub } from '@cluster/core';
 import type { ManagerMetrics } from '../../base/metrics.ts';
 import type { NodeContext } from '../../base/context.ts';
 import type { CoordinationPort } from '../../replication/coordination/ports.ts';

@@ -12,8 +12,16 @@
  *
  * A kill during a long, healthy write leaves the same marker. So nothing is skipped here, and an operator can release a hold.
  */
-import { type Clock, ClusterError, type Disk, type Done, type Logger, type TimerHandle } from '@cluster/core';
-import { complete, describeError, isPromise, snapshotsOf, wrapStateMachine } from '@cluster/core/support';
+import {
+  type Clock,
+  ClusterError,
+  complete,
+  type Disk,
+  type Done,
+  type Logger,
+  type TimerHandle,
+} from '@cluster/core';
+import { describeError, isPromise, snapshotsOf, wrapStateMachine } from '@cluster/core/support';
 import type { StateMachine } from '@cluster/transactions';
 import { managerError } from '../../base/errors.ts';
 import type { EntryReport } from '../../network/messaging/hold-schemas.ts';

@@ -4,13 +4,14 @@ import type {
   HeldLease,
   LeaseHolder,
   Locks,
+  NamedLeases,
   OnceKey,
   OnceOptions,
   OnceResult,
   OnceRun,
   SingletonRun,
 } from '@cluster/leases';
-import { jobCalls, leaseCalls, type NamedLeases } from '@cluster/leases/support';
+import { jobCalls, leaseCalls } from '@cluster/leases/support';
 
 export class LeaseAccess implements Locks {
   readonly #running: (what: string) => Locks;

@@ -1,6 +1,6 @@
 /** Opens the control store of a node, in a Raft group or in etcd, and registers its messages. */
-import type { Clock, Done, Logger, Tracer, WallClock } from '@cluster/core';
-import { complete, describeError, toPromise } from '@cluster/core/support';
+import { type Clock, complete, type Done, type Logger, type Tracer, type WallClock } from '@cluster/core';
+import { describeError, toPromise } from '@cluster/core/support';
 import {
   type Ask,
   Candidacy,

@@ -1,5 +1,6 @@
 /** The write-ahead log and the snapshots that the shards of a node share, through `GroupStorage` of `@cluster/raft`. */
-import { complete, runTask, type Task, toPromise } from '@cluster/core/support';
+import { complete } from '@cluster/core';
+import { runTask, type Task, toPromise } from '@cluster/core/support';
 import { SnapshotFiles, WriteAheadLog } from '@cluster/raft';
 import { GroupStorage, type OpenGroup } from '@cluster/raft/support';
 import { managerError } from '../../base/errors.ts';

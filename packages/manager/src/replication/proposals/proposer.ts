@@ -6,8 +6,8 @@
  * arrives, and this class proposes it again if the replica times out first. Raft caches the results of the last 256
  * sequence numbers of a session, so a writer never has more than that in doubt.
  */
-import { type Clock, ClusterError, type Done } from '@cluster/core';
-import { complete, ticketOf } from '@cluster/core/support';
+import { type Clock, ClusterError, complete, type Done } from '@cluster/core';
+import { ticketOf } from '@cluster/core/support';
 import type { SessionMark, WriteSharing } from '@cluster/transactions';
 import type { Committed, LogPort } from '../ports.ts';
 import { Deadline, renewed } from '../../base/deadline.ts';

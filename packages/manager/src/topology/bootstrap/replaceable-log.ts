@@ -1,6 +1,5 @@
 /** A Raft group whose replica bootstrap can replace, gate and mask, while the rest of the manager keeps using the same component. */
-import type { Clock } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import { type Clock, complete } from '@cluster/core';
 import { managerError } from '../../base/errors.ts';
 import type { LogPort, LogStatus, LogChange, LogPosition } from '../../replication/ports.ts';
 

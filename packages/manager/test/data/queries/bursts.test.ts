@@ -1,6 +1,6 @@
 /** Far more concurrent calls than may be in flight: they wait in order, and each costs the same however many there are. */
-import type { ClusterError, Done, TimerHandle } from '@cluster/core';
-import { complete, toPromise } from '@cluster/core/support';
+import { type ClusterError, complete, type Done, type TimerHandle } from '@cluster/core';
+import { toPromise } from '@cluster/core/support';
 import { CountingClock, encode, failure, rejection, settle } from '@cluster/sim/testing';
 import type { SessionMark } from '@cluster/transactions';
 import { describe, expect, it } from 'vitest';

@@ -1,7 +1,7 @@
 import type { Outcome } from '@cluster/core';
 import { decode, encode, failure, settle } from '@cluster/sim/testing';
 import type { Roster } from '@cluster/swim';
-import { LeaseReplica } from '@cluster/swim/internal';
+import { LeaseReplica } from '@cluster/swim/quorum-lease';
 import type { ByteSource } from '@cluster/transactions';
 import { describe, expect, it } from 'vitest';
 import { agreedRoster } from '../../../src/replication/quorum/agreed-roster.ts';

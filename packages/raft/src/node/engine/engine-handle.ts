@@ -1,6 +1,7 @@
 /** One engine from `open()` to `close()`. It tracks the calls and snapshots in flight, so that they end before the engine does. */
+import { complete } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
-import { CallChecks, complete, rules, signalFor } from '@cluster/core/support';
+import { CallChecks, rules, signalFor } from '@cluster/core/support';
 import type { ByteSource } from '../../ports.ts';
 import { engineFailed, engineUnavailable } from './errors.ts';
 import { encodeRecords } from './record-stream.ts';

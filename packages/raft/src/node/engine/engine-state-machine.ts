@@ -1,8 +1,9 @@
 /** Adapts a `StorageEngine` to the `StateMachine` port, and pairs each `open()` with a `close()`. */
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { complete } from '@cluster/core';
 import { type FolderLock, lockFolder, makeFolder } from '@cluster/core/node/support';
-import { complete, type EngineContents, engineContentsKey } from '@cluster/core/support';
+import { type EngineContents, engineContentsKey } from '@cluster/core/support';
 import { dataNotTaken } from '../../errors.ts';
 import type { ByteSource, StateImages, StateMachine } from '../../ports.ts';
 import type { AppliedState, VerifiableSource } from '../../snapshots/executor.ts';

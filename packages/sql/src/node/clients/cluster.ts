@@ -1,6 +1,5 @@
 /** How all SQL connections of one manager reach the cluster: scripts, the local replica and the database lock. */
-import { type Clock, ClusterError } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import { type Clock, ClusterError, complete } from '@cluster/core';
 import { type QueryResult, transactionsError } from '@cluster/transactions';
 import {
   type DatabaseHost,

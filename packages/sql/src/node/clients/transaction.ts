@@ -5,8 +5,8 @@
  * in the Raft log: see `speculation.ts`. `interactiveMachine` of `@cluster/transactions` decides when it takes the lock, commits, retries
  * and fails.
  */
-import { ClusterError, type TimerHandle } from '@cluster/core';
-import { complete, formatDuration, toPromise } from '@cluster/core/support';
+import { ClusterError, complete, type TimerHandle } from '@cluster/core';
+import { formatDuration, toPromise } from '@cluster/core/support';
 import { transactionsError } from '@cluster/transactions';
 import type { InteractiveTransaction } from '@cluster/transactions/database';
 import { accepted } from '../../errors.ts';

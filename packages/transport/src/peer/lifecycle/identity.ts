@@ -24,7 +24,7 @@ export function identityUri({ clusterName, role, id }: PeerIdentity): string {
 }
 
 /** Parses a SPIFFE URI of a node or client. Returns null for any other string. */
-export function parseIdentityUri(uri: string): PeerIdentity | null {
+function parseIdentityUri(uri: string): PeerIdentity | null {
   const match = pattern.exec(uri);
   if (match === null) return null;
   const [, clusterName = '', role = '', id = ''] = match;

@@ -5,7 +5,7 @@
  * All promises settle between two events, so the code that runs always belongs to the process of the latest event.
  */
 import { type Address, type Clock, type DuplexPort, Prng, type WallClock } from '@cluster/core';
-import type { PortableManager } from '@cluster/manager/internal';
+import type { PortableManager } from '@cluster/manager/simulated';
 import type { Result } from '../result.ts';
 
 /** What a `ClusterClient` needs. */

@@ -1,5 +1,5 @@
 /** Connects the leader balancer to the replicas and the peers of a running node. */
-import { complete } from '@cluster/core/support';
+import { complete } from '@cluster/core';
 import type { NodeContext } from '../../../base/context.ts';
 import { tagNames } from '../../../network/membership/node-info.ts';
 import type { MembershipPort } from '../../../network/membership/ports.ts';
