@@ -1,10 +1,12 @@
 /** The releases from which a cluster can be upgraded, and their packages in the same form as the current ones. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type * as Manager from '@cluster/manager/node';
 import { bundle, bundleWithSql, packagesOf, previousBinding } from '@cluster/programs';
 import type * as Raft from '@cluster/raft/node';
 import type * as Sql from '@cluster/sql';
+import type * as SqlServer from '@cluster/sql/server';
 
 export interface Release {
   readonly version: string;
@@ -29,7 +31,9 @@ export const releases: readonly Release[] = [
   { version: '0.10', commit: 'ff97d8145', binding: 'current' },
 ];
 
-export type Packages = typeof Manager & Pick<typeof Raft, 'startRaft'> & Partial<Pick<typeof Sql, 'sqlite'>>;
+export type Packages = typeof Manager &
+  Pick<typeof Raft, 'startRaft'> &
+  Partial<Pick<typeof Sql, 'sqlite'> & Pick<typeof SqlServer, 'serveSql'>>;
 
 const currentSources = fileURLToPath(new URL('../../../packages', import.meta.url));
 
@@ -50,14 +54,17 @@ async function bundled(root: string, outdir: string, binding: Release['binding']
     startRaft: (await load<typeof Raft>(paths.raft)).startRaft,
   });
   if (binding === null) return withoutSql(await bundle({ programs, outdir }));
+  const [sql, server] = [join(root, 'sql/src/node.ts'), join(root, 'sql/src/node/server.ts')];
   const paths = await bundleWithSql(
     {
-      programs: { ...programs, sql: join(root, 'sql/src/node.ts') },
+      // The first releases with SQL have no server.
+      programs: { ...programs, sql, server: existsSync(server) ? server : sql },
       outdir,
       packagesOf: { root, importer: join(root, 'sql') },
     },
     binding === 'previous' ? previousBinding : undefined,
   );
   const { sqlite } = await load<typeof Sql>(paths.sql);
-  return { ...(await withoutSql(paths)), sqlite };
+  const { serveSql } = await load<typeof SqlServer>(paths.server);
+  return { ...(await withoutSql(paths)), sqlite, serveSql };
 }
