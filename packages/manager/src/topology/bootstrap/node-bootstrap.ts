@@ -108,6 +108,7 @@ export function openBootstrap(
     connectionsChanged: ignore,
     seedsAsked: ignore,
     isFenced: false,
+    isDiscarding: false,
     isForeign: () => false,
     isRunningForeign: async () => false,
     mayForget: async () => false,
@@ -235,6 +236,11 @@ export class NodeBootstrap {
   /** Whether this node has fenced itself after a split brain. */
   get isFenced(): boolean {
     return this.#engine.state === 'fenced';
+  }
+
+  /** Such a node must not be added yet: after a crash, it would receive the cluster's entries in its old Raft logs. */
+  get isDiscarding(): boolean {
+    return this.#engine.state === 'discarding';
   }
 
   isForeign(nodeId: string): boolean {

@@ -38,6 +38,7 @@ export interface AutopilotOptions extends HostSources {
   /** Whether a voter is waiting to leave, because too few others would remain. */
   readonly isLeaveBlocked: () => boolean;
   readonly bootstrap: {
+    readonly isDiscarding: boolean;
     isForeign(nodeId: string): boolean;
     readonly health: { readonly hasForeignLog: boolean } | null;
   };
@@ -171,7 +172,8 @@ export class Autopilot {
       // A node that is a member here, and a spare to the leader, belongs to a different cluster or has yet to learn of its removal.
       const isHost =
         options.catalogue.replicas !== null && replicas.data?.log.status().standing === 'learner';
-      const isSpare = replicas.openLog !== null && (replicas.data === null || isHost);
+      const hasLog = replicas.openLog !== null && !bootstrap.isDiscarding;
+      const isSpare = hasLog && (replicas.data === null || isHost);
       return isOpen() && isSpare && !this.isWithdrawn && bootstrap.health?.hasForeignLog !== true;
     });
   }

@@ -30,7 +30,7 @@ export interface GrowthOptions {
   readonly localLogs: LocalLogsComponent;
   readonly replicas: Replicas;
   readonly requireRoster: RequireRoster;
-  readonly bootstrap: Pick<Bootstrap, 'health' | 'isForeign'>;
+  readonly bootstrap: Pick<Bootstrap, 'health' | 'isDiscarding' | 'isForeign'>;
   readonly coordination: Pick<CoordinationPort, 'isUsed'> | null;
   /** Whether an operator has removed the node with its present data directory. */
   readonly isRemoved: (nodeId: string) => boolean;
@@ -71,7 +71,8 @@ function offerVote(options: GrowthOptions): void {
     if (stateKind !== stateKindOf(context)) return 'unsuitable';
     const standing = replicas.data?.log.status().standing ?? 'none';
     const isSameCluster = !bootstrap.isForeign(from) && bootstrap.health?.hasForeignLog !== true;
-    const isReady = isOpen() && replicas.openLog !== null && standing === (isLearner ? 'learner' : 'none');
+    const hasLog = replicas.openLog !== null && !bootstrap.isDiscarding;
+    const isReady = isOpen() && hasLog && standing === (isLearner ? 'learner' : 'none');
     return isSameCluster && isReady ? 'eligible' : 'unready';
   });
 }

@@ -108,6 +108,19 @@ describe('a new cluster', () => {
     expect(await cluster.settled()).toBe('a,c,d');
   });
 
+  it('adds no node that has yet to delete its own Raft log', async () => {
+    const cluster = await written('a');
+    await cluster.start('b', {});
+    const disk = cluster.world.diskOf('b');
+    Object.assign(disk.options, { accessMs: 300, syncMs: 300, stallRate: 0 });
+    cluster
+      .at('b')
+      .joinCluster(cluster.seeds('a'))
+      .catch(() => undefined);
+    await cluster.until('b is added', () => cluster.infos.includes('a: added non-voting replicas'));
+    expect(disk.names.list('')).toContain('joined');
+  });
+
   it('spreads its voters over the datacenters', async () => {
     const cluster = new Cluster();
     const join = cluster.seeds(...names);
