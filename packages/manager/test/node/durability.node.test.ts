@@ -8,7 +8,9 @@ import { startCluster } from '../test-cluster.ts';
 function counter() {
   const state = {
     count: 0,
-    apply: () => void state.count++,
+    apply: () => {
+      state.count++;
+    },
     snapshot: () => Buffer.from(String(state.count)),
     restore: (bytes: Uint8Array) => void (state.count = Number(Buffer.from(bytes).toString())),
   };
