@@ -49,3 +49,4 @@ export type { BootstrapRequest, BootstrapResponse } from './topology/bootstrap/i
 export type { BootstrapState, LocalLog, Peer } from './topology/bootstrap/survey.ts';
 export { AutopilotEngine, type AutopilotPorts, type LeaderView } from './topology/voters/autopilot-engine.ts';
 export { type Change, nextChange } from './topology/voters/plan.ts';
+export { GrowthMarker } from './topology/bootstrap/growth-marker.ts';

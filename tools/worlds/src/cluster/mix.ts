@@ -4,7 +4,7 @@ import type { NemesisFault } from '@cluster/sim';
 
 /**
  * How the voters are chosen. `expect`: `voters: { expect }`. `alone`: as `create(address)`. `listed`: a list on every node. `grown`: from
- * `voters: ['n1']` by `addNode`. `unset`: no `voters`.
+ * `voters: ['n1']` by `addNode`. `unset`: no `voters`, and one voter unless the plan has `growth`.
  */
 export type Form = 'expect' | 'alone' | 'listed' | 'grown' | 'unset';
 

@@ -1,4 +1,5 @@
 /** The entry of the bundle that `build.ts` makes. */
+import { GrowthMarker } from '@cluster/manager/internal';
 import { World } from '@cluster/sim';
 import { Clients } from './clients.ts';
 import { Deployment } from './deployment.ts';
@@ -11,12 +12,20 @@ import { runStateless } from './stateless.ts';
 
 export { type ClusterRun, drawBasicPlan, drawGrowingPlan, drawPlan, runCluster as run };
 
+const markGrowth = Object.getOwnPropertyDescriptor(GrowthMarker.prototype, 'set') as PropertyDescriptor;
+
 /** Runs one seed. Runs must not overlap. */
 export async function runCluster(
   seed: number,
   trace = false,
   plan: Plan = drawPlan(seed),
 ): Promise<ClusterRun> {
+  // In the other plans, a cluster without `voters` stands for one that an earlier release has bootstrapped, and keeps its one voter.
+  Object.defineProperty(
+    GrowthMarker.prototype,
+    'set',
+    plan.growth ? markGrowth : { value: async () => undefined },
+  );
   const world = new World({ seed, trace });
   const { prng } = world;
   const deployment = new Deployment(world, plan);
