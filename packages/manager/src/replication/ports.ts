@@ -38,7 +38,7 @@ export interface LogStatus {
   readonly isCutOff: boolean;
   /** `waiting`: the other members know this node by a storage identity that it has lost, and have yet to readmit it. */
   readonly admission: 'member' | 'waiting';
-  /** Members from a different cluster, which are ignored. The log ID is null for an older release, which has no log IDs. */
+  /** Members from a different cluster, which are ignored. The log ID is null for one that sends none. */
   readonly strangers: readonly { readonly nodeId: string; readonly log: string | null }[];
   /** At the leader: members that returned with a wiped or replaced data directory, and have no vote yet. */
   readonly readmitting: readonly string[];
