@@ -11,7 +11,6 @@ export {
   ClusterError,
   type ClusterErrorClass,
   type ClusterErrorOptions,
-  describeError,
   type Fault,
   type Retry,
 } from './errors.ts';
@@ -81,13 +80,14 @@ export type {
   StateMachinePort,
 } from './state-machine-port.ts';
 export type { TelemetryOptions } from './start-options.ts';
-export { toPromise } from './task.ts';
 export {
   decodeTrace,
   encodeTrace,
   type TraceCheckpoint,
   type TraceEvent,
+  type TraceFate,
   type TraceHeader,
+  type TraceMessage,
   type TraceRecord,
   type TraceSink,
   type TraceStep,

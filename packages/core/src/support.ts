@@ -39,7 +39,7 @@ export {
   usualDatabase,
 } from './client-rights.ts';
 export { ClockWatch } from './clock-watch.ts';
-export { complete, isPromise } from './complete.ts';
+export { isPromise } from './complete.ts';
 export { loggerWithoutCredentials, metricsWithoutCredentials, withoutCredentials } from './credentials.ts';
 export { Deadline, notBegun, wakingClock } from './deadline.ts';
 export { type DerivedDefaults, refuseSetting, valueAt } from './derived-defaults.ts';
@@ -102,9 +102,7 @@ export {
   networkCore,
   type PackedStep,
   type TraceBreak,
-  type TraceFate,
   traceFormat,
-  type TraceMessage,
   type TraceSubject,
   traceVersion,
   type TraceView,

@@ -5,6 +5,5 @@
 export { brokenConstraint } from '@cluster/core';
 export { applyTransactionEntry, participant, transactionRefused } from '@cluster/transactions';
 export { ClusterError, type ClusterErrorCode } from './base/cluster-error.ts';
-export { managerError } from './base/errors.ts';
 export type { ClusterMetadata } from './network/membership/cluster-metadata.ts';
 export type * from './wiring/public-types.ts';

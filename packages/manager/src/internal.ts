@@ -1,6 +1,6 @@
 /** @packageDocumentation The internals of this package, for tests and tools. They may change with every release. */
-export { type ClusterClientParts, PortableClient } from './client/client.ts';
-export { eventText } from './operations/events/event-text.ts';
+export { managerError } from './base/errors.ts';
+export { PortableClient } from './client/client.ts';
 export { GracefulLeave } from './operations/leave/graceful-leave.ts';
 export { LeavePermits } from './operations/leave/leave-permits.ts';
 export { catalogueSchema, shardSettingsSchema } from './network/messaging/catalogue-schemas.ts';
@@ -12,7 +12,6 @@ export type { ComparisonEvent, EngineReport } from './replication/divergence/com
 export { DivergenceVote } from './replication/divergence/divergence-vote.ts';
 export {
   LeaderBalancer,
-  type LeaderBalancerOptions,
   leaderBalanceTimeoutsMs,
 } from './replication/leadership/leader-balance/leader-balancer.ts';
 export { RestartAgent } from './operations/restart/agent.ts';
@@ -20,30 +19,10 @@ export { RollingRestart, type RollingRestartParts } from './operations/restart/r
 export type { NodeReport } from './network/messaging/control-schemas.ts';
 export { NodeReplacement } from './data/sessions/node-replacement.ts';
 export { LeaderContact } from './replication/leader-contact.ts';
-export { PortableManager } from './manager.ts';
-export { MessageCodec, messageCodecHash, type MessageCodecOptions } from './network/messaging/codec.ts';
-export type { BalancerPort, Endpoint, PickRequest } from './data/queries/ports.ts';
-export type { ByteHandler, MessengerComponent, PeerContext, SendOptions } from './network/messaging/ports.ts';
-export type {
-  Committed,
-  LogChange,
-  LogPort,
-  LogStatus,
-  MemberChange,
-  RosterCall,
-  RosterChange,
-  RosterComponent,
-} from './replication/ports.ts';
-export type { Components, OnComponentFailed } from './wiring/components.ts';
-export type { MembershipChange, MembershipPort, MemberView } from './network/membership/ports.ts';
-export type { PathsPort, PathView } from './operations/health/ports.ts';
-export type { QuorumComponent } from './replication/quorum/ports.ts';
-export type { Environment } from './wiring/environment.ts';
+export { MessageCodec } from './network/messaging/codec.ts';
 export { SimulatedStreams } from './network/messaging/simulated-streams.ts';
-export { messageTypeIds } from './network/messaging/messages.ts';
-export { withNumbers } from '@cluster/transactions/database';
-export { decodeClaim, encodeClaim, type LogClaim } from './topology/bootstrap/log-claim.ts';
-export { BootstrapCore } from './topology/bootstrap/bootstrap-core.ts';
+export { withNumbers } from '@cluster/transactions/support';
+export type { LogClaim } from './topology/bootstrap/log-claim.ts';
 export { BootstrapEngine } from './topology/bootstrap/bootstrap-engine.ts';
 export type { BootstrapRequest, BootstrapResponse } from './topology/bootstrap/inputs-and-effects.ts';
 export type { BootstrapState, LocalLog, Peer } from './topology/bootstrap/survey.ts';

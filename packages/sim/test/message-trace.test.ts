@@ -1,5 +1,4 @@
-import type { Duplex, TraceRecord } from '@cluster/core';
-import type { TraceFate, TraceMessage } from '@cluster/core/support';
+import type { Duplex, TraceFate, TraceMessage, TraceRecord } from '@cluster/core';
 import { expect, test } from 'vitest';
 import { type NetworkOptions, type NodePorts, runCore, World } from '../src/index.ts';
 import type { Diversion } from '../src/network/diversion.ts';

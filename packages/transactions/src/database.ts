@@ -29,6 +29,5 @@ export type {
 } from './ports/database.ts';
 export type { DatabaseChannel, DatabaseHost, DatabaseManager, DatabaseSpans } from './ports/database-host.ts';
 export { type DatabaseTransactions, type LockOutcome, lockOutcomeOf } from './ports/held-data.ts';
-export { withNumbers } from './sql/sql-text.ts';
 export { type SqlToken, sqlTokens } from './sql/sql-tokens.ts';
 export { checkedValue, isSqlValue } from './sql/sql-values.ts';

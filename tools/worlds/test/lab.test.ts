@@ -1,5 +1,4 @@
-import { encodeTrace, type TraceEvent } from '@cluster/core';
-import type { TraceFate } from '@cluster/core/support';
+import { encodeTrace, type TraceEvent, type TraceFate } from '@cluster/core';
 import type { World } from '@cluster/sim';
 import { expect, test } from 'vitest';
 import { worldKinds } from '../src/index.ts';

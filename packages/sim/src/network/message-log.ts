@@ -2,8 +2,8 @@
  * Records each message that the network was given, and what became of it. The trace has these records, and a person can
  * drop, duplicate or delay a message by its number. Worlds without a trace have no such log.
  */
-import type { Tracer, Typed } from '@cluster/core';
-import { type MessageFate, networkCore, type TraceMessage, unreachable } from '@cluster/core/support';
+import type { TraceMessage, Tracer, Typed } from '@cluster/core';
+import { type MessageFate, networkCore, unreachable } from '@cluster/core/support';
 import type { Host } from '../host.ts';
 import type { Diversion } from './diversion.ts';
 

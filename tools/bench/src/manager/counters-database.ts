@@ -4,10 +4,10 @@ import {
   applyTransactionEntry,
   type Database,
   type Holder,
-  managerError,
   type StatementResult,
   type TransactionEntry,
 } from '@cluster/manager';
+import { managerError } from '@cluster/manager/internal';
 
 type Command = string | TransactionEntry;
 

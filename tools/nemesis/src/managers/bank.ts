@@ -8,12 +8,12 @@ import {
   type Database,
   type DatabaseTransactions,
   type Holder,
-  managerError,
   type QueryRows,
   type StateMachine,
   type StatementResult,
   type TransactionEntry,
 } from '@cluster/manager';
+import { managerError } from '@cluster/manager/internal';
 
 export const branches = ['north', 'south', 'west'] as const;
 export type Branch = (typeof branches)[number];

@@ -4,8 +4,8 @@
  * Stepping back undoes nothing: the state is recomputed from the nearest earlier snapshot. So a step looks the same however it was
  * reached, and a trace may be larger than memory.
  */
-import type { TraceEvent, TraceHeader, TraceStep } from '@cluster/core';
-import { type MachineStep, parsePlain, type TraceFate, type TraceMessage } from '@cluster/core/support';
+import type { TraceEvent, TraceFate, TraceHeader, TraceMessage, TraceStep } from '@cluster/core';
+import { type MachineStep, parsePlain } from '@cluster/core/support';
 import { isMachine } from '../../breakpoint.ts';
 import { explainViolation, type Story } from '../../story/story.ts';
 import { type Change, keyOf, Moment } from './moment.ts';

@@ -1,6 +1,6 @@
 /** Bootstrap at a running node: binds the engine to gossip, the transport and the Raft groups. */
-import { describeError, type Done, formatAddress, toPromise, type TimerHandle } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import { complete, type Done, formatAddress, type TimerHandle } from '@cluster/core';
+import { describeError, toPromise } from '@cluster/core/support';
 import { Deadline } from '../../base/deadline.ts';
 import { codeOf, managerError } from '../../base/errors.ts';
 import { tagNames } from '../../network/membership/node-info.ts';

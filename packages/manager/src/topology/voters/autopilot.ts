@@ -1,6 +1,6 @@
 /** Automatic voter management at a node with `voters: { expect }`: binds the engine to gossip and to the main group. */
-import { type CallOptions, describeError } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import { type CallOptions, complete } from '@cluster/core';
+import { describeError } from '@cluster/core/support';
 import type { NodeContext } from '../../base/context.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { tagNames } from '../../network/membership/node-info.ts';

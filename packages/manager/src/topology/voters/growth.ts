@@ -1,6 +1,5 @@
 /** Runs `manager.growth` at a node with a data directory and without `voters`: binds it to gossip and to the main group. */
-import { Driver, MachineCore, type MachineEffect, type TimerHandle } from '@cluster/core';
-import { complete } from '@cluster/core/support';
+import { complete, Driver, MachineCore, type MachineEffect, type TimerHandle } from '@cluster/core';
 import type { NodeContext } from '../../base/context.ts';
 import { isManager, tagNames } from '../../network/membership/node-info.ts';
 import type { MembershipPort, MemberView } from '../../network/membership/ports.ts';

@@ -1,9 +1,16 @@
 /**
  * The records of a run: its steps and messages in order, and which step has caused which. Records are only added, never removed.
  */
-import type { TraceCheckpoint, TraceEvent, TraceHeader, TraceStep } from '@cluster/core';
+import type {
+  TraceCheckpoint,
+  TraceEvent,
+  TraceFate,
+  TraceHeader,
+  TraceMessage,
+  TraceStep,
+} from '@cluster/core';
 import { type MachineDefinition, nodeCore } from '@cluster/core/internal';
-import type { TraceBreak, TraceFate, TraceMessage } from '@cluster/core/support';
+import type { TraceBreak } from '@cluster/core/support';
 import { type Gap, missedBy } from './gaps.ts';
 import { Groups } from './groups.ts';
 import { MemberNames } from './member-names.ts';
