@@ -45,7 +45,7 @@ export const introducedIn = {
   /** The date functions accept `'utc'` after `'now'`. */
   utcModifier: 4,
 
-  /** Results and row checksums have all of a text, and not only the part before its first NUL. */
+  /** The checksums of results and rows cover all of a text, and not only the part before its first NUL. */
   wholeText: 5,
   /** See group-order.ts. The first such command also corrects the stored views and triggers. */
   sortedGroups: 5,

@@ -1,5 +1,5 @@
 /**
- * Converts a statement into a form that SQLite runs correctly, with parameters that the driver stores unchanged. This happens on the node that accepts
+ * Converts the parameters of a statement into a form that the SQLite driver stores unchanged. This happens on the node that accepts
  * the statement. So the Raft log has them in that form, and nodes of every release bind them alike.
  */
 import { argumentError } from '@cluster/core/support';
@@ -7,7 +7,6 @@ import type { Statement } from '@cluster/transactions';
 import { checkedValue } from '@cluster/transactions/database';
 import { givenName } from '@cluster/transactions/support';
 import { sqlTokens } from '@cluster/transactions/thread';
-import { withSortedGroups } from './group-order.ts';
 import { checkCount, parseStatements } from './statements.ts';
 
 /** The driver binds larger integers as REAL: 4937380689 would become '4937380689.0' in a TEXT column. */
@@ -16,8 +15,6 @@ const int32Max = 2 ** 31 - 1;
 const positiveFloatMin = Number.EPSILON;
 
 const encoder = new TextEncoder();
-/** Views are left to the connection, which knows the schema. */
-const subquery = /\(\s*(?:select|with|values|--|\/\*)/i;
 
 /** The driver would bind such a string only up to its first NUL, so it is bound as bytes, within {@link textCast}. */
 export const hasNul = (value: unknown): value is string => typeof value === 'string' && value.includes('\0');
@@ -56,8 +53,7 @@ export function withExactValues({ sql, params }: Statement): Statement {
     expressions.set(at + 1, () => `(-?${at + 1})`);
     return -value;
   });
-  const sorted = subquery.test(sql) ? withSortedGroups(sql) : sql;
-  return { sql: expressions.size === 0 ? sorted : withExpressions(sorted, expressions), params: values };
+  return { sql: expressions.size === 0 ? sql : withExpressions(sql, expressions), params: values };
 }
 
 function withExpressions(

@@ -1,7 +1,9 @@
-// SQLite 3.53 alone returns the groups of an ordered subquery in the subquery's direction.
+// SQLite 3.53 alone returns the groups of an ordered subquery in the subquery's direction, and by its collation.
+import type { QueryRows } from '@cluster/transactions';
 import { expect, it } from 'vitest';
 import { encodeCommand } from '../src/commands.ts';
 import { withSortedGroups } from '../src/group-order.ts';
+import { initialCounters, packScript, readOutcome, scriptSql } from '../src/script.ts';
 import { type StoredReplica, storedReplicas } from './support/stored-replica.ts';
 
 const { replicaIn } = storedReplicas();
@@ -64,20 +66,93 @@ it('a view and a trigger are corrected when the view that they read becomes orde
   expect(await replica.rows('SELECT * FROM chart')).toEqual(right);
 });
 
-it('a view of an earlier release is corrected after the upgrade, without a write of the application', async () => {
+it('before command version 5, writes group an ordered view correctly, also through a new view or trigger', async () => {
   const replica = await withEvents();
-  await replica.apply(oldEntry(`CREATE VIEW days AS ${firstDays('latest')}`));
-  await replica.restore();
-  const check = replica.database.checksums.engine?.indexCheck;
-  expect([await streamed(replica, 'days'), check?.isDue()]).toEqual([wrong, false]);
+  const insert = `INSERT INTO chart ${firstDays('latest')}`;
+  expect(await replica.write(`${insert} RETURNING day`)).toMatchObject({ rows: right });
+  const steps = [{ kind: 'sql', sql: `${insert} RETURNING day`, params: [] }] as const;
+  const script = packScript({ steps, counters: initialCounters, foreignKeys: 'on' });
+  const { results } = readOutcome((await replica.write(scriptSql('write'), [script])) as QueryRows);
+  expect(results).toMatchObject([{ rows: [[1n], [2n]] }]);
+  await replica.write(`DELETE FROM chart; CREATE VIEW newest AS ${latest}; CREATE VIEW days AS ${firstDays('newest')};
+    CREATE TRIGGER fill AFTER DELETE ON events BEGIN ${insert}; INSERT INTO chart SELECT * FROM days; END`);
+  await replica.write('DELETE FROM events WHERE rowid = 1');
+  expect(await replica.rows('SELECT * FROM chart')).toEqual([...right, ...right]);
+});
+
+it('a view of 0.10 is right in reads before command version 5, and in triggers after it', async () => {
+  const replica = await withEvents();
+  await replica.apply(
+    oldEntry(`CREATE VIEW days (n) AS ${firstDays('latest')} -- oldest first
+      ; CREATE VIEW outermost AS SELECT * FROM main.days;
+      CREATE TRIGGER fill AFTER DELETE ON events BEGIN INSERT INTO chart SELECT * FROM days; END`),
+  );
+  for (const view of [
+    'days',
+    'main."Outermost"',
+    '(WITH own AS (SELECT main.days.n FROM main.days) SELECT * FROM own)',
+  ])
+    expect([await streamed(replica, view), await replica.rows(`SELECT * FROM ${view}`)]).toEqual([
+      right,
+      right,
+    ]);
+  await expect(replica.rows('WITH events AS (SELECT 7 AS day) SELECT * FROM days')).rejects.toThrow(
+    'rename the CTE',
+  );
   raise(replica);
-  expect(check?.isDue()).toBe(true);
-  await check?.run({
-    signal: new AbortController().signal,
-    logger: { log: () => undefined },
-    write: (sql) => replica.write(sql).then(() => undefined),
+  await replica.write('DELETE FROM events WHERE rowid = 1');
+  expect(await replica.rows('SELECT * FROM chart')).toEqual(right);
+});
+
+it('a retry with an idempotency key is recognised after the upgrade', async () => {
+  const replica = await withEvents();
+  const { database } = replica;
+  const sql = `INSERT INTO chart ${firstDays(`(${latest})`)}`;
+  await replica.apply(
+    encodeCommand({ rules: 4, sql, params: [], atMs: Date.now(), seed: 1, idempotencyKey: '0.10' }),
+  );
+  await replica.apply(await database.encodeIdempotentWrite(sql, [], '0.11'));
+  raise(replica);
+  for (const key of ['0.10', '0.11']) {
+    const result = await replica.apply(await database.encodeIdempotentWrite(sql, [], key));
+    expect(database.decodeResult(result).rowsAffected).toBe(2);
+  }
+  expect(await replica.rows('SELECT count(*) FROM chart')).toEqual([[4]]);
+});
+
+const byName = 'SELECT * FROM users ORDER BY name COLLATE NOCASE';
+
+it.each([
+  ['SELECT count(*) FROM # GROUP BY name ORDER BY 1', [[1], [1], [2]]],
+  ['SELECT count(DISTINCT name) FROM #', [[3]]],
+  ['SELECT max(n) FROM (SELECT count(*) OVER (PARTITION BY name) AS n FROM #)', [[2]]],
+  ['SELECT unicode(name) FROM (SELECT name FROM # ORDER BY name LIMIT 2)', [[65], [66]]],
+])('%s compares the rows of a collated source by their own collation', async (query, rows) => {
+  const replica = await withEvents();
+  raise(replica);
+  await replica.write(`CREATE TABLE users (name); INSERT INTO users VALUES ('a'), ('A'), ('a'), ('B');
+    CREATE VIEW everyone AS ${byName}; CREATE VIEW page AS ${byName} LIMIT 9`);
+  for (const source of ['everyone', 'page', `(${byName})`, `(${byName} LIMIT 9)`]) {
+    const sql = query.replace('#', source);
+    await replica.write(`DELETE FROM chart; INSERT INTO chart ${sql}`);
+    const [read, written] = [await replica.rows(sql), await replica.rows('SELECT * FROM chart')];
+    expect({ sql, read, written }).toEqual({ sql, read: rows, written: rows });
+  }
+  expect(await replica.rows("SELECT sql FROM sqlite_schema WHERE name = 'page'")).toEqual([
+    [`CREATE VIEW page AS ${byName} LIMIT 9`],
+  ]);
+});
+
+it('a result column keeps the name of its expression', async () => {
+  const replica = await withEvents();
+  const columns = [
+    `(${firstDays('latest')})`,
+    '(SELECT count(DISTINCT day) FROM (SELECT * FROM events ORDER BY day COLLATE NOCASE))',
+  ];
+  expect(await replica.database.read(`SELECT ${columns.join()}`)).toMatchObject({ columns, rows: [[1, 5]] });
+  expect(await replica.write(`INSERT INTO chart VALUES (0) RETURNING ${columns.join()}`)).toMatchObject({
+    columns,
   });
-  expect([await streamed(replica, 'days'), check?.isDue()]).toEqual([right, false]);
 });
 
 it.each([
@@ -86,7 +161,11 @@ it.each([
   `SELECT day FROM events WHERE day IN (${latest}) GROUP BY day ORDER BY day`,
   `SELECT day FROM (${latest}) GROUP BY day`,
   firstDays('(SELECT day FROM events UNION ALL SELECT 1)'),
-  withSortedGroups(firstDays(`(${latest})`)),
+  firstDays('(SELECT day FROM events ORDER BY day LIMIT 9)'),
+  `SELECT * FROM (${byName}) ORDER BY id`,
+  'WITH RECURSIVE r (name) AS (SELECT 1 UNION SELECT 2 FROM r ORDER BY 1 COLLATE NOCASE) SELECT DISTINCT name FROM r',
+  withSortedGroups(firstDays(`(${latest})`), () => []),
+  withSortedGroups(`SELECT DISTINCT name FROM (${byName})`, () => []),
 ])('%s stays as it is, and can use an index', (sql) => {
-  expect(withSortedGroups(sql)).toBe(sql);
+  expect(withSortedGroups(sql, () => [])).toBe(sql);
 });

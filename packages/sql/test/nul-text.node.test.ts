@@ -1,5 +1,7 @@
+import type { QueryRows } from '@cluster/transactions';
 import { expect, it } from 'vitest';
-import { encodeCommand } from '../src/commands.ts';
+import { encodeCommand, readCommand } from '../src/commands.ts';
+import { initialCounters, packScript, readOutcome, scriptSql } from '../src/script.ts';
 import { storedReplicas } from './support/stored-replica.ts';
 
 const { replicaIn, withAccount } = storedReplicas();
@@ -27,10 +29,34 @@ it('under the command version of 0.10, such text is stored, but not by a write t
   expect(await replica.rows('SELECT a FROM t')).toEqual([[text]]);
 });
 
-it('an entry of 0.10 keeps the result that its replicas have, and stores all of the text', async () => {
+it('under the command version of 0.10, a write returns all of a stored text, and checksums the part that 0.10 reads', async () => {
+  const checksums = [];
+  for (const stored of ['admin', text]) {
+    const replica = replicaIn(String(stored.length), { worker: null });
+    await replica.write('CREATE TABLE t (a); INSERT INTO t VALUES (?1)', [stored]);
+    const sql = 'UPDATE t SET a = a RETURNING a';
+    expect(await replica.write(sql)).toMatchObject({ rows: [[stored]] });
+    const script = packScript({
+      steps: [{ kind: 'sql', sql, params: [] }],
+      counters: initialCounters,
+      foreignKeys: 'on',
+    });
+    const { results } = readOutcome((await replica.write(scriptSql('write'), [script])) as QueryRows);
+    expect(results).toMatchObject([{ rows: [[stored]] }]);
+    // The next block completes the checksum, which the write after that carries.
+    replica.index = 1024;
+    await replica.write('DELETE FROM t');
+    const command = readCommand(replica.database.encodeWrite('DELETE FROM t'));
+    checksums.push(command !== null && 'copy' in command ? command.copy?.sum : undefined);
+  }
+  expect(checksums[0]).toBeTypeOf('number');
+  expect(checksums[1]).toBe(checksums[0]);
+});
+
+it('an entry of an older command version keeps its result, and stores all of the text', async () => {
   const replica = await withAccount('a', { worker: null });
   const sql = "UPDATE accounts SET text = 'admin' || char(0) || 'é' RETURNING text";
-  const result = await replica.apply(encodeCommand({ rules: 4, sql, params: [] }));
+  const result = await replica.apply(encodeCommand({ rules: 3, sql, params: [] }));
   expect(replica.database.decodeResult(result).rows).toEqual([['admin']]);
   expect(await replica.rows('SELECT text FROM accounts')).toEqual([[text]]);
 });

@@ -35,6 +35,7 @@ import type { SqlColumn } from '../results.ts';
 import { initialCounters, packOutcome, readScript, type Script, scriptKind } from '../script.ts';
 import { takeSettings } from '../declared-settings.ts';
 import { parseStatements } from '../statements.ts';
+import { withSortedGroups } from '../group-order.ts';
 import { hasNul, withExactValues } from '../values.ts';
 import { ActiveVersion } from './active-version.ts';
 import { DepthAdmission, mayExtendChain } from './admission/depth-admission.ts';
@@ -55,7 +56,6 @@ import { serveGateways } from './clients/gateway-service.ts';
 import { type Open, ReplicaFiles } from './files/replica-files.ts';
 import { BlockChecksums, endOfBlock } from './integrity/block-checksums.ts';
 import { StaleIndexes } from './integrity/stale-indexes.ts';
-import { StoredViews } from './integrity/stored-views.ts';
 import { inCurrentWording } from './stored/error-wording.ts';
 import { NodeResources } from './node-resources.ts';
 import type { SqlPorts } from './ports.ts';
@@ -167,7 +167,6 @@ export class SqliteDatabase implements Database {
   readonly #encoder: WriteEncoder;
   readonly #version = new ActiveVersion();
   readonly #staleIndexes = new StaleIndexes(this);
-  readonly #storedViews = new StoredViews(this);
   #schemaEpoch = 0;
   #hasAppliedElsewhere: (index: number) => Promise<boolean> = () => Promise.resolve(false);
   readonly #disk: DiskSpace;
@@ -212,13 +211,12 @@ export class SqliteDatabase implements Database {
       mayOpen: () => this.#local.host?.mayOpenFiles?.() !== false,
       onClosing: () => this.#local.closed(),
     });
-    this.#checksums = new BlockChecksums(this.#files, {
-      isDue: () => this.#storedViews.isDue() || this.#staleIndexes.isDue(),
-      run: (host) => this.#storedViews.run(host).then(() => this.#staleIndexes.run(host)),
-    });
+    this.#checksums = new BlockChecksums(this.#files, this.#staleIndexes);
     this.#writer = new WriterQueue(this.#files);
-    this.#encoder = new WriteEncoder(ports, this.#version, this.#checksums);
     this.#depth = new DepthAdmission(ports.clock, path, () => this.#open !== null);
+    // Replicas correct a write themselves only from command version 5: see group-order.ts.
+    const sorted = (sql: string): string => withSortedGroups(sql, this.#depth.viewsNamed);
+    this.#encoder = new WriteEncoder(ports, this.#version, this.#checksums, sorted);
     this.#dryRuns =
       startProcess &&
       new DryRuns({
@@ -249,6 +247,7 @@ export class SqliteDatabase implements Database {
         this.#open === null ? Promise.reject(this.#files.unavailable) : Promise.resolve(this.#open.reading),
       dryRuns: this.#dryRuns,
       isOpen: () => this.#open !== null,
+      sorted,
       lockHolder: () => this.#open?.writer.holder?.id ?? null,
     });
     localReplicas.set(this, this.#local);
@@ -265,6 +264,7 @@ export class SqliteDatabase implements Database {
       version: this.#version,
       writer: this.#writer,
       dryRuns: this.#dryRuns,
+      sorted,
       admit: (sql) => admitAcrossVersions(this.#checksums.engine, this, () => [sql]),
       holder: () => this.#files.holder,
       lockOutcomes: () => this.#lockOutcomes,
@@ -459,7 +459,6 @@ export class SqliteDatabase implements Database {
         if (!outcome.ok) return done(outcome);
         const { comparison, hasComputedIndexes, ...restored } = outcome.value;
         this.#staleIndexes.opened(hasComputedIndexes);
-        this.#storedViews.opened(restored.rules, restored.appliedIndex === 0);
         this.#version.restored(restored.rules);
         this.#checksums.engine.comparison = comparison;
         this.#depth.schemaChanged();
@@ -567,7 +566,6 @@ export class SqliteDatabase implements Database {
     this.#checksums.engine.comparison = comparison;
     this.#staleIndexes.opened(hasComputedIndexes);
     this.#local.applied(['write']);
-    this.#storedViews.opened(rules, false);
     this.#version.restored(rules);
   }
 

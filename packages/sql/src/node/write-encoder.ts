@@ -2,12 +2,12 @@
 import { BlockCopier } from '@cluster/core/support';
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { checkClockIndexes } from '../clock-indexes.ts';
-import { supports } from '../command-version.ts';
+import { baselineVersion } from '../command-version.ts';
 import { encodeCommand } from '../commands.ts';
 import { takeSettings } from '../declared-settings.ts';
 import { outdated } from '../errors.ts';
 import { mayShareEntry, packWrite } from '../packed.ts';
-import { readScript, scriptKind, settingsOf, writeScriptSql } from '../script.ts';
+import { packScript, readScript, scriptKind, settingsOf, type Step, writeScriptSql } from '../script.ts';
 import type { Settings } from '../settings.ts';
 import { checkCount, parseStatements } from '../statements.ts';
 import { withExactValues, withoutTextCasts } from '../values.ts';
@@ -21,6 +21,7 @@ export class WriteEncoder {
   readonly #ports: SqlPorts;
   readonly #version: ActiveVersion;
   readonly #checksums: BlockChecksums;
+  readonly #sorted: (sql: string) => string;
   /**
    * Commands that may share an entry are recognised by their backing buffers. Tracking each command would slow down the garbage
    * collector.
@@ -28,10 +29,17 @@ export class WriteEncoder {
   readonly #sharableBuffers = new WeakSet<ArrayBufferLike>();
   readonly #sharable = new BlockCopier();
 
-  constructor(ports: SqlPorts, version: ActiveVersion, checksums: BlockChecksums) {
+  /** @param sorted see `group-order.ts`. */
+  constructor(
+    ports: SqlPorts,
+    version: ActiveVersion,
+    checksums: BlockChecksums,
+    sorted: (sql: string) => string,
+  ) {
     this.#ports = ports;
     this.#version = version;
     this.#checksums = checksums;
+    this.#sorted = sorted;
   }
 
   /** Whether the command may share a Raft log entry with others. */
@@ -43,30 +51,42 @@ export class WriteEncoder {
   encode(text: string, params: readonly SqlValue[], key?: string): Uint8Array {
     if (scriptKind(text) !== null) {
       const script = readScript(params);
-      if (script.precondition === undefined)
-        this.#checkWholeText(script.steps.filter((step) => step.kind === 'sql'));
-      return this.#pack({ sql: writeScriptSql, params }, settingsOf(script), true, key);
+      // The statements of an interactive transaction have run already, and return no rows.
+      const isFinal = script.precondition !== undefined || this.#version.current > baselineVersion;
+      const steps = isFinal ? script.steps : this.#forBaseline(script.steps);
+      const packed = steps.every((step, at) => step === script.steps[at])
+        ? params
+        : [packScript({ ...script, steps })];
+      return this.#pack({ sql: writeScriptSql, params: packed }, settingsOf(script), true, key);
     }
     if (isVacuum(text)) {
       checkCount([], params);
       return this.#pack({ sql: vacuumSql, params }, vacuumSettings, false, key);
     }
     const { sql, settings } = takeSettings(text);
-    const statement = withExactValues({ sql, params });
+    const given = { kind: 'sql', ...withExactValues({ sql, params }) } as const;
     checkClockIndexes(parseStatements(sql));
-    this.#checkWholeText([statement]);
+    const [statement = given] = this.#version.current > baselineVersion ? [] : this.#forBaseline([given]);
     return this.#pack(statement, settings, mayShareEntry(sql), key);
   }
 
-  /** @throws ClusterError `SQL_NODES_OUTDATED` if the result may have a parameter with a NUL, which the replicas would cut there. */
-  #checkWholeText(statements: readonly Statement[]): void {
-    if (supports(this.#version.current, 'wholeText')) return;
-    const mayReturnRows = ({ sql }: Statement): boolean =>
+  /**
+   * The steps in a form that gives the right results on a replica of 0.10.
+   * @throws ClusterError `SQL_NODES_OUTDATED` if the result may have a parameter with a NUL, which such a replica would cut there.
+   */
+  #forBaseline<T extends Step>(steps: readonly T[]): readonly T[] {
+    const texts = steps.flatMap((step) => (step.kind === 'sql' ? step.sql : []));
+    const mayReturnRows = (sql: string): boolean =>
       /\breturning\b/i.test(sql) || parseStatements(sql).some(({ readOnly }) => readOnly);
-    if (statements.some(({ sql }) => withoutTextCasts(sql) !== sql) && statements.some(mayReturnRows))
+    if (texts.some((sql) => withoutTextCasts(sql) !== sql) && texts.some(mayReturnRows))
       throw outdated(
         'it returns rows and has a NUL character in a parameter, which needs 0.11 on every replica',
       );
+    return steps.map((step) => {
+      if (step.kind !== 'sql') return step;
+      const sql = this.#sorted(step.sql);
+      return sql === step.sql ? step : { ...step, sql };
+    });
   }
 
   #pack(statement: Statement, settings: Settings | null, mayShare: boolean, key?: string): Uint8Array {

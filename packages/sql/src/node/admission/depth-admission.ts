@@ -1,6 +1,7 @@
 /** Refuses a write that is nested too deeply, before it is in the Raft log. */
 import type { Clock, ClusterError } from '@cluster/core';
 import { errorOf } from '../../errors.ts';
+import type { ViewsNamed } from '../../group-order.ts';
 import type { Script, SqlStep, Step } from '../../script.ts';
 import { isSchemaChange, parseStatements, type Statement } from '../../statements.ts';
 import { DepthCheck, isShallow } from '../sqlite/depth/depth-check.ts';
@@ -72,6 +73,9 @@ export class DepthAdmission {
   schemaChanged(): void {
     this.#graph = null;
   }
+
+  /** Includes the views in flight. */
+  readonly viewsNamed: ViewsNamed = (name) => this.#currentGraph().viewsNamed(name);
 
   /** The error `SQL_REJECTED`; null if the write is within the limits. */
   refusalOf({ steps }: Script): ClusterError | null {

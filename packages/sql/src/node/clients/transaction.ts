@@ -180,7 +180,12 @@ export class LocalTransaction implements OpenTransaction {
   }
 
   #stamped(step: SqlStep): SqlStep {
-    return { ...timeAndSeed(this.#replica.ports), ...step, mayFail: true };
+    return {
+      ...timeAndSeed(this.#replica.ports),
+      ...step,
+      sql: this.#replica.sorted(step.sql),
+      mayFail: true,
+    };
   }
 
   get #signal(): AbortSignal {

@@ -64,7 +64,6 @@ export interface MigrateOptions extends ShardOptions {
   readonly onProgress?: ((progress: MigrationProgress) => void) | undefined;
 }
 
-/** Within a second of startup, a cluster detects that all its nodes can apply a migration. */
 const retryMs = 100;
 const progressMs = 1000;
 

@@ -1,8 +1,8 @@
 /** A connection to the database file. Every statement of a user is compiled under the authorizer; our own statements are not restricted. */
 import { describeError } from '@cluster/core/thread/support';
 import type { SqlValue } from '@cluster/transactions';
-import { newestRules, predates, supports } from '../../command-version.ts';
-import { mayGroup, withSortedGroups } from '../../group-order.ts';
+import { baselineVersion, newestRules, predates, supports } from '../../command-version.ts';
+import { mayNeedSort, withSortedGroups } from '../../group-order.ts';
 import { noRows, type SqlColumn, type SqlFailure, type SqlResult } from '../../results.ts';
 import type { Counters } from '../../script.ts';
 import { type Settings, usualSettings } from '../../settings.ts';
@@ -16,7 +16,9 @@ import {
   replicaSpecific,
   statistics,
 } from './authorizer.ts';
+import { storedMayNeedSort, withSortedViews } from './view-inlining.ts';
 import { cutAtNul } from './conversions.ts';
+import { wholeTables } from './cut-text.ts';
 import { DepthGuard } from './depth/depth-guard.ts';
 import { DepthError } from './depth/limits.ts';
 import { schemaReaderOf } from './depth/stored-schema.ts';
@@ -46,6 +48,8 @@ const preparedMax = 256;
 const keptTextLength = 16 * 1024;
 /** Maximum size of a string or blob. It is fixed, so that replicas with more memory give the same result. */
 export const valueBytesMax = 64 * 1024 * 1024;
+/** See `cut-text.ts`. A write's result may not be larger under later command versions. */
+const wholeBytesMax = 1024 * 1024;
 
 /**
  * The form of results:
@@ -130,8 +134,8 @@ export class Connection {
   #isForErrors = false;
   #rules = newestRules;
   #isApplyingLog = false;
-  /** The results of {@link withSortedGroups}, under one schema. */
-  #sorted = { version: NaN, texts: new Map<string, string>() };
+  /** The results of {@link withSortedGroups}, under one schema, and whether any of its views can need a correction. */
+  #sorted = { version: NaN, hasViews: false, texts: new Map<string, string>() };
 
   constructor(path: string, purpose: 'write' | 'query', ports: WorkerPorts, longestValue = valueBytesMax) {
     this.ports = ports;
@@ -194,16 +198,17 @@ export class Connection {
 
   /** The SQL in a form that SQLite orders correctly under the current schema: see `group-order.ts`. */
   withSortedGroups(sql: string): string {
-    if (!mayGroup(sql)) return sql;
+    if (!/\bfrom\b/i.test(sql)) return sql;
     const version = this.#schemaVersion();
-    if (version !== this.#sorted.version) this.#sorted = { version, texts: new Map() };
-    const sort = (): string => {
-      const { graph } = this.depth.schema();
-      return withSortedGroups(sql, (name) =>
-        graph.definitionsOf(name).flatMap(({ type, body = '' }) => (type === 'view' ? body : [])),
-      );
-    };
-    return sql.length > keptTextLength ? sort() : cached(this.#sorted.texts, sql, sort);
+    if (version !== this.#sorted.version) {
+      const views = this.#compiling(null, () => this.#readSchema(`type = 'view' AND ${storedMayNeedSort}`));
+      this.#sorted = { version, hasViews: views.length > 0, texts: new Map() };
+    }
+    const { hasViews, texts } = this.#sorted;
+    if (!hasViews && !mayNeedSort(sql)) return sql;
+    const sort = (): string =>
+      (hasViews ? withSortedViews : withSortedGroups)(sql, this.depth.schema().graph.viewsNamed);
+    return sql.length > keptTextLength ? sort() : cached(texts, sql, sort);
   }
 
   /** Runs work that may update `sqlite_schema`, and makes all connections reload the schema. */
@@ -596,15 +601,19 @@ export class Connection {
     const isTyped = this.output === 'typed';
     const cutsText = this.#isApplyingLog && predates(this.#rules, 'wholeText');
     const collector = new RowCollector(resultBytesMax, isTyped);
+    const whole =
+      cutsText && this.#rules >= baselineVersion ? new RowCollector(wholeBytesMax, isTyped) : null;
     const rows = statement.rows(values.map(bound));
     try {
-      for (const row of rows)
-        if (!collector.add(cutsText ? cutAtNul(row) : row))
+      for (const row of rows) {
+        whole?.add(row);
+        if (!collector.add(cutsText ? cutAtNul([...row]) : row))
           return {
             ok: false,
             tooLarge: true,
             error: `the result exceeds the limit of ${resultBytesMax} bytes`,
           };
+      }
     } catch (error) {
       // Otherwise the next use of the cached statement would fail, too.
       rows.return?.();
@@ -612,8 +621,10 @@ export class Connection {
     }
     // Read the columns now: SQLite recompiles a statement that is older than its tables.
     const typed = statement.typedColumns;
-    const columns = cutsText ? statement.columns : typed.map(({ name }) => name);
-    const result = { ...noRows, columns, rows: collector.rows };
+    const columns = typed.map(({ name }) => name);
+    if (whole?.rows.length === collector.rows.length)
+      wholeTables.set(collector.rows, { columns, rows: whole.rows });
+    const result = { ...noRows, columns: cutsText ? statement.columns : columns, rows: collector.rows };
     return isTyped ? { ...result, types: typed.map(({ type }) => type) } : result;
   }
 

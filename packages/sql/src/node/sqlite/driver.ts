@@ -1,5 +1,6 @@
 /** The only module that uses the SQLite driver. It works around the driver's bugs. */
 import type { SqlValue } from '@cluster/transactions';
+import { withoutSorts } from '../../group-order.ts';
 import type { SqlColumn } from '../../results.ts';
 import { withoutTextCasts } from '../../values.ts';
 import { parkIfExiting } from '../threads/exit-gate.ts';
@@ -146,7 +147,9 @@ export class PreparedStatement {
 
   /** As a client expects them. */
   get typedColumns(): readonly SqlColumn[] {
-    return this.#statement.columns().map(({ name, type }) => ({ name: withoutTextCasts(name), type }));
+    return this.#statement
+      .columns()
+      .map(({ name, type }) => ({ name: withoutSorts(withoutTextCasts(name)), type }));
   }
 
   /** @returns the number of changed rows, and the last rowid that this connection has inserted. */

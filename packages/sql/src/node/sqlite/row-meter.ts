@@ -19,6 +19,7 @@ import { withCommonTables } from './internal-tables.ts';
 import { withMeteredLoops } from './metered-loops.ts';
 import { haveSameAccess, isProportionalApartFrom } from './plans.ts';
 import { quotedName, rowIdOf } from './row-ids.ts';
+import { commonTableOf } from './view-inlining.ts';
 
 const threadLimits: ProgramLimits = { operationsMax: 20_000, iterationsMax: 20_000, allowsAnyFunction: true };
 /** For a query whose rows are expensive, such as large strings. */
@@ -179,10 +180,7 @@ export class RowMeter {
     );
     if (row === undefined) return [];
     const name = quotedName(row.name);
-    if (found[0]?.type === 'view') {
-      const { columns, query } = partsOfView(row.sql);
-      return [`${name}${columns} AS NOT MATERIALIZED (${unqualified(query)}\n)`];
-    }
+    if (found[0]?.type === 'view') return [unqualified(commonTableOf(row.name, row.sql))];
     // The argument ties the call to the table's loop. Every index has the key, so the meter comes before any filter.
     const key = rowIdOf(connection, row.name) ?? this.#firstKeyColumn(row.name);
     return [`${name} AS NOT MATERIALIZED (SELECT * FROM main.${name} WHERE ${rowMeter}(${key}))`];
@@ -219,12 +217,4 @@ function unqualified(sql: string): string {
     copied = tokens[at + 1]?.end ?? sql.length;
   }
   return text + sql.slice(copied);
-}
-
-/** Splits `CREATE VIEW name (columns) AS query`. */
-function partsOfView(sql: string): { readonly columns: string; readonly query: string } {
-  const tokens = tokensOf(sql);
-  const as = tokens.findIndex(({ word }) => word === 'as');
-  const open = tokens.slice(0, as).find(({ word }) => word === '(');
-  return { columns: open ? sql.slice(open.start, tokens[as]?.start) : '', query: sql.slice(tokens[as]?.end) };
 }

@@ -28,6 +28,7 @@ export interface LocalReplicaParts {
   readonly dryRuns: DryRuns | null;
   readonly longWork: LongWork;
   readonly isOpen: () => boolean;
+  readonly sorted: (sql: string) => string;
   readonly lockHolder: () => string | null;
 }
 
@@ -58,6 +59,11 @@ export class LocalReplica {
 
   get resultBytesMax(): number {
     return this.#parts.resultBytesMax;
+  }
+
+  /** The SQL in a form that every replica orders correctly: see `group-order.ts`. */
+  sorted(sql: string): string {
+    return this.#parts.sorted(sql);
   }
 
   get isOpen(): boolean {

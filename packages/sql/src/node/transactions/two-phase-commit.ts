@@ -28,6 +28,8 @@ export interface TwoPhaseCommitOptions {
   readonly version: ActiveVersion;
   readonly writer: WriterQueue;
   readonly dryRuns: DryRuns | null;
+  /** The SQL in a form that every replica orders correctly: see `group-order.ts`. */
+  readonly sorted: (sql: string) => string;
   /** Rejects a write that may not enter the Raft log now. */
   readonly admit: (sql: string) => Promise<void> | undefined;
   readonly holder: () => HolderMark;
@@ -54,7 +56,7 @@ const scriptOf = (statements: readonly Write[]): Script => ({
 });
 
 export function twoPhaseCommit(options: TwoPhaseCommitOptions): DatabaseTransactions {
-  const { ports, version, writer, dryRuns, admit, holder, lockOutcomes } = options;
+  const { ports, version, writer, dryRuns, sorted, admit, holder, lockOutcomes } = options;
   /** Statements whose run time was checked. */
   const admitted = new WeakSet<Statement>();
   /** Errors of statements that have rolled back their transaction. */
@@ -95,7 +97,7 @@ export function twoPhaseCommit(options: TwoPhaseCommitOptions): DatabaseTransact
     accept: (statement) => {
       if (savepointStatement(statement.sql) !== null) return statement;
       checkClockIndexes(parseStatements(statement.sql));
-      return { ...withExactValues(statement), ...timeAndSeed(ports) };
+      return { ...withExactValues({ ...statement, sql: sorted(statement.sql) }), ...timeAndSeed(ports) };
     },
     rehearse: (statements, done) => {
       const sql = statements.at(-1)?.sql;

@@ -21,6 +21,7 @@ import { hasSecureSeed } from '../../../seed.ts';
 import { usualSettings } from '../../../settings.ts';
 import { type Batch, type Part, partsOf } from '../batch-parts.ts';
 import { Connection } from '../../sqlite/connection.ts';
+import { mayBeCut, packCutOutcome, withWholeText } from '../../sqlite/cut-text.ts';
 import { DivergenceCheck } from '../../integrity/worker/divergence-check.ts';
 import type { ComparisonStatus } from '../../integrity/comparison-commands.ts';
 import { FullComparison } from '../../integrity/worker/full-comparison.ts';
@@ -379,12 +380,16 @@ export class SqlEngine {
       const verdict = command === null ? this.#comparison.apply(index, entry.command) : null;
       if (verdict !== null) checksums.push(verdict);
       if (verdict?.agrees === false) differsIn = verdict.block;
-      const bytes =
-        command !== null && 'writes' in command
-          ? packResults(command.writes.map((write) => perform(index, write)))
-          : (isPacked(entry.command) ? packResult : packPlain)(perform(index, command));
+      const isShared = command !== null && 'writes' in command;
+      const pack = (all: readonly SqlResult[]): Uint8Array =>
+        isShared ? packResults(all) : (isPacked(entry.command) ? packResult : packPlain)(all[0] as SqlResult);
+      const performed = isShared
+        ? command.writes.map((write) => perform(index, write))
+        : [perform(index, command)];
+      const counted = pack(performed);
       lockOutcomes.push(this.#lockOutcome);
-      this.#divergence.count(bytes);
+      this.#divergence.count(counted);
+      const bytes = performed.some(mayBeCut) ? pack(performed.map(withWholeText)) : counted;
       this.#keepResult(entry, bytes);
       return bytes;
     });
@@ -493,7 +498,7 @@ export class SqlEngine {
       this.#setVersion(script.precondition.id);
       this.#speculation.applied(script.precondition.id);
     }
-    return packOutcome(outcome);
+    return packCutOutcome(outcome);
   }
 
   #loadState(): void {

@@ -4,7 +4,8 @@
  */
 import { createHash } from 'node:crypto';
 import { packPlain, unpackPlain } from '@cluster/core/thread/support';
-import { predates } from '../../../command-version.ts';
+import { predates, supports } from '../../../command-version.ts';
+import { withSortedGroups } from '../../../group-order.ts';
 import type { SqlResult } from '../../../results.ts';
 import type { Write } from '../../../write.ts';
 import type { Connection } from '../../sqlite/connection.ts';
@@ -31,7 +32,13 @@ export function writeOnce(connection: Connection, write: Write, execute: () => S
     key,
     expiredMs,
   );
-  if (stored?.digest === digest) return unpackPlain(stored.result) as SqlResult;
+  // Under command version 4, the node that accepted the first attempt has corrected its SQL.
+  const isRetry = (first: string): boolean =>
+    first === digest ||
+    (supports(rules, 'sortedGroups') &&
+      first ===
+        digestOf({ ...write, sql: withSortedGroups(write.sql, connection.depth.schema().graph.viewsNamed) }));
+  if (stored !== undefined && isRetry(stored.digest)) return unpackPlain(stored.result) as SqlResult;
   if (stored !== undefined)
     return {
       ok: false,

@@ -52,6 +52,10 @@ export class SchemaGraph {
     return this.#objects.get(key) ?? [];
   }
 
+  /** What follows the name in the definitions of a view. */
+  readonly viewsNamed = (name: string): readonly string[] =>
+    this.definitionsOf(name).flatMap(({ type, body = '' }) => (type === 'view' ? body : []));
+
   add(object: Outline): void {
     const key = keyOf(object);
     this.#objects.set(key, [...this.definitionsOf(key), object]);
