@@ -126,7 +126,7 @@ groups:
         annotations:
           summary: 'An in-doubt transaction holds locks at {{ $labels.instance }}'
       - alert: CertificateExpires
-        # A short-lived certificate is renewed when a third of its lifetime is left. Nodes before 0.7 report no lifetime.
+        # A short-lived certificate is renewed when a third of its lifetime is left.
         expr: >
           min by (namespace, cluster, instance, part) (cluster_certificate_expires_seconds < 7 * 86400
           unless cluster_certificate_expires_seconds > cluster_certificate_lifetime_seconds / 4)

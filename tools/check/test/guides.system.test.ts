@@ -14,7 +14,6 @@ import type { ClusterNetworkManager } from '@cluster/manager/node';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 
 const root = join(import.meta.dirname, '../../..');
-// Former names of pages are links to them.
 const guides = readdirSync(join(root, 'docs/guides'), { withFileTypes: true })
   .filter((entry) => entry.isFile())
   .map(({ name }) => `docs/guides/${name}`);
@@ -117,7 +116,7 @@ describe('the examples of README and guides', () => {
     async (name, example) => {
       await expectToPrint(name, example);
     },
-    // One of them restarts three nodes, which takes a while on a busy machine.
+    // Some start three nodes, which takes a while on a busy machine.
     180_000,
   );
 });

@@ -61,7 +61,7 @@ it('no table row stands outside a table', () => {
 const read = (page: string): string => readFileSync(join(root, page), 'utf8');
 
 it('the manual lists every guide', () => {
-  const guides = pagesIn('docs/guides').filter((page) => !read(page).startsWith('This page has moved'));
+  const guides = pagesIn('docs/guides');
   const manual = read('docs/README.md');
   expect(guides.length).toBeGreaterThan(40);
   expect(guides.filter((page) => !manual.includes(`](guides/${basename(page)})`))).toEqual([]);

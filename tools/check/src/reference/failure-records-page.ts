@@ -2,7 +2,7 @@
 import { type Page, tableOf } from './page.ts';
 
 const blocks: readonly string[] = [
-  'A manager [records each failure](../guides/failures.md) as a `FAILURE` step in its trace.',
+  "A manager records each failure as a `FAILURE` step in its [trace](../guides/debug.md). It also records the errors of the application's calls, so searching the lab for an error code finds the call that received it. Raft, gossip, the transport, the balancer and path monitoring report their failures in their own steps instead.",
   '## Fields',
   tableOf(
     ['field', 'meaning'],

@@ -1,4 +1,4 @@
-/** The released names that differ from the standard terms. */
+/** The words in codes, events, metrics and types that differ from the standard terms. */
 import { type Page, tableOf } from './page.ts';
 
 /** A word in codes, events, metrics and types; an example; and its standard term. */
@@ -16,7 +16,7 @@ const words = [
     '`is held before entry`',
     '[stopped before a bad entry](../guides/concepts.md#shards); no lock is involved',
   ],
-  ['image, piece', '`StateImages`', 'snapshot, snapshot chunk'],
+  ['image', '`StateImages`', 'snapshot'],
   ['lease', '`HeldLease`, `MANAGER_LEASE_TIMEOUT`', 'distributed lock'],
   ['life', '`MANAGER_LIFE_LOST`', 'node lease'],
   ['log', 'the health check `log`, `LogFailed`', 'Raft group, Raft log'],
@@ -46,8 +46,7 @@ export const glossaryPage: Page = {
   file: 'glossary.md',
   title: 'Glossary',
   about: 'the standard terms for the words in codes, events and metrics',
-  text: `[Concepts](../guides/concepts.md) explains the terms of this manual. This page translates the names that predate those terms.
-Programs and dashboards depend on these values, so they stay as they are.
+  text: `[Concepts](../guides/concepts.md) explains the terms of this manual. Some codes, events, metrics and types use these other words.
 
 ${tableOf(['word', 'example', 'standard term'], words)}`,
   entries: [],

@@ -18,9 +18,9 @@ export function metricsOf(members: readonly WorkspacePackage[]): readonly Metric
     for (const { kind, name, help } of declaredMetrics(join(folder, 'src')))
       register(registry, kind, name, help.replace(/\.$/, ''));
   const told = [...registry.prometheus({ baseUnits: true }).matchAll(/^# HELP (\w+) (.*)$/gm)];
-  const released = [...registry.prometheus().matchAll(/^# HELP (\w+)/gm)].map(([, name = '']) => name);
+  const plain = [...registry.prometheus().matchAll(/^# HELP (\w+)/gm)].map(([, name = '']) => name);
   return told
-    .map(([, name = '', text = ''], i) => ({ name, text, before: released[i] ?? name }))
+    .map(([, name = '', text = ''], i) => ({ name, text, before: plain[i] ?? name }))
     .map(withStandardName)
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }

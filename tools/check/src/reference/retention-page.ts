@@ -2,7 +2,10 @@
 import { type Page, tableOf } from './page.ts';
 
 const blocks: readonly string[] = [
-  'A cluster removes all of this state by itself. [The guide](../guides/retention.md) lists what needs an operator.',
+  'A cluster needs no periodic cleanup, even if node names, clients, keys and sessions are never reused. Three things need an operator:',
+  `- **Certificates** expire, so [renew them](../guides/certificates.md#renew-a-certificate).
+- **etcd**, if it is the control store, needs [automatic compaction](../../packages/leases/README.md#compact-etcd).
+- **Revocations** stay until you call \`readmit\`. You can readmit a certificate once it has expired.`,
   '## The control store',
   'It holds at most 64 MiB. When it is full, no lock can be acquired and no key of `once()` can be claimed.',
   tableOf(

@@ -3,7 +3,7 @@ import { type Page, tableOf } from './page.ts';
 
 const blocks: readonly string[] = [
   '## Differences between SQLite versions',
-  'These statements can have another result on 3.53.4 than on 3.53.0. Writes that use them are refused [while the versions differ](../guides/upgrade.md#a-new-sqlite-version).',
+  'These statements can have another result on 3.53.4 than on 3.53.0. Writes that use them are refused [while the versions differ](../../packages/sql/README.md#a-new-sqlite-version).',
   tableOf(
     ['statement', 'on 3.53.0'],
     [
@@ -14,7 +14,7 @@ const blocks: readonly string[] = [
       ['`EXISTS` with `OR` or another `EXISTS` in its subquery', 'It could miss rows.'],
       [
         '`json_object()`, `json_array()`, `json_quote()`, `json_group_array()`, `json_group_object()` and their `jsonb` forms, with a REAL',
-        'They rounded it to 15 digits: `0.1 + 0.2` became `0.3`, and is now `0.30000000000000004`. An index on such an expression is [rebuilt](../guides/upgrade.md#stale-indexes).',
+        'They rounded it to 15 digits: `0.1 + 0.2` became `0.3`, and is now `0.30000000000000004`. An index on such an expression is [rebuilt](../../packages/sql/README.md#stale-indexes).',
       ],
       [
         'rare forms: row values with `IN` or `<`, `COLLATE` in a join or `OR` condition, and `json_group_object()` or an overflowing `sum()` as a window function',

@@ -37,7 +37,7 @@ const addedSteps = [
   [
     '`world`',
     '`FAILURE`',
-    'A machine took a failure transition, or a manager call was rejected: see [failure records](../guides/failures.md).',
+    'A machine took a failure transition, or a manager call was rejected: see [failure records](failure-records.md).',
   ],
 ] as const;
 

@@ -215,7 +215,7 @@ export class Statements {
       `upper(${x})`,
       `substr(${x}, 2)`,
       `strftime('%Y-%j', ${x})`,
-      // The other statements also run on a replica with SQLite 3.53.0, which rounds a REAL in JSON to 15 digits (see the changelog).
+      // The other statements also run on a replica with SQLite 3.53.0, which rounds a REAL in JSON to 15 digits.
       this.#isPortable ? `json_array(${x}, ${y})` : `json_array(${x} || '', ${y} || '')`,
       `quote(${x})`,
       `printf('%.3f', ${x})`,
