@@ -68,20 +68,20 @@ async function roll(nodes: Node[], start: (at: number) => Promise<Node>): Promis
   let writes = 0;
   for (const at of nodes.keys()) {
     const [node, neighbour] = [nodes[at] as Node, nodes[(at + 1) % nodes.length] as Node];
-    let isReplaced = false;
+    const replaced = new AbortController();
     const replace = async (): Promise<void> => {
       await node.manager.leave();
       await node.stop();
       nodes[at] = await start(at);
       await untilRedundant(nodes);
-      isReplaced = true;
+      replaced.abort();
     };
     const write = async (): Promise<void> => {
       do {
         await neighbour.write();
         writes++;
         await setTimeout(50);
-      } while (!isReplaced);
+      } while (!replaced.signal.aborted);
     };
     await Promise.all([replace(), write()]);
   }

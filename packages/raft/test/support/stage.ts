@@ -338,6 +338,8 @@ export class Stage {
         return this.#say(name, `stops for good: ${effect.reason}`);
       case 'snapshotFailed':
         return this.#say(name, `has no snapshot: ${effect.reason}`);
+      case 'electionRefused':
+        return this.#say(name, `does not campaign, as ${effect.voters.join(', ')} have incomplete logs`);
       case 'strangerHeard':
         return this.#say(name, `hears ${effect.from}, which has another log`);
       case 'storageReplaced':

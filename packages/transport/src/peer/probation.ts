@@ -2,20 +2,31 @@
  * Holds back what a node sends until it has passed the probe of an admission policy, which needs a session and so cannot be part of the
  * handshake. A held message counts as a running handler, so flow control bounds what is held.
  */
-import type { ClusterError, Outcome, TimerHandle } from '@cluster/core';
+import type { ClusterError, Done, Outcome, TimerHandle } from '@cluster/core';
 import type { Probe } from '../admission.ts';
+import type { Connection } from '../connection.ts';
 import { refusalError, refusedAfterSending } from '../errors.ts';
 import type { LocalNode } from '../local-node.ts';
 import { frameTypes } from '../wire/frame.ts';
-import type { Call } from './calls.ts';
+import type { CallTable } from './call-table.ts';
+import type { Call, CallPlan } from './calls.ts';
 import { type Refusal, sessionOver } from './lifecycle/refusal.ts';
 import { priorityIndex } from './outgoing.ts';
-import type { Peer } from './peer.ts';
+import type { PeerSession } from './session.ts';
 
 const retryMs = 250;
 
 /** Continues with a message or a response. With an error, it must be dropped instead. */
 export type Held = (error: ClusterError | null) => void;
+
+/** The peer on probation. */
+interface Peer {
+  readonly session: PeerSession;
+  readonly connection: Connection | null;
+  readonly calls: CallTable<Call>;
+  readonly inbound: { probation: Probation | null };
+  call(plan: CallPlan, done: Done<Uint8Array>): Call;
+}
 
 export class Probation {
   /** The probe in flight, whose response is not held. */

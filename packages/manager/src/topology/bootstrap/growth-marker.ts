@@ -11,6 +11,7 @@ import { readStateFile, replaceStateFile, reservedPrefix } from '../../base/stat
 const fileName = `${reservedPrefix}growth`;
 const schema = z.object({ nonVoters: z.array(z.string()) });
 
+/** Reads and updates the file. */
 export class GrowthMarker {
   readonly #disk: Disk;
   /** Null without the file. */

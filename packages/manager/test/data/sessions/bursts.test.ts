@@ -14,7 +14,7 @@ beforeEach(async () => {
   onRequest = () => undefined;
   for (const nodeId of nodes)
     (await cluster.start(nodeId)).sessions.serve(() => ({
-      handle: async (request, { id = '' }) => {
+      handle: async (request, { id }) => {
         handled.push({ request: decode(request), id });
         await onRequest(decode(request), nodeId);
         return request;

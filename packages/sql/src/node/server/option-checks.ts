@@ -2,9 +2,8 @@
 import { BlockList, isIPv6 } from 'node:net';
 import { argumentError } from '@cluster/core/support';
 import { calls } from '../../arguments.ts';
-import type { ServeSqlOptions } from '../server.ts';
-import { ServerCertificate } from './certificate.ts';
-import { Tokens } from './tokens.ts';
+import { type KeyPair, ServerCertificate } from './certificate.ts';
+import { type TokenOptions, Tokens } from './tokens.ts';
 
 const local = new BlockList();
 local.addSubnet('127.0.0.0', 8, 'ipv4');
@@ -14,7 +13,7 @@ local.addAddress('::1', 'ipv6');
  * Validates options as `serveSql()` does, except for the address.
  * @throws ClusterError `SQL_ARGUMENT_INVALID`, or Node's error if the certificate cannot be used
  */
-export async function checkServerOptions(options: ServeSqlOptions): Promise<void> {
+export async function checkServerOptions(options: TokenOptions & { readonly tls?: KeyPair }): Promise<void> {
   calls.check('serveSql', {}, options);
   // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the constructor validates the options
   void new Tokens(options);

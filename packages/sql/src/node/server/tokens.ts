@@ -6,23 +6,21 @@ import { HttpError } from './http-error.ts';
 
 const hashOf = (text: string): string => hash('sha256', text);
 
+/** As in `ServeSqlOptions`. */
+export interface TokenOptions {
+  readonly token?: string;
+  readonly tokens?: Readonly<Record<string, string>>;
+  readonly sharedPragmas?: readonly string[];
+  readonly allowAnonymous?: boolean;
+}
+
 export class Tokens {
   /** Client names by the hash of their Authorization header, so that the lookup time reveals nothing. Null: all permissions. */
   readonly #clients: ReadonlyMap<string, string | null>;
   readonly #allowsAnonymous: boolean;
 
   /** @throws ClusterError `SQL_ARGUMENT_INVALID` */
-  constructor({
-    token,
-    tokens = {},
-    sharedPragmas = [],
-    allowAnonymous = false,
-  }: {
-    readonly token?: string;
-    readonly tokens?: Readonly<Record<string, string>>;
-    readonly sharedPragmas?: readonly string[];
-    readonly allowAnonymous?: boolean;
-  }) {
+  constructor({ token, tokens = {}, sharedPragmas = [], allowAnonymous = false }: TokenOptions) {
     const unknown = sharedPragmas.findIndex((name) => !Object.hasOwn(tokens, name));
     // The entry is not quoted, because it may be the secret instead of its name.
     if (unknown !== -1)

@@ -1,1 +1,0 @@
-/** @packageDocumentation Internals, for tests and tools. They may change in any release. */
