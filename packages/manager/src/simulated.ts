@@ -111,7 +111,7 @@ export function simulatedManager(
     inMemory,
     trace: { steps: 0 },
   });
-  const config = checkSections(given, logger);
+  const config = checkSections(given);
   const { shards: setting } = options;
   const placement = placementOf(setting, config);
   const [shardCount, listed] = isCounted(setting)

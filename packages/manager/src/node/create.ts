@@ -175,11 +175,7 @@ export class ClusterNetworkManager extends PortableManager {
       counted &&
       problems.check(() => shardPlaces(counted, logDir === undefined ? null : (name) => join(logDir, name)));
     const placement = problems.check(() => placementOf(counted, given));
-    const checked = checkSections(
-      logDir === undefined ? given : { ...given, dataDir: logDir },
-      logger,
-      problems,
-    );
+    const checked = checkSections(logDir === undefined ? given : { ...given, dataDir: logDir }, problems);
     if (database !== undefined && givenMachine !== undefined)
       problems.add(
         managerError(

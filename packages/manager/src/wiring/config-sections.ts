@@ -1,12 +1,13 @@
 /** The configuration sections of the underlying packages. Each package validates its section before anything is opened. */
 import { parseBalancerConfig } from '@cluster/balancer/support';
-import { ClusterError, type Logger, parseConfig } from '@cluster/core';
+import { ClusterError, parseConfig } from '@cluster/core';
 import { parseHealthConfig } from '@cluster/health/support';
 import { raftConfigSchema, walConfigSchema } from '@cluster/raft/support';
 import { parseSwimConfig } from '@cluster/swim/support';
 import { transportConfigSchema } from '@cluster/transport/support';
 import type { ConfigProblems } from '../base/config-problems.ts';
 import type { ManagerConfig } from '../base/config.ts';
+import { managerError } from '../base/errors.ts';
 import { quorumSettings } from '../replication/quorum/open-quorum.ts';
 
 type Section = 'raft' | 'swim' | 'messaging' | 'balancer' | 'health' | 'quorum';
@@ -36,18 +37,22 @@ const ownedByManager: Readonly<Record<Section, Readonly<Record<string, string | 
 };
 
 /**
- * Refuses settings that a package does not know or accept. Settings that the manager sets itself never had an effect there: they are
- * removed, and the log says which option to use.
+ * Refuses settings that a package does not know or accept, and those that the manager sets itself.
  * @param problems collects the errors instead of throwing the first.
- * @throws ClusterError of the section's package: `RAFT_CONFIG_INVALID`, `SWIM_CONFIG_INVALID`, `SWIM_QUORUM_CONFIG_INVALID`,
- * `TRANSPORT_CONFIG_INVALID`, `BALANCER_CONFIG_INVALID`, `HEALTH_CONFIG_INVALID`.
+ * @throws ClusterError `MANAGER_CONFIG_INVALID`, or that of the section's package: `RAFT_CONFIG_INVALID`, `SWIM_CONFIG_INVALID`,
+ * `SWIM_QUORUM_CONFIG_INVALID`, `TRANSPORT_CONFIG_INVALID`, `BALANCER_CONFIG_INVALID`, `HEALTH_CONFIG_INVALID`.
  */
-export function checkSections(
-  config: ManagerConfig,
-  logger: Logger,
-  problems?: ConfigProblems,
-): ManagerConfig {
-  const own = (section: Section): Settings => withoutOwned(section, config[section] ?? {}, logger);
+export function checkSections(config: ManagerConfig, problems?: ConfigProblems): ManagerConfig {
+  const check = (section: Section, parse: () => unknown): void =>
+    problems ? problems.check(() => parseSection(section, parse)) : parseSection(section, parse);
+  const own = (section: Section): Settings => {
+    const settings = config[section] ?? {};
+    const owned = ownedByManager[section];
+    for (const [name, option] of Object.entries(owned))
+      if (settings[name] !== undefined) check(section, () => refuseOwned(name, option));
+    // Without them, the package reports only its own problems.
+    return Object.fromEntries(Object.entries(settings).filter(([name]) => !Object.hasOwn(owned, name)));
+  };
   const sections = {
     raft: own('raft'),
     swim: own('swim'),
@@ -55,8 +60,6 @@ export function checkSections(
     balancer: own('balancer'),
     health: own('health'),
   };
-  const check = (section: Section, parse: () => unknown): void =>
-    problems ? problems.check(() => parseSection(section, parse)) : parseSection(section, parse);
   // Defaults are always valid, and parsing them takes a thirtieth of a node's startup time.
   const checkGiven = (section: keyof typeof sections, parse: () => unknown): void => {
     if (!isEmpty(sections[section])) check(section, parse);
@@ -99,14 +102,11 @@ function logSettings({ dataDir }: ManagerConfig, { wal, ...raft }: Settings): Se
   return dataDir === undefined || wal === undefined ? raft : { ...raft, wal };
 }
 
-function withoutOwned(section: Section, settings: Settings, logger: Logger): Settings {
-  const owned = ownedByManager[section];
-  for (const name of Object.keys(settings).filter((one) => Object.hasOwn(owned, one))) {
-    const option = owned[name];
-    const instead = option ? `use \`${option}\`` : 'the manager sets it';
-    logger.log('warn', `ignoring setting ${section}.${name}: ${instead}`);
-  }
-  return Object.fromEntries(Object.entries(settings).filter(([name]) => !Object.hasOwn(owned, name)));
+function refuseOwned(name: string, option: string | null): never {
+  throw managerError('MANAGER_CONFIG_INVALID', `The manager sets ${name} itself.`, {
+    advice:
+      option === null ? `Delete ${name}.` : `Move ${name} out of its section, to the setting \`${option}\`.`,
+  });
 }
 
 const isEmpty = (settings: Settings): boolean => Object.keys(settings).length === 0;

@@ -1,4 +1,4 @@
-import { type Logger, silentLogger } from '@cluster/core';
+import { silentLogger } from '@cluster/core';
 import { describe, expect, it } from 'vitest';
 import { parseManagerConfig } from '../../src/base/config.ts';
 import type { ManagerConfigInput } from '../../src/generated/options.ts';
@@ -7,7 +7,7 @@ import { checkSections } from '../../src/wiring/config-sections.ts';
 
 const refusal = (input: ManagerConfigInput): string => {
   try {
-    checkSections(parseManagerConfig(input), silentLogger);
+    checkSections(parseManagerConfig(input));
     return 'accepted';
   } catch (error) {
     const { code, message } = error as { readonly code: string; readonly message: string };
@@ -45,22 +45,26 @@ describe('a configuration section', () => {
       voters: ['n1'],
       bind: 'localhost:0',
     };
-    const { raft, swim, quorum } = checkSections(parseManagerConfig(input), silentLogger);
+    const { raft, swim, quorum } = checkSections(parseManagerConfig(input));
     expect([raft, swim, quorum]).toEqual([{ heartbeatMs: 20 }, input.swim, input.quorum]);
-    const durable = checkSections(parseManagerConfig({ ...input, dataDir: 'data' }), silentLogger);
+    const durable = checkSections(parseManagerConfig({ ...input, dataDir: 'data' }));
     expect(durable.raft).toEqual(input.raft);
   });
 
-  it('cannot override what the manager creates itself: such keys are dropped and reported', () => {
-    const told: string[] = [];
-    const logger: Logger = { log: (level, message) => void told.push(`${level}: ${message}`) };
-    const input = { raft: { voters: ['x'], groupId: 3 }, swim: { tags: { a: 'b' } } };
-    expect(checkSections(parseManagerConfig(input), logger)).toMatchObject({ raft: {}, swim: {} });
-    expect(told).toEqual([
-      'warn: ignoring setting raft.voters: use `voters`',
-      'warn: ignoring setting raft.groupId: the manager sets it',
-      'warn: ignoring setting swim.tags: use `metadata`',
-    ]);
+  it.each([
+    ['raft', 'voters', ['x'], 'Move voters out of its section, to the setting `voters`.'],
+    ['raft', 'dataDir', 'data', 'Move dataDir out of its section, to the setting `dataDir`.'],
+    ['raft', 'groupId', 3, 'Delete groupId.'],
+    ['swim', 'tags', { a: 'b' }, 'Move tags out of its section, to the setting `metadata`.'],
+    ['messaging', 'relay', true, 'Move relay out of its section, to the setting `relay`.'],
+  ])('refuses %s.%s, which the manager sets itself', (section, name, value, advice) => {
+    const message = `In \`${section}\`: The manager sets ${name} itself.`;
+    expect(() => checkSections(parseManagerConfig({ [section]: { [name]: value } }))).toThrow(
+      expect.objectContaining({ code: 'MANAGER_CONFIG_INVALID', message, advice }),
+    );
+    expect(refusal({ [section]: { [name]: undefined } })).toBe('accepted');
+    const option = /setting `(\w+)`/.exec(advice)?.[1];
+    expect(refusal(option === undefined ? {} : { [option]: value })).toBe('accepted');
   });
 });
 

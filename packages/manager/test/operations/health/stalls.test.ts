@@ -1,4 +1,4 @@
-import { type Clock, silentLogger } from '@cluster/core';
+import type { Clock } from '@cluster/core';
 import { ManualClock } from '@cluster/sim/testing';
 import { expect, test } from 'vitest';
 import { checkSections } from '../../../src/wiring/config-sections.ts';
@@ -8,7 +8,7 @@ import { EventLoopWatch } from '../../../src/base/event-loop-watch.ts';
 test.each([1, 2001, 30_000])(
   'with stallToleranceMs %i, the timeouts are valid and outlast a stall',
   (stallToleranceMs) => {
-    const config = checkSections(parseManagerConfig({ stallToleranceMs }), silentLogger);
+    const config = checkSections(parseManagerConfig({ stallToleranceMs }));
     const { attemptTimeoutMs, coordination, messaging, raft, swim } = config;
     const timeouts = [
       attemptTimeoutMs,
@@ -28,7 +28,7 @@ test('settings that are given take precedence over stallToleranceMs', () => {
     stallToleranceMs: 2000,
     raft: { electionTimeoutMaxMs: 900 },
   });
-  expect(checkSections(config, silentLogger)).toMatchObject({ ...given, attemptTimeoutMs: 3000 });
+  expect(checkSections(config)).toMatchObject({ ...given, attemptTimeoutMs: 3000 });
   expect(config.raft).not.toHaveProperty('electionTimeoutMinMs');
 });
 
