@@ -450,24 +450,31 @@ it('connect() keeps retrying until a node responds', async () => {
 });
 
 it.each([
-  ['west', true],
-  ['east', false],
-])('log entries between east and %s are compressed: %s', async (place, isCompressed) => {
-  // Without this setting, the transport waits until it has measured a slow path.
-  const messaging = { compression: 'deflate', drainTimeoutMs: 100 } as const;
-  const voters = ['n1', 'n2'];
-  const nodes = await Promise.all([
-    makeNode('n1', { voters, messaging, datacenter: 'east' }),
-    makeNode('n2', { voters, messaging, datacenter: place }),
-  ]);
-  const [first, second] = nodes;
-  await Promise.all(nodes.map(({ manager }) => manager.start()));
-  await second.manager.joinCluster([formatAddress(first.manager.gossipAddress)]);
-  await until(() => nodes.some(({ manager }) => manager.leadership.isLeader), 'one leads');
-  await leaderOf(nodes).manager.query(`SET ${'a'.repeat(8000)} 1`);
-  const compressed = /^cluster_messages_compressed_total\S* [1-9]/m;
-  expect(nodes.some(({ manager }) => compressed.test(manager.prometheus()))).toBe(isCompressed);
-});
+  ['west', 'auto', true],
+  ['west', undefined, false],
+  ['east', 'auto', false],
+] as const)(
+  'log entries from east to %s with compression %s are compressed: %s',
+  async (place, compression, isCompressed) => {
+    const voters = ['n1', 'n2'];
+    const nodes = await Promise.all([
+      // With `auto`, the sender would wait until it has measured a slow path.
+      makeNode('n1', {
+        voters,
+        messaging: { compression: 'deflate', drainTimeoutMs: 100 },
+        datacenter: 'east',
+      }),
+      makeNode('n2', { voters, messaging: { compression, drainTimeoutMs: 100 }, datacenter: place }),
+    ]);
+    const [first, second] = nodes;
+    await Promise.all(nodes.map(({ manager }) => manager.start()));
+    await second.manager.joinCluster([formatAddress(first.manager.gossipAddress)]);
+    await until(() => nodes.some(({ manager }) => manager.leadership.isLeader), 'one leads');
+    await first.manager.query(`SET ${'a'.repeat(8000)} 1`);
+    const compressed = /^cluster_messages_compressed_total\S* [1-9]/m;
+    expect(nodes.some(({ manager }) => compressed.test(manager.prometheus()))).toBe(isCompressed);
+  },
+);
 
 describe('a session', () => {
   it('serves only the certificate that opened it, at a voter and through a gateway', async () => {

@@ -11,8 +11,12 @@ export const componentDefaults = {
   },
   /** The write-ahead log that the shards share. That of the main database keeps its entries in memory. */
   shardWal: { cacheBytes: 32 * 1024 * 1024 },
-  /** Acknowledgements are piggybacked on Raft heartbeats, also during quiescence, so they cause no extra wake-ups. */
-  messaging: { ackDelayMs: 1500 },
+  messaging: {
+    /** Acknowledgements are piggybacked on Raft heartbeats, also during quiescence, so they cause no extra wake-ups. */
+    ackDelayMs: 1500,
+    /** A batch of entries or rows mixes the data of several callers, so its compressed length could leak a secret (CRIME). */
+    compression: 'off',
+  },
   swim: {
     /** The name belongs to the process that the transport admits by its certificate: see introductions.ts. */
     nameConflict: 'report',

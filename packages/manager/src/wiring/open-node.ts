@@ -244,6 +244,9 @@ async function openNode(
         ? 100
         : componentDefaults.messaging.ackDelayMs,
       ...config.messaging,
+      ...(config.messaging['compression'] === undefined && {
+        compression: componentDefaults.messaging.compression,
+      }),
       ...(config.relay === undefined ? {} : { relay: config.relay }),
       nodeId,
       clusterName: config.clusterName,
