@@ -266,6 +266,9 @@ export class FakeMessenger implements MessengerComponent {
   isConnected(peer: string): boolean {
     return this.connected.has(peer);
   }
+  readonly isIdle = (): boolean => false;
+  readonly drainTimeoutMs = (): number => 0;
+  readonly refuse = (): void => undefined;
   readonly #peerListeners: Parameters<MessengerComponent['onPeer']>[0][] = [];
   onPeer(listener: Parameters<MessengerComponent['onPeer']>[0]): void {
     this.#peerListeners.push(listener);

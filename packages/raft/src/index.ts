@@ -42,8 +42,8 @@ export type {
   RecoverOptions,
   SimpleStateMachine,
   SnapshotStorage,
-  StateImages,
   StateMachine,
+  StateMachineSnapshots,
   StoredSnapshot,
   WithSimpleStateMachine,
 } from './ports.ts';

@@ -79,7 +79,7 @@ export type { ApplyBatch, ByteSource };
 export type StateMachine = StateMachinePort<SnapshotMeta>;
 
 /** Takes snapshots of a state machine, and installs them: `SnapshotPort` of `@cluster/core`. */
-export type StateImages = SnapshotPort<SnapshotMeta>;
+export type StateMachineSnapshots = SnapshotPort<SnapshotMeta>;
 
 /**
  * A deterministic state machine that the replica rebuilds at every start, from its latest snapshot and the Raft log.

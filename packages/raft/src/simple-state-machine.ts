@@ -7,7 +7,13 @@
 import { complete } from '@cluster/core';
 import { isPromise, refuseRemoved, rules, runTask, type Task, wait } from '@cluster/core/support';
 import { stateMachineFailed } from './errors.ts';
-import type { ApplyBatch, ByteSource, SimpleStateMachine, StateImages, StateMachine } from './ports.ts';
+import type {
+  ApplyBatch,
+  ByteSource,
+  SimpleStateMachine,
+  StateMachine,
+  StateMachineSnapshots,
+} from './ports.ts';
 
 /** The port's `apply` takes a batch and a callback. A port may have a method `snapshot` of its own. */
 export const isSimple = (given: StateMachine | SimpleStateMachine): given is SimpleStateMachine =>
@@ -39,7 +45,7 @@ export class SimpleStateMachineAdapter implements StateMachine {
 
   readonly apply: StateMachine['apply'] = (batch, done) => runTask(this.#apply(batch), done);
 
-  readonly snapshots: StateImages = {
+  readonly snapshots: StateMachineSnapshots = {
     take: (done) => runTask(this.#take(), done),
     install: (_meta, image, done) => runTask(this.#install(image), done),
   };

@@ -26,8 +26,8 @@ import type {
   ByteSource,
   RaftPorts,
   SimpleStateMachine,
-  StateImages,
   StateMachine,
+  StateMachineSnapshots,
 } from './ports.ts';
 import { SimpleStateMachineAdapter, toStateMachine } from './simple-state-machine.ts';
 
@@ -45,7 +45,7 @@ export interface StateMachineCallerOptions {
 const longMs = 2000;
 
 export class StateMachineCaller implements StateMachine {
-  readonly snapshots: StateImages | undefined;
+  readonly snapshots: StateMachineSnapshots | undefined;
   readonly #options: StateMachineCallerOptions;
   readonly #stateMachine: StateMachine;
   readonly #stalls: StallWatch;

@@ -1,7 +1,7 @@
 /** The first start of a restored log whose state machines fail to compact. The world `raft-restore` adds crashes and partitions. */
 import { describe, expect, it } from 'vitest';
 import { encodeJump, jumpMin } from '../src/core/jump-entries.ts';
-import { type Entry, MemoryLogStorage, type StateImages } from '../src/index.ts';
+import { type Entry, MemoryLogStorage, type StateMachineSnapshots } from '../src/index.ts';
 import { proposeAndWait, TestGroup, valueOf } from './support/group.ts';
 import { text } from './support/ledger.ts';
 import { StoredLedger } from './support/stored-ledger.ts';
@@ -38,13 +38,13 @@ describe.each(['take', 'next', 'flush'] as const)('a restored log whose %s() thr
       },
       ledger: () => {
         const ledger = new StoredLedger(call === 'flush');
-        const inner: StateImages = { ...ledger.snapshots };
+        const inner: StateMachineSnapshots = { ...ledger.snapshots };
         let attempts = 0;
         // Only the restored state makes it fail.
         const isFailing = (): boolean =>
           ledger.lines.length > 0 && fails((firstLeader ??= ledger) === ledger, ++attempts);
         const broken = { next: fail, close: () => undefined };
-        const faulty: Record<typeof call, Partial<StateImages>> = {
+        const faulty: Record<typeof call, Partial<StateMachineSnapshots>> = {
           take: { take: (done) => (isFailing() ? fail() : inner.take(done)) },
           next: { take: (done) => (isFailing() ? done({ ok: true, value: broken }) : inner.take(done)) },
           flush: { flush: (done) => (isFailing() ? fail() : inner.flush?.(done)) },

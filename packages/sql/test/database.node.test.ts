@@ -6,7 +6,7 @@ import { lockFolder } from '@cluster/core/node/support';
 import { toPromise } from '@cluster/core/support';
 import { type ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
 import { startCluster, TestCluster } from '@cluster/manager/testing/cluster';
-import type { StateImages } from '@cluster/transactions';
+import type { StateMachineSnapshots } from '@cluster/transactions';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { sqlite, SqliteDatabase, type SqliteOptions } from '../src/node/database.ts';
 
@@ -36,8 +36,8 @@ class Node {
     return this.database.decodeResult(result as Uint8Array);
   }
 
-  get snapshots(): StateImages {
-    return this.database.stateMachine.snapshots as StateImages;
+  get snapshots(): StateMachineSnapshots {
+    return this.database.stateMachine.snapshots as StateMachineSnapshots;
   }
 }
 
@@ -50,7 +50,9 @@ it('a snapshot carries everything to another node, and later writes are not in i
   await from.write('DELETE FROM t WHERE a % 2 = 0');
   const numbers = 'SELECT count(*), sum(a), sum(rowid) FROM t';
   const before = (await from.database.read(numbers)).rows;
-  const image = await toPromise<Parameters<StateImages['install']>[1]>((done) => from.snapshots.take(done));
+  const image = await toPromise<Parameters<StateMachineSnapshots['install']>[1]>((done) =>
+    from.snapshots.take(done),
+  );
   await from.write('DELETE FROM t');
   await to.write('CREATE TABLE old (a)');
   // The log may continue with entries that have nothing for the database, and the snapshot covers them, too.
@@ -151,7 +153,7 @@ it('unconsumed result streams block neither queries nor snapshots, and a queued 
   const waiting = results.pop();
   await Promise.all(results);
   expect((await database.read('SELECT 1')).rows).toEqual([[1]]);
-  const image = await toPromise<Parameters<StateImages['install']>[1]>((done) =>
+  const image = await toPromise<Parameters<StateMachineSnapshots['install']>[1]>((done) =>
     database.stateMachine.snapshots?.take(done),
   );
   expect(await toPromise((done) => image.next(done))).toBeInstanceOf(Uint8Array);

@@ -34,8 +34,8 @@ export type {
   SessionChange,
   SessionMark,
   SessionRecord,
-  StateImages,
   StateMachine,
+  StateMachineSnapshots,
   WriteAdmission,
   WriteSharing,
 } from './ports/database.ts';

@@ -148,7 +148,7 @@ export class Runtime {
       leaveTimeoutMs: config.leaveTimeoutMs,
       stopTimeoutMs: config.stopTimeoutMs,
       hasRunningHandlers: () => this.dispatcher.drain.isBusy,
-      drainTimeoutMs: () => this.#components?.messenger.drainTimeoutMs?.() ?? 0,
+      drainTimeoutMs: () => this.#components?.messenger.drainTimeoutMs() ?? 0,
       work: {
         open: (signal) => this.#open(signal),
         join: async () => {

@@ -4,7 +4,7 @@ import { packPlain, unpackPlain } from '@cluster/core';
 import { runTask } from '@cluster/core/support';
 import { restoreBackup } from '@cluster/raft/node';
 import { encode } from '@cluster/sim/testing';
-import type { StateImages } from '@cluster/transactions';
+import type { StateMachineSnapshots } from '@cluster/transactions';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it } from 'vitest';
 import { piecesOf, readImage } from '../../src/replication/snapshot-chunks.ts';
@@ -125,7 +125,7 @@ it('warns when a stale backup has several shards', async () => {
 /** A database whose snapshots have its values. @param delay decides when a snapshot is taken. */
 function withSnapshots(delay: (finish: () => void) => unknown = (finish) => finish()): KvDatabase {
   const database = new KvDatabase();
-  const snapshots: StateImages = {
+  const snapshots: StateMachineSnapshots = {
     take: (done) => void delay(() => done({ ok: true, value: piecesOf(packPlain(database.values)) })),
     install: (_meta, image, done) =>
       runTask(readImage(image), (outcome) => {

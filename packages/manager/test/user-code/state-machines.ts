@@ -3,7 +3,7 @@ import { complete } from '@cluster/core';
 import { chunkSource, readChunks } from '@cluster/core/support';
 import type { SimpleStateMachine } from '@cluster/raft';
 import { toStateMachine } from '@cluster/raft/support';
-import type { ByteSource, StateImages, StateMachine } from '@cluster/transactions';
+import type { ByteSource, StateMachine, StateMachineSnapshots } from '@cluster/transactions';
 import { expect } from 'vitest';
 import { fail, hang, Nodes, overridable, tooManyBytes } from './nodes.ts';
 import { outcome, resultIgnored, type Row, synchronous } from './table.ts';
@@ -18,7 +18,7 @@ async function counters(names = ['a']) {
   const bugs = {
     simple: (_plain: SimpleStateMachine): Partial<SimpleStateMachine> => ({}),
     port: (_plain: StateMachine): Partial<StateMachine> => ({}),
-    snapshots: (_plain: StateImages): Partial<StateImages> => ({}),
+    snapshots: (_plain: StateMachineSnapshots): Partial<StateMachineSnapshots> => ({}),
   };
   const nodes = new Nodes(names, (name) => {
     sums.set(name, 0);
@@ -28,7 +28,7 @@ async function counters(names = ['a']) {
       restore: ([sum = 0]) => sums.set(name, sum),
     };
     const adapter = toStateMachine(overridable(simple, () => bugs.simple(simple)));
-    const plainImages = adapter.snapshots as StateImages;
+    const plainImages = adapter.snapshots as StateMachineSnapshots;
     const port = {
       apply: adapter.apply.bind(adapter),
       restore: adapter.restore.bind(adapter),

@@ -1,8 +1,8 @@
 import { type Task, wait } from '@cluster/core/support';
-import type { ByteSource, StateImages } from '../ports.ts';
+import type { ByteSource, StateMachineSnapshots } from '../ports.ts';
 
 /** Makes the calls to the state machine that a log compaction needs, and stores nothing. */
-export function* dryRunCompaction(snapshots: StateImages, flushes: boolean): Task<void> {
+export function* dryRunCompaction(snapshots: StateMachineSnapshots, flushes: boolean): Task<void> {
   if (flushes) return yield* wait<void>((done) => snapshots.flush?.(done));
   const image = yield* wait<ByteSource>((done) => snapshots.take(done));
   try {

@@ -9,13 +9,13 @@ import type {
   ByteSource,
   CompactionMeta,
   SnapshotStorage,
-  StateImages,
+  StateMachineSnapshots,
   StoredSnapshot,
 } from '../ports.ts';
 
 export interface SnapshotExecutorOptions {
   readonly groupId: number;
-  readonly snapshots: StateImages;
+  readonly snapshots: StateMachineSnapshots;
   readonly storage: SnapshotStorage;
   /** Calls `send` when the total rate limit allows a chunk of this size. Absent: there is no such limit. */
   readonly throttle?: ((bytes: number, send: () => void) => TimerHandle) | undefined;

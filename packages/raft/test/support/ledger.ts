@@ -5,8 +5,8 @@ import type {
   ByteSource,
   SessionRecord,
   SnapshotMeta,
-  StateImages,
   StateMachine,
+  StateMachineSnapshots,
 } from '../../src/index.ts';
 
 const encoder = new TextEncoder();
@@ -53,7 +53,7 @@ export class Ledger implements StateMachine {
 
   /** Images taken and installed, in order. */
   readonly imageIndexes: number[] = [];
-  readonly snapshots: StateImages = {
+  readonly snapshots: StateMachineSnapshots = {
     take: (done) => done({ ok: true, value: piecesOf(text(this.lines.join('\n')), 50) }),
     install: (meta, image, done) => runTask(this.#install(meta, image), done),
   };

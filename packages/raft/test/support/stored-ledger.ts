@@ -1,6 +1,6 @@
 import type { Done } from '@cluster/core';
 import { stateMachineFailed } from '../../src/errors.ts';
-import type { ByteSource, StateImages } from '../../src/index.ts';
+import type { ByteSource, StateMachineSnapshots } from '../../src/index.ts';
 import { Ledger } from './ledger.ts';
 
 /** A ledger on a disk: it can flush, loses unflushed lines in a power cut, and reports corruption. */
@@ -16,7 +16,7 @@ export class StoredLedger extends Ledger {
   constructor(flushes = true) {
     super();
     const inner = { ...this.snapshots };
-    const snapshots: StateImages = {
+    const snapshots: StateMachineSnapshots = {
       take: (done) => {
         this.snapshotsTaken++;
         if (!this.isCorrupt) return inner.take(done);

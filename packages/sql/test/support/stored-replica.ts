@@ -3,13 +3,13 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { toPromise } from '@cluster/core/support';
-import type { SqlValue, StateImages } from '@cluster/transactions';
+import type { SqlValue, StateMachineSnapshots } from '@cluster/transactions';
 import { afterEach, beforeEach } from 'vitest';
 import { SqliteDatabase, sqliteOn, type SqliteOptions } from '../../src/node/database.ts';
 import type { SqlPorts } from '../../src/node/ports.ts';
 import { DatabaseFile } from '../../src/node/sqlite/driver.ts';
 
-export type Image = Parameters<StateImages['install']>[1];
+export type Image = Parameters<StateMachineSnapshots['install']>[1];
 
 export class StoredReplica {
   readonly database: SqliteDatabase;
@@ -25,8 +25,8 @@ export class StoredReplica {
     this.database.stateMachine.onCorruption?.((reason) => this.reasons.push(reason));
   }
 
-  get snapshots(): StateImages {
-    return this.database.stateMachine.snapshots as StateImages;
+  get snapshots(): StateMachineSnapshots {
+    return this.database.stateMachine.snapshots as StateMachineSnapshots;
   }
 
   async restore(): Promise<number> {
@@ -54,7 +54,7 @@ export class StoredReplica {
   }
 
   flush(): Promise<void> {
-    return toPromise(this.snapshots.flush as NonNullable<StateImages['flush']>);
+    return toPromise(this.snapshots.flush as NonNullable<StateMachineSnapshots['flush']>);
   }
 
   take(): Promise<Image> {

@@ -24,7 +24,7 @@ export type { AppliedEntry, ByteSource, SessionChange, SessionRecord } from '@cl
 export type StateMachine = StateMachinePort;
 
 /** Takes and installs snapshots of the whole state, for log compaction: `SnapshotPort` of `@cluster/core`. */
-export type StateImages = SnapshotPort;
+export type StateMachineSnapshots = SnapshotPort;
 
 /**
  * Command versions, which let several releases apply one log identically. Each command states its version: an integer that rises whenever a

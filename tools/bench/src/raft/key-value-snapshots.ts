@@ -3,7 +3,7 @@
  * serialized is kept for the snapshot, and keys created after the snapshot began are omitted.
  */
 import { runTask, type Task, wait } from '@cluster/core/support';
-import type { ByteSource, StateImages } from '@cluster/raft';
+import type { ByteSource, StateMachineSnapshots } from '@cluster/raft';
 
 type Values = Map<string, Uint8Array>;
 
@@ -13,7 +13,7 @@ const spareBytes = 4096;
 // key length, value length
 const headBytes = 5;
 
-export class KeyValueSnapshots implements StateImages {
+export class KeyValueSnapshots implements StateMachineSnapshots {
   readonly #values: Values;
   // Previous values of the keys written since the snapshot began; null: the key did not exist. The map is null when no snapshot is
   // in progress.
@@ -29,7 +29,7 @@ export class KeyValueSnapshots implements StateImages {
     this.#before.set(key, this.#values.get(key) ?? null);
   }
 
-  take: StateImages['take'] = (done) => {
+  take: StateMachineSnapshots['take'] = (done) => {
     const before = (this.#before = new Map());
     // A Map iterates in insertion order, so keys added in the meantime come last.
     const keys = this.#values.keys();
@@ -57,7 +57,7 @@ export class KeyValueSnapshots implements StateImages {
     done({ ok: true, value: { next: (piece) => piece({ ok: true, value: next() }), close } });
   };
 
-  install: StateImages['install'] = (_meta, image, done) => runTask(this.#install(image), done);
+  install: StateMachineSnapshots['install'] = (_meta, image, done) => runTask(this.#install(image), done);
 
   *#install(image: ByteSource): Task<void> {
     const values: Values = new Map();

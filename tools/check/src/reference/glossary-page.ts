@@ -16,7 +16,7 @@ const words = [
     '`is held before entry`',
     '[stopped before a bad entry](../guides/concepts.md#shards); no lock is involved',
   ],
-  ['image', '`StateImages`', 'snapshot'],
+  ['image', '`RecordsImage`', 'snapshot'],
   ['lease', '`HeldLease`, `MANAGER_LEASE_TIMEOUT`', 'distributed lock'],
   ['life', '`MANAGER_LIFE_LOST`', 'node lease'],
   ['log', 'the health check `log`, `LogFailed`', 'Raft group, Raft log'],

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { runTask, type Task, wait } from '@cluster/core/support';
-import type { ApplyBatch, ByteSource, StateImages, StateMachine } from '@cluster/raft';
+import type { ApplyBatch, ByteSource, StateMachine, StateMachineSnapshots } from '@cluster/raft';
 import type { Value } from '../history/operation.ts';
 import { decode, encode, type Write, type WriteResult } from './commands.ts';
 
@@ -24,7 +24,7 @@ export class KeyValueStore implements StateMachine {
   }
 
   /** A snapshot is the two maps; later writes are not in it. */
-  readonly snapshots: StateImages = {
+  readonly snapshots: StateMachineSnapshots = {
     take: (done) => done({ ok: true, value: piecesOf(this.#image()) }),
     install: (_meta, image, done) => runTask(this.#install(image), done),
   };

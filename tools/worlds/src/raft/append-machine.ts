@@ -14,8 +14,8 @@ import type {
   SessionChange,
   SessionRecord,
   SnapshotMeta,
-  StateImages,
   StateMachine,
+  StateMachineSnapshots,
 } from '@cluster/raft';
 import { decodeNumber, encodeResult, type RegisterValue, writeRegister } from './commands.ts';
 import type { History } from './history.ts';
@@ -80,7 +80,7 @@ export class AppendMachine implements StateMachine {
   }
 
   /** The state as a snapshot, in chunks. Sessions are stored separately with it, because they belong to the log. */
-  readonly snapshots: StateImages = {
+  readonly snapshots: StateMachineSnapshots = {
     take: (done) => {
       const { operations, registers } = this.#state;
       const image: Image = [operations, [...registers]];

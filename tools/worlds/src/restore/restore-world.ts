@@ -10,7 +10,7 @@ import {
   type RaftChannel,
   type RaftConfigInput,
   SnapshotFiles,
-  type StateImages,
+  type StateMachineSnapshots,
   WriteAheadLog,
 } from '@cluster/raft';
 import { encodeJump, RaftReplica, type Rules } from '@cluster/raft/internal';
@@ -255,7 +255,7 @@ class RestoreRun {
     return { stop: () => replica.stop() };
   }
 
-  #snapshots(name: string, snapshots: StateImages): StateImages {
+  #snapshots(name: string, snapshots: StateMachineSnapshots): StateMachineSnapshots {
     const orFail = <T>(done: Done<T>, work: () => void): void => {
       if (!this.#failing.includes(name) || this.#world.nowMs >= faultsMs) return work();
       const error = new ClusterError({

@@ -2,7 +2,14 @@
 import { type CallOptions, type Clock, ClusterError, complete, type Done, type Outcome } from '@cluster/core';
 import { failureOf, isPromise } from '@cluster/core/support';
 import type { ShardKey } from '@cluster/transactions';
-import type { BeginCall, ByteResponder, DirectMessenger, MessengerComponent, PeerContext } from './ports.ts';
+import {
+  hasOpenConnection,
+  type BeginCall,
+  type ByteResponder,
+  type DirectMessenger,
+  type MessengerComponent,
+  type PeerContext,
+} from './ports.ts';
 import { asClusterError, managerError, resultUndeliverable } from '../../base/errors.ts';
 import type { Priority } from '../../base/types.ts';
 import type { MessageCodec } from './codec.ts';
@@ -217,7 +224,7 @@ export class Dispatcher {
   /** From now on, no message from another process reaches a handler of the application. The built-in handlers continue. */
   refuseApplicationMessages(): void {
     this.#isRefusing = true;
-    this.#messenger?.refuse?.((typeId) => {
+    this.#messenger?.refuse((typeId) => {
       const kind = kindsById.get(typeId);
       return kind !== undefined && (kind === 'Custom' || this.#handlers.has(kind));
     });
@@ -299,7 +306,7 @@ export class Dispatcher {
       throw managerError('MANAGER_NOT_RUNNING', 'The transport is not open.');
     const bytes = this.#codec.encode(message);
     // The messages cannot wait for their turn to connect, because later ones would overtake them.
-    const toDial = nodes.filter((id) => !messenger.isConnected(id) || messenger.isIdle?.(id) === true);
+    const toDial = nodes.filter((id) => !hasOpenConnection(messenger, id));
     const graceMs = handshakesMs(toDial.length);
     const send = async (nodeId: string, timeoutMs: number): Promise<BroadcastResult> => {
       try {

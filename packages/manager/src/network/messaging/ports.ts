@@ -67,14 +67,14 @@ export interface MessengerComponent {
   /** Also true after the connection was closed because it was idle: the next message opens another. */
   isConnected(peer: string): boolean;
   /** Whether the connection was closed because it was idle. */
-  isIdle?(peer: string): boolean;
+  isIdle(peer: string): boolean;
   onPeer(
     listener: (change: { readonly up: boolean; readonly peer: string; readonly reason: string }) => void,
   ): void;
-  /** How long `stop()` waits for the application's handlers. Absent: it does not wait. @internal */
-  readonly drainTimeoutMs?: () => number;
-  /** Refuses these types from other processes from now on, so that a one-way message is not acknowledged. @internal */
-  refuse?(isRefused: (typeId: number) => boolean): void;
+  /** How long `stop()` waits for the application's handlers. */
+  drainTimeoutMs(): number;
+  /** Refuses these types from other processes from now on, so that a one-way message is not acknowledged. */
+  refuse(isRefused: (typeId: number) => boolean): void;
   close(): Promise<void>;
   metrics(): Readonly<Record<string, number>>;
 }
@@ -83,7 +83,7 @@ export interface MessengerComponent {
 export const hasOpenConnection = (
   messenger: Pick<MessengerComponent, 'isConnected' | 'isIdle'>,
   peer: string,
-): boolean => messenger.isConnected(peer) && messenger.isIdle?.(peer) !== true;
+): boolean => messenger.isConnected(peer) && !messenger.isIdle(peer);
 
 /** Whether a node is in another datacenter. */
 export type IsFar = (nodeId: string) => boolean;

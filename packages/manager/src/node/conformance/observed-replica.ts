@@ -6,7 +6,7 @@ import { describeError, isPromise, snapshotsOf } from '@cluster/core/support';
 import type { ApplyBatch } from '@cluster/raft';
 import { EngineStateMachine } from '@cluster/raft/node';
 import { toStateMachine } from '@cluster/raft/support';
-import type { ByteSource, Database, StateImages, StateMachine } from '@cluster/transactions';
+import type { ByteSource, Database, StateMachine, StateMachineSnapshots } from '@cluster/transactions';
 import { ClusterNetworkManager, type CreateOptions } from '../create.ts';
 import { checkParts } from '../given-parts.ts';
 import { checkFixture, type ConformanceReplica, isBytes, toRequest } from './fixture.ts';
@@ -14,7 +14,7 @@ import { expectEqual, type Rule, violation } from './rules.ts';
 import type { Run } from './run.ts';
 import { type Restored, StorageModel } from './storage-model.ts';
 
-type InstallMeta = Parameters<StateImages['install']>[0];
+type InstallMeta = Parameters<StateMachineSnapshots['install']>[0];
 
 const int32Max = 2 ** 31 - 1;
 
@@ -156,8 +156,8 @@ export class ObservedReplica {
     this.batches.push(batch);
   }
 
-  #observedSnapshots(): StateImages {
-    const snapshots = (): StateImages | undefined => snapshotsOf(this.#port);
+  #observedSnapshots(): StateMachineSnapshots {
+    const snapshots = (): StateMachineSnapshots | undefined => snapshotsOf(this.#port);
     const flush = (): Promise<void> => {
       const { latest } = this.model;
       return this.#call<void>('flush()', (done) => snapshots()?.flush?.(done), {

@@ -145,7 +145,7 @@ export class TombstoneStore {
 
   #addIdlePeers(): void {
     const { messenger, peers } = this.#options;
-    for (const peer of peers()) if (messenger.isIdle?.(peer) === true) this.#pending.add(peer);
+    for (const peer of peers()) if (messenger.isIdle(peer)) this.#pending.add(peer);
   }
 
   #changed(): void {

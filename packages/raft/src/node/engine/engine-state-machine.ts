@@ -5,7 +5,7 @@ import { complete } from '@cluster/core';
 import { type FolderLock, lockFolder, makeFolder } from '@cluster/core/node/support';
 import { type EngineContents, engineContentsKey } from '@cluster/core/support';
 import { dataNotTaken } from '../../errors.ts';
-import type { ByteSource, StateImages, StateMachine } from '../../ports.ts';
+import type { ByteSource, StateMachine, StateMachineSnapshots } from '../../ports.ts';
 import type { AppliedState, VerifiableSource } from '../../snapshots/executor.ts';
 import { engineCalls, EngineHandle } from './engine-handle.ts';
 import { engineUnavailable } from './errors.ts';
@@ -60,7 +60,7 @@ export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> im
     void complete(() => this.#replica.apply(batch), done);
 
   /** Takes, installs and flushes snapshots for the replica. */
-  readonly snapshots: StateImages = {
+  readonly snapshots: StateMachineSnapshots = {
     take: (done) => void complete(() => this.#replica.handle.snapshot(), done),
     install: ({ index: appliedIndex, sessions }, image: VerifiableSource, done) =>
       void complete(() => this.#install({ appliedIndex, sessions: image.sessions ?? sessions }, image), done),

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { toPromise } from '@cluster/core/support';
-import type { StateImages } from '@cluster/transactions';
+import type { StateMachineSnapshots } from '@cluster/transactions';
 import { DiskSpace } from '../apply/disk-space.ts';
 import { checksumFileOf, encodeChecksums } from '../integrity/checksum-file.ts';
 import { markerOf } from '../integrity/markers.ts';
@@ -20,7 +20,7 @@ import {
 import { failed } from '../threads/thread.ts';
 import type { Files, SqlPorts } from '../ports.ts';
 
-export type ByteSource = Parameters<StateImages['install']>[1];
+export type ByteSource = Parameters<StateMachineSnapshots['install']>[1];
 
 /**
  * Runs a step, and retries it while the disk is full or the process has no free file descriptor.
