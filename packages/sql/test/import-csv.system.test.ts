@@ -195,6 +195,8 @@ const layouts: [name: string, csv: string, table: string, options?: CsvImportOpt
   ['tabs between text with commas', 'a, b\tc\nx, y\tz\n', 'a, b|c / x, y|z'],
   ['a TSV file with one column', 'a\nx,y\nv,w\n', 'a / x,y / v,w', { expectedDelimiter: '\t' }],
   ['spaces around text', 'a,b\r\n x ,\t\r\n" y ", z\r\n', 'a|b /  x |\t /  y | z'],
+  ['spaces that are not ASCII', 'a,b\n\u3000x,\u00A0y\u00A0\n', 'a|b / \u3000x|\u00A0y\u00A0'],
+  ['spaces beside a delimiter that is not ASCII', 'a§b\nx § y\n', 'a|b / x | y', { delimiter: '§' }],
   ['spaces around quotes', 'a,b\nx, "y, z"\n "u" ,v \n', 'a|b / x|y, z / u|v '],
   [
     'an export with rows like units and totals',

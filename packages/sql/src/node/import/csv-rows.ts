@@ -1,6 +1,6 @@
 /** Reads the header and rows of a CSV file, as spreadsheets and databases write it. */
 import { pipeline } from 'node:stream';
-import { CsvError, type Options, parse } from 'csv-parse';
+import { CsvError, type Info, type Options, parse } from 'csv-parse';
 import { parse as parseAll } from 'csv-parse/sync';
 import {
   delimiterOf,
@@ -53,6 +53,7 @@ const recordLengthMax = 16 * 1024 * 1024;
 const fieldsMax = 20_000;
 const batchMax = { rows: 200, length: 256 * 1024 };
 const lineBreak = /\r\n?|\n/g;
+const lineEnd = /\r?\n$|\r$/;
 const plainQuotes = 'If quotes are ordinary characters in this file, pass `--quote none`.';
 
 const optionsOf = (delimiter: string, { quote }: CsvFormat): Options => ({
@@ -115,7 +116,7 @@ export async function* csvBatches(
 
 /** The fields of a row with the spaces around them, except for spaces outside quotes. */
 export function untrimmed({ fields, raw }: CsvRow, delimiter: string, format: CsvFormat): Fields {
-  const line = raw.replaceAll(/^[\r\n]+|[\r\n]{1,2}$/g, '');
+  const line = raw.replace(lineEnd, '');
   const parts = line.split(delimiter);
   if (parts.every((part) => part === part.trim())) return fields;
   const [spaced = []] = line.includes('"')
@@ -132,7 +133,7 @@ export function untrimmed({ fields, raw }: CsvRow, delimiter: string, format: Cs
 /** For each column: whether the header shows that the spaces around its fields only align them. */
 export function paddedColumns({ fields, raw }: CsvRow, delimiter: string): readonly boolean[] {
   const names = raw
-    .replaceAll(/^[\r\n]+|[\r\n]{1,2}$/g, '')
+    .replace(lineEnd, '')
     .replaceAll(/"[^"]*"/g, 'name')
     .split(delimiter);
   const gaps = names.slice(1).filter((name, at) => /^\s/.test(name) || /\s$/.test(names[at] ?? '')).length;
@@ -202,6 +203,30 @@ async function* followedBy<T>(first: readonly T[], rest: AsyncGenerator<T>): Asy
   }
 }
 
+/** The text that the parser has been given. Its own option `raw` garbles the spaces and delimiters that are not ASCII. */
+class SourceText {
+  readonly #chunks: Buffer[] = [];
+  #rest = Buffer.alloc(0);
+  #offset = 0;
+
+  async *bytesOf(text: AsyncIterable<string>): AsyncGenerator<Buffer> {
+    for await (const piece of text) {
+      const chunk = Buffer.from(piece);
+      this.#chunks.push(chunk);
+      yield chunk;
+    }
+  }
+
+  /** The text between the last byte offset and this one. */
+  takeUpTo(offset: number): string {
+    const length = offset - this.#offset;
+    if (length > this.#rest.length) this.#rest = Buffer.concat([this.#rest, ...this.#chunks.splice(0)]);
+    const text = this.#rest.toString('utf8', 0, length);
+    [this.#rest, this.#offset] = [this.#rest.subarray(length), offset];
+    return text;
+  }
+}
+
 async function* records(
   text: AsyncIterable<string>,
   delimiter: string,
@@ -211,10 +236,16 @@ async function* records(
   if (nullText !== undefined)
     options.cast = (value, { quoting }) => (!quoting && value === nullText ? null : value);
   let [line, hasBegun] = [1, false];
+  const source = new SourceText();
   try {
     // The iterator reports the error.
-    for await (const parsed of pipeline(text, parse({ ...options, raw: true }), () => undefined)) {
-      const { record: fields, raw } = parsed as { readonly record: Fields; readonly raw: string };
+    for await (const parsed of pipeline(
+      source.bytesOf(text),
+      parse({ ...options, info: true }),
+      () => undefined,
+    )) {
+      const { record: fields, info } = parsed as { readonly record: Fields; readonly info: Info };
+      const raw = source.takeUpTo(info.bytes);
       if (fields.length > fieldsMax)
         throw invalidLine(
           'CSV file',
