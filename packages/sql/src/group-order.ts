@@ -190,7 +190,7 @@ class SourceGraph {
     const source = this.#named(unquoted(word));
     source.readers.push(scope.from);
     // A recursive reference must not be in a subquery.
-    if (scope.readers.includes(source)) scope.mayWrap = false;
+    if (scope.query.readers.includes(source)) scope.query.mayWrap = false;
   }
 
   #named(name: string): Source {

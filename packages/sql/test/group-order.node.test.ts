@@ -143,6 +143,16 @@ it.each([
   ]);
 });
 
+it('a recursive view whose reference is in a parenthesised join survives the upgrade', async () => {
+  const replica = await withEvents();
+  const view = `CREATE VIEW days AS WITH RECURSIVE r (day) AS (SELECT 3 UNION
+    SELECT e.day FROM (events AS e JOIN r ON e.day = r.day + 1) ORDER BY 1 COLLATE NOCASE) SELECT DISTINCT day FROM r`;
+  await replica.apply(oldEntry(view));
+  raise(replica);
+  await replica.write('INSERT INTO chart SELECT * FROM days');
+  expect(await replica.rows('SELECT * FROM chart')).toEqual([[3], [4], [5]]);
+});
+
 it('a result column keeps the name of its expression', async () => {
   const replica = await withEvents();
   const columns = [
