@@ -431,3 +431,22 @@ describe('a recorded balancer', () => {
     expect(steps.slice(3).map(({ cause }) => cause)).toEqual([steps[2]?.seq, steps[1]?.seq]);
   });
 });
+
+it('hedge() refuses the removed option reuseSignals, and sends nothing', () => {
+  const { balancer } = workbench(['a', 'b']);
+  const options = { stuckMs: 100, reuseSignals: true };
+  expect(() =>
+    balancer.hedge(
+      () => expect.unreachable(),
+      () => null,
+      'a',
+      undefined,
+      options,
+    ),
+  ).toThrow(
+    expect.objectContaining({
+      code: 'BALANCER_ARGUMENT_INVALID',
+      message: 'In hedge(): reuseSignals was removed: delete it, because every request has its own signal.',
+    }),
+  );
+});

@@ -128,7 +128,8 @@ const calls: Readonly<Record<string, readonly ((members: object) => unknown)[]>>
   ],
 };
 
-it.each(removedNames.filter((one) => one.of !== 'create()' && !isFlag(one)))(
+// The balancer's own tests cover `hedge()`.
+it.each(removedNames.filter((one) => !['create()', 'hedge()'].includes(one.of) && !isFlag(one)))(
   '$of refuses $name',
   async (removed) => {
     expect(calls).toHaveProperty([removed.of]);

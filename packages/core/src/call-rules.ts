@@ -5,6 +5,7 @@
 import { argumentError, isSignal } from './arguments.ts';
 import type { ClusterError } from './errors.ts';
 import { either, unknownName } from './input-problems.ts';
+import { describeRemoval, removedFrom } from './removed-names.ts';
 import { closestName } from './suggestion.ts';
 
 /** The valid values of an argument, and their description. */
@@ -122,7 +123,7 @@ export class CallChecks<T extends CallRuleTables> {
     if (mistake !== null) throw mistake;
   }
 
-  /** An unknown name that looks like a misspelled option is an error; any other unknown name is ignored. */
+  /** A removed option, or a name that looks like a misspelled one, is an error; any other unknown name is ignored. */
   #optionError(call: string, options: object): ClusterError | null {
     // Values that were given in place of the options would be ignored.
     const isList = Array.isArray(options) && options.length > 0;
@@ -133,8 +134,12 @@ export class CallChecks<T extends CallRuleTables> {
       const rule = Object.hasOwn(known, name) ? known[name] : undefined;
       const value = (options as Readonly<Record<string, unknown>>)[name];
       if (rule === undefined) {
+        if (this.#optionNames.has(name)) continue;
+        const removed = removedFrom(`${call}()`).find((one) => one.name === name);
+        if (removed !== undefined)
+          return argumentError(this.#code, `In ${call}(): ${describeRemoval(removed)}`);
         const names = Object.keys(known);
-        const meant = this.#optionNames.has(name) ? undefined : closestName(name, names);
+        const meant = closestName(name, names);
         if (meant === undefined || known[meant]?.ignoresSimilar?.(options) === true) continue;
         return argumentError(this.#code, `${call}(options) has an ${unknownName(name, names)}`);
       }

@@ -8,7 +8,7 @@ import { ClusterError } from './errors.ts';
 export type RemovedName = {
   /**
    * What took it. `create()`: a setting, by its dotted key. `cluster <command>`: a flag. Both are refused without further code, and
-   * so is a key of any strict schema. Anything else must call `refuseRemoved()`.
+   * so is a key of any strict schema, and an option of a call that `CallChecks` validates. Anything else must call `refuseRemoved()`.
    */
   readonly of: string;
   readonly name: string;
@@ -48,6 +48,7 @@ export const removedNames: readonly RemovedName[] = [
     name: 'plainCommands',
     step: 'delete it, because every command is a plain Uint8Array',
   },
+  { of: 'hedge()', name: 'reuseSignals', step: 'delete it, because every request has its own signal' },
   {
     of: 'sqlite()',
     name: 'skipEntries',
