@@ -156,14 +156,17 @@ describe('an eager group', () => {
   it.each([
     ['c', false],
     ['b', true],
-  ])('with an older member c, and without a link to %s, sends heartbeats: %s', (cut, isActive) => {
-    const { group, leader } = settled({}, { c: { quiescesEagerly: false } });
-    leader.input({ type: 'LINK_KEEPALIVES', peer: 'c', isSupported: false });
-    const keep: Keep = ({ from, to }) => ![`a${cut}`, `${cut}a`].includes(from + to);
-    group.pass(3000, keep);
-    const { append = 0 } = count(group, 3000, keep);
-    expect([append > 100, leader.core.role, leader.core.currentTerm]).toEqual([isActive, 'leader', 1]);
-  });
+  ])(
+    'with a member c that has no keepalives, and without a link to %s, sends heartbeats: %s',
+    (cut, isActive) => {
+      const { group, leader } = settled({}, { c: { quiescesEagerly: false } });
+      leader.input({ type: 'LINK_KEEPALIVES', peer: 'c', isSupported: false });
+      const keep: Keep = ({ from, to }) => ![`a${cut}`, `${cut}a`].includes(from + to);
+      group.pass(3000, keep);
+      const { append = 0 } = count(group, 3000, keep);
+      expect([append > 100, leader.core.role, leader.core.currentTerm]).toEqual([isActive, 'leader', 1]);
+    },
+  );
 
   it('keeps its leader when a follower that cannot reach it wakes the other', () => {
     const { group, leader } = settled();
@@ -321,11 +324,14 @@ describe('an eager group whose members are replaced', () => {
     return { group, leader };
   }
 
-  it.each(['lost', 'older'] as const)('keeps members and the last removed node in `%s`', (set) => {
-    const { group } = aged();
-    for (const name of ['a', 'c'])
-      expect(group.node(name).core.saved().parts.resting?.eager?.[set]).toEqual(['b', 'h']);
-  });
+  it.each(['lost', 'withoutKeepalives'] as const)(
+    'keeps members and the last removed node in `%s`',
+    (set) => {
+      const { group } = aged();
+      for (const name of ['a', 'c'])
+        expect(group.node(name).core.saved().parts.resting?.eager?.[set]).toEqual(['b', 'h']);
+    },
+  );
 
   it('catches up a forgotten node that is added again, and quiesces with it', () => {
     const { group, leader } = aged();

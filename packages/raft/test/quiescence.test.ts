@@ -51,7 +51,7 @@ describe('an idle group', () => {
     expect(group.leaders.map(({ name }) => name)).toEqual(['c']);
   });
 
-  it('quiesces only if every member supports it: an older release gets all heartbeats', () => {
+  it('quiesces only if every member supports it: one that does not gets all heartbeats', () => {
     const group = new BenchCluster(names, { quiesce: true }, {}, { c: { quiesce: false } });
     group.elect('a');
     group.pass(2000);

@@ -130,7 +130,7 @@ describe.each([
     expect(group.divergedAfterCatchUp()).toEqual([]);
   });
 
-  it('waits while the leader ignores its requests, as older releases do', () => {
+  it('waits while the leader ignores its requests', () => {
     const group = started();
     const [name] = group.followerNames;
     const { term } = group.status(name);

@@ -1,4 +1,4 @@
-/** The defaults of the package's options. `api/sql.txt` lists them, because changing one can break released programs. */
+/** The defaults of the package's options. `api/sql.txt` lists them, because changing one can break programs. */
 
 /** Of `sqlite()`. */
 export const sqliteDefaults = {

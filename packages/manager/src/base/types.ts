@@ -78,10 +78,7 @@ export type StorageChange =
   | { readonly type: 'StorageReplaced'; readonly nodeId: string; readonly isReadmitted: boolean }
   /** The member has caught up and is a voter again. */
   | { readonly type: 'StorageTakenIn'; readonly nodeId: string }
-  /**
-   * A node from a different cluster was detected and is ignored. `log` is its log ID, or null for a release without log
-   * IDs.
-   */
+  /** A node from a different cluster was detected and is ignored. `log` is its log ID, or null if its Raft log has none. */
   | { readonly type: 'StrangerHeard'; readonly nodeId: string; readonly log: string | null };
 
 /** The data directory of a Raft member is not the one that the cluster has on record. */

@@ -105,7 +105,6 @@ export class ClientQuorums {
         { group: calls.group ?? null },
         call,
       );
-      // A node before 0.10 cannot tell.
       if (reply.type !== 'response') return;
       views.push(reply.value);
       // One node that sees a quorum refutes the others.

@@ -3,7 +3,7 @@
  *
  * A host that is short of space gossips the tag of {@link formatLowSpace}, so all nodes come to the same verdict without a request. The
  * tag `shortage` cannot decide this: it also covers file descriptors, and an hour after a failed snapshot. Both tags are hints. A late
- * one lets a few more writes pass, and a host before 0.10, which has none, counts as having space.
+ * one lets a few more writes pass.
  */
 import { ClusterError } from '@cluster/core';
 import type { Database, SqlValue } from '@cluster/transactions';

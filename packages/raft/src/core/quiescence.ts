@@ -40,7 +40,7 @@ export interface QuiescenceCheckpoint {
   readonly eager?: {
     readonly acknowledged: readonly string[];
     readonly lost: readonly string[];
-    readonly older: readonly string[];
+    readonly withoutKeepalives: readonly string[];
     readonly probedMs: number;
   };
 }
@@ -95,8 +95,7 @@ export class Quiescence {
   readonly #isEager: boolean;
   // The members whose connection has broken, or whose keepalives have stopped, and that have sent nothing since.
   #lost = new Set<string>();
-  // The peers that do not support keepalives.
-  #older = new Set<string>();
+  #withoutKeepalives = new Set<string>();
   // The members that have acknowledged the request of this round.
   #acknowledged = new Set<string>();
   #round = 0;
@@ -157,7 +156,7 @@ export class Quiescence {
   activity(nowMs: number, out: Out): void {
     // Work that comes after a pause is likely to be followed by another. A busy group asks only when a heartbeat is due.
     const hasPaused = nowMs - this.#activityMs >= this.#shared.config.heartbeatMs;
-    if (this.#isEager && hasPaused && this.replacesHeartbeats && !this.#hasOlderMember(nowMs))
+    if (this.#isEager && hasPaused && this.replacesHeartbeats && !this.#lacksKeepalives(nowMs))
       this.#replication.defersCommit = true;
     this.#activityMs = nowMs;
     this.interrupt('ACTIVITY', nowMs, out);
@@ -176,12 +175,12 @@ export class Quiescence {
   }
 
   supportsKeepalives(peer: string): boolean {
-    return !this.#older.has(peer);
+    return !this.#withoutKeepalives.has(peer);
   }
 
   noteSupport(peer: string, supportsKeepalives: boolean): void {
-    if (supportsKeepalives) this.#older.delete(peer);
-    else this.#addAndPrune(this.#older, peer);
+    if (supportsKeepalives) this.#withoutKeepalives.delete(peer);
+    else this.#addAndPrune(this.#withoutKeepalives, peer);
   }
 
   peerLost(peer: string): void {
@@ -258,7 +257,7 @@ export class Quiescence {
     const members = this.#members(nowMs);
     if (!this.#replication.isSettled(members) || !this.#isMajority(members)) return;
     const isIdle = nowMs >= this.#activityMs + this.#periodMs;
-    if (this.#hasOlderMember(nowMs) && !(isIdle && members.every((id) => this.#isReachable(id, nowMs))))
+    if (this.#lacksKeepalives(nowMs) && !(isIdle && members.every((id) => this.#isReachable(id, nowMs))))
       return;
     this.#replication.defersCommit = false;
     this.#machine.send({ type: 'IDLE' }, nowMs, out);
@@ -309,15 +308,15 @@ export class Quiescence {
     return !this.#lost.has(id) && this.#replication.isHeard(id, nowMs);
   }
 
-  /** Such a member would miss a silent leader after a write, and would not wake the leader when an excluded member campaigns. */
-  #hasOlderMember(nowMs: number): boolean {
-    return this.#shared.peers.some((id) => this.#older.has(id) && this.#isReachable(id, nowMs));
+  /** A member without keepalives would miss a silent leader after a write, and would not wake the leader when an excluded member campaigns. */
+  #lacksKeepalives(nowMs: number): boolean {
+    return this.#shared.peers.some((id) => this.#withoutKeepalives.has(id) && this.#isReachable(id, nowMs));
   }
 
-  /** The members that have to acknowledge: all or, in an eager group without older members, the reachable ones. */
+  /** The members that have to acknowledge: all or, in an eager group whose members all have keepalives, the reachable ones. */
   #members(nowMs: number): readonly string[] {
     const { peers } = this.#shared;
-    if (!this.#isEager || this.#hasOlderMember(nowMs)) return peers;
+    if (!this.#isEager || this.#lacksKeepalives(nowMs)) return peers;
     return peers.filter((id) => this.#isReachable(id, nowMs));
   }
 
@@ -340,7 +339,7 @@ export class Quiescence {
     const members = this.#members(nowMs);
     const hasDeclined = (id: string): boolean =>
       !this.#acknowledged.has(id) && this.#replication.contactMs(id) >= this.#requestedMs + this.#responseMs;
-    return this.#isMajority(members) && !members.some(hasDeclined) && !this.#hasOlderMember(nowMs);
+    return this.#isMajority(members) && !members.some(hasDeclined) && !this.#lacksKeepalives(nowMs);
   }
 
   /** How long an eager leader waits before it repeats a request. A follower that has missed one must not time out. */
@@ -441,7 +440,7 @@ export class Quiescence {
         eager: {
           acknowledged: [...this.#acknowledged],
           lost: [...this.#lost],
-          older: [...this.#older],
+          withoutKeepalives: [...this.#withoutKeepalives],
           probedMs: this.#probedMs,
         },
       }),
@@ -464,7 +463,7 @@ export class Quiescence {
     this.#requestedMs = askedMs;
     this.#acknowledged = new Set(eager?.acknowledged ?? answered);
     this.#lost = new Set(eager?.lost);
-    this.#older = new Set(eager?.older);
+    this.#withoutKeepalives = new Set(eager?.withoutKeepalives);
     this.#probedMs = eager?.probedMs ?? 0;
     const [settled, inFlight] = isResting ? ['quiescent', 'renewing'] : ['active', 'requesting'];
     const value = isFollowing ? 'following' : answered === null ? settled : inFlight;

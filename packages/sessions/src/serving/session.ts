@@ -29,7 +29,7 @@ export class Session {
 
   /**
    * The session has ended, and only its last responses are kept, in case a request is retried. The next request starts a new
-   * session. This is encoded as a time so long ago that nodes of older releases also remove the session.
+   * session. This is encoded as a time so long ago that the session also counts as idle.
    */
   get isEnded(): boolean {
     return this.usedSeconds < endedSeconds / 2;

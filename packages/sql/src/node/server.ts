@@ -24,7 +24,7 @@ export type { ConnectionOptions } from './clients/connection.ts';
 /** The address of the server, and how clients authenticate. */
 export interface ServeSqlOptions extends ConnectionOptions {
   /**
-   * Binds a float parameter without a fraction as INTEGER, as 0.3 did. `@libsql/client` sends every number as a float, so a TEXT column
+   * Binds a float parameter without a fraction as INTEGER. `@libsql/client` sends every number as a float, so a TEXT column
    * then stores `4711` instead of `4711.0`. Give all servers the same value. Default false, as in libSQL.
    */
   readonly integralFloatsAsIntegers?: boolean;

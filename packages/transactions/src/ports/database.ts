@@ -161,7 +161,7 @@ export interface Database extends DatabaseReading, DatabaseWriting, DatabaseMoni
 /** Optional: fast and streamed reads. */
 export interface DatabaseReading {
   /**
-   * Whether every error of a read is retried on another replica, as in 0.3, unless it has `retryable: false` or is a `ClusterError`.
+   * Whether every error of a read is retried on another replica, unless it has `retryable: false` or is a `ClusterError`.
    * Default false.
    */
   readonly retriesReads?: boolean;

@@ -105,7 +105,7 @@ export class NodeQueries {
     if (!bootstrap.isDecided) await this.#decided(deadline, 'openSession');
     const { self } = replicas;
     const proposer = replicas.serving(group)?.proposer;
-    // Older voters know only the request without a group.
+    // The main group has a request of its own, which names no group.
     if (proposer === undefined && group === mainGroup)
       return this.#paths.sessionOpener().openWriter(self, deadline);
     return (proposer ?? replicas.requireRemote(group, 'openSession')).openWriter(self, deadline);

@@ -1,8 +1,7 @@
 /**
  * The text of a query, and whether it writes.
  *
- * The released `Query` message has no field for the idempotency key of a write, so the key precedes the statement as a PRAGMA. A node before
- * 0.4 rejects that PRAGMA, and so never applies the write without its key.
+ * The `Query` message has no field for the idempotency key of a write, so the key precedes the statement as a PRAGMA.
  */
 import type { Database, SqlValue } from '@cluster/transactions';
 

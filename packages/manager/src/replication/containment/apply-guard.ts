@@ -84,7 +84,7 @@ type Results = readonly Uint8Array[];
 
 type Marker = MarkedEntry | MarkedBatch;
 
-/** After a downgrade, 0.9 marks entries at exactly this count. */
+/** The stored count of unclean restarts stops here. */
 const restartsMax = 2;
 /**
  * A marker costs two syncs: one per batch in every suspect replay, and one per entry of a narrowed batch. The two are equal at the square

@@ -17,7 +17,7 @@ const holdSchema = entrySchema.extend({ reason: z.enum(['crashed', 'held', 'appl
 const rangeSchema = z.object({ group: count, first: count, last: count });
 /** `retried` is an entry whose hold an operator has released. */
 const narrowedSchema = rangeSchema.extend({ retried: count.optional() });
-/** 0.9 ignores `overlapping`, `batches` and `narrowed`, and does not write them. */
+/** A file of 0.9 lacks `overlapping`, `batches` and `narrowed`. */
 const stateSchema = z.object({
   /** False after a clean stop. */
   isRunning: z.boolean(),

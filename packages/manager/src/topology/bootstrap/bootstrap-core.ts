@@ -197,10 +197,7 @@ export class BootstrapCore implements ProtocolCore<BootstrapInput, BootstrapEffe
     this.#data = data;
   }
 
-  /**
-   * Steps the machine, and performs its actions. They are given the event instead of params, which would change the effects that traces up
-   * to 0.5 have recorded for the machine alone.
-   */
+  /** Steps the machine, and performs its actions. They are given the event instead of params. */
   #send(event: BootstrapEvent | TimerInput, nowMs: number, out: Out): readonly Action[] {
     const actions: Action[] = [];
     this.#machine.handle(event, nowMs, { observer: out.observer, emit: (one) => void actions.push(one) });

@@ -1,6 +1,6 @@
 /**
  * The file `_cluster.left`: the members that this node has seen leave. After a restart, gossip has neither them nor the members that are
- * still down, but only a voter that has left may be replaced early. Releases before 0.10 ignore the file.
+ * still down, but only a voter that has left may be replaced early.
  */
 import type { Disk, Logger } from '@cluster/core';
 import { decodeJson, describeError, encodeJson } from '@cluster/core/support';

@@ -36,7 +36,7 @@ export interface ImportResult extends ImportProgress {
 export interface ImportOptions extends ShardOptions {
   /** Called after each chunk of the script, a few hundred kilobytes. */
   readonly onProgress?: (progress: ImportProgress) => void;
-  /** Whether foreign keys are enforced unless the script turns them off, as in 0.3. Default false, as in `sqlite3`. */
+  /** Whether foreign keys are enforced unless the script turns them off. Default false, as in `sqlite3`. */
   readonly foreignKeys?: boolean;
   /** Called before an unfinished import resumes, with the number of statements, or of CSV rows, that are loaded already. */
   readonly onResume?: ((loaded: number) => void) | undefined;

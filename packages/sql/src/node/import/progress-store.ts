@@ -87,7 +87,7 @@ export class ProgressStore {
   async unfinished(): Promise<UnfinishedImport[]> {
     const cluster = this.#cluster;
     const ids = (await rowsOrNull(cluster, `SELECT DISTINCT script FROM ${parts}`)) ?? [];
-    // The admin socket has no linearizable reads, but a node reads its own writes, and with them all earlier ones.
+    // The admin socket of 0.10 has no linearizable reads, but a node reads its own writes, and with them all earlier ones.
     if (ids.length > 0) await rowsOrNull(cluster, `DELETE FROM ${parts} WHERE 0`);
     const found: UnfinishedImport[] = [];
     for (const id of ids.map(String)) {

@@ -25,7 +25,6 @@ const cursor = z.union([
   z.object({ kind: z.literal('open'), sql: z.string() }),
   z.object({ kind: z.enum(['fetch', 'close']), id: z.string() }),
 ]);
-/** An older node reads it as a request without statements, so its response has no columns. */
 const cursorMessage = request.extend({ cursor });
 const message = z.union([cursorMessage, request]);
 

@@ -70,7 +70,7 @@ export class Observations {
   readonly #sizes = new Map<number, SizeHistory>();
   /** When each host last took part in a move. */
   readonly #movedMs = new Map<string, number>();
-  /** The members whose planner would undo a move by size: they run a release before 0.10, or have `balanceBy: 'count'`. */
+  /** The members whose planner would undo a move by size: they have `balanceBy: 'count'`. */
   #byCount: readonly string[] = [];
 
   constructor(options: PlannerOptions) {
