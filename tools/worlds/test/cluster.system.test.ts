@@ -61,7 +61,17 @@ test('a reset of the control store completes although a voter has left for good'
   expect([world.broke, world.counters.get('replaceLostVoter')]).toEqual([null, 1]);
 });
 
-test('an empty cluster is bootstrapped although a voter of the old one has left for good', async () => {
+const removeVoter: Procedure = async (operator) => {
+  const status = await operator.whenReady(1);
+  const [voter] = status === null ? [] : operator.votersIn(status);
+  await voter?.shutDown();
+  if (voter) await operator.anyMember().call((manager) => manager.removeNode(voter.name));
+};
+
+test.each([
+  ['a voter of the old one has left for good', retireVoter],
+  ['the only spare of the old one has been promoted', removeVoter],
+])('an empty cluster is bootstrapped although %s', async (_, before) => {
   const { world } = await runCluster(612, false, {
     ...drawBasicPlan(612),
     form: 'expect',
@@ -70,7 +80,7 @@ test('an empty cluster is bootstrapped although a voter of the old one has left 
     replaceAfterMs: 60_000,
     leaveQuorumWaitMs: 0,
     workloads: ['statements'],
-    rounds: [{ actions: [retireVoter, 'bootstrapAgain'], test: null }],
+    rounds: [{ actions: [before, 'bootstrapAgain'], test: null }],
   });
   expect([world.broke, world.counters.get('bootstrapAgain')]).toEqual([null, 1]);
 });

@@ -153,15 +153,19 @@ const bootstrapAgain: Procedure = async (operator) => {
   for (const machine of replicas) machine.wipe();
   await operator.wait(leaseTtlMs);
   const hasList = !deployment.hasAutopilot && deployment.form !== 'unset';
+  // The last spare may have been promoted, and then no node waits for the lost ones.
+  const hasSpare = deployment.members.length > 0;
   // Spares let only a list of several voters bootstrap again without their removal.
-  if (!hasList || voters.length === 1)
+  if (hasSpare && (!hasList || voters.length === 1))
     for (const voter of running) await reconfigure(operator, 'remove', voter);
   // A spare that has never met such a voter does not wait for it, and rejects its removal.
   for (const { name } of lost)
     for (const spare of deployment.members)
       await spare.call((manager) => manager.removeNode(name, { timeoutMs: 1000 }));
   // The spares would also wait for the voters of any other cluster that they have met.
-  const strangers = namesOf([...deployment.machines.values()].filter(({ isStranger }) => isStranger));
+  const strangers = namesOf(
+    [...deployment.machines.values()].filter(({ isStranger }) => hasSpare && isStranger),
+  );
   const remaining = new Set(strangers);
   const removeStrangers = async (at: () => Machine, names = strangers): Promise<void> => {
     for (const name of names)
