@@ -300,7 +300,8 @@ export class Replicas {
       nodeId,
       clock,
       messenger,
-      dataVoters: () => (this.#isPlaced(parts.group) ? this.#reportedHosts(parts.group) : knownVoters.all()),
+      dataVoters: () =>
+        this.#isPlaced(parts.group) ? this.#reportedHosts(parts.group) : knownVoters.hosts(),
     });
     this.#locators.set(parts.group, locator);
     return locator;

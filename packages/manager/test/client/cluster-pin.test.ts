@@ -5,7 +5,7 @@ import { ClusterPin } from '../../src/client/cluster-pin.ts';
 import { MemberDirectory } from '../../src/network/membership/directory.ts';
 import { controlMessages } from '../../src/network/messaging/control-messages.ts';
 import { followingClient } from '../simulated-client.ts';
-import { SimulatedCluster } from '../simulated-cluster.ts';
+import { type Manager, SimulatedCluster } from '../simulated-cluster.ts';
 
 const voters = ['n1', 'n2', 'n3'];
 
@@ -79,20 +79,57 @@ test('a gateway that turns to a copy does not take its client there, while the o
   expect([await cluster.query('copy', 'GET a'), await cluster.query('gateway', 'GET a')]).toEqual([0, 0]);
 });
 
+/** Restarts `n1` as a cluster of its own, which only the gateway reaches. */
+async function startNamesake(cluster: SimulatedCluster): Promise<void> {
+  cluster.world.crash('n1');
+  cluster.wipe('n1');
+  cluster.world.partition([['n1'], ['n2', 'n3']]);
+  await cluster.start('n1', { voters: ['n1'] });
+  expect(await cluster.query('n1', 'SET a 100')).toBe('ok');
+}
+
 test('a gateway sends no query to a copy that has the name of one of its voters', async () => {
   const { cluster, client } = await twoClusters(['gateway']);
   const { world } = cluster;
-  world.crash('n1');
-  cluster.wipe('n1');
-  world.partition([['n1'], ['n2', 'n3']]);
-  await cluster.start('n1', { voters: ['n1'] });
-  expect(await cluster.query('n1', 'SET a 100')).toBe('ok');
+  await startNamesake(cluster);
   for (let count = 2; count < 30; count++, await world.pass(300)) {
     const caller = count % 2 === 0 ? client : cluster.at('gateway');
     await world.settle(caller.query('ADD a 1'));
     expect((await world.settle(caller.query('GET a'))).rows).toEqual([[count]]);
   }
 });
+
+const soon = { timeoutMs: 3000 };
+
+test.each<[string, (node: Manager) => Promise<unknown>]>([
+  ['read', (node) => node.read('GET a', soon)],
+  ['rows', (node) => Array.fromAsync(node.rows('GET a', soon))],
+  ['propose', (node) => node.propose(new TextEncoder().encode('SET a 1'), soon)],
+  ['openSession', (node) => node.openSession(soon)],
+  ['changes', (node) => node.changes().next()],
+  ['a transaction', (node) => node.transactions.run((one) => one.query('ADD a 1'), soon)],
+  ['a lock', (node) => node.locks.acquire('job', soon)],
+  ['backup', (node) => node.backup('backup')],
+])(
+  'a gateway whose cluster has no quorum does not forward %s to a copy that has the name of a voter',
+  async (_, call) => {
+    const { cluster } = await twoClusters(['gateway']);
+    const { world } = cluster;
+    await world.settle(cluster.at('gateway').locks.acquire('earlier'));
+    world.crash('n2');
+    await startNamesake(cluster);
+    await world.pass(6000);
+    let hasSucceeded = false;
+    call(cluster.at('gateway')).then(
+      () => (hasSucceeded = true),
+      () => undefined,
+    );
+    await world.pass(1000);
+    expect(await cluster.query('n1', 'ADD a 1')).toBeDefined();
+    await world.pass(4000);
+    expect([hasSucceeded, await cluster.query('n1', 'GET a')]).toEqual([false, 101]);
+  },
+);
 
 test.each([
   ['at the same time', 0],

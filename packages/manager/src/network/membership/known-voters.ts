@@ -56,7 +56,11 @@ export class KnownVoters {
 
   /** The nodes that can serve data: the voters, without this node unless it has a working replica. */
   hosts(): readonly string[] {
-    return this.role === 'replica' ? this.all() : this.all().filter((id) => id !== this.#nodeId);
+    if (this.role === 'replica') return this.all();
+    const own = this.#liveLogId();
+    // A restored copy may have the name of a voter.
+    const isOwn = (id: string): boolean => own === undefined || (this.#logIds.get(id) ?? own) === own;
+    return this.all().filter((id) => id !== this.#nodeId && isOwn(id));
   }
 
   /** On a gateway: the log ID of the cluster to which it forwards queries. Undefined on a replica, and until it has seen a leader. */
