@@ -113,9 +113,9 @@ function postgres(name: string, connectionString: string) {
 
 const [east = '', west = '', seed] = process.argv.slice(2);
 const manager = await ClusterNetworkManager.create({
-  // One voter stores the decisions here. In production, use three, each with a dataDir.
+  // One voter stores the decisions here. In production, use three.
   voters: ['first'],
-  ...(seed === undefined ? { nodeId: 'first' } : {}),
+  ...(seed === undefined ? { nodeId: 'first', dataDir: 'data/first' } : {}),
   participants: { east: postgres('east', east), west: postgres('west', west) },
   coordination: { leaseTtlMs: 2000 }, // how long a dead coordinator keeps its transactions
 });

@@ -119,7 +119,7 @@ describe.skipIf(postgresBin === undefined && process.env['CI'] === undefined)(
       const link = await proxyTo(server);
       const databases = Object.fromEntries(names.map((name) => [name, link.url.replace(/postgres$/, name)]));
       const tls = `${databases['east']}?sslmode=verify-full`;
-      const node = await (await installBank())({ databases: { ...databases, tls } });
+      const node = await (await installBank())({ dataDir: 'data', databases: { ...databases, tls } });
       const add = (name: string, amount: number) =>
         [name, 'UPDATE accounts SET balance = balance + $1', [amount]] as const;
       const balances = async () =>

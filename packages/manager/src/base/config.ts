@@ -190,7 +190,7 @@ export const managerConfigSchema = z
           'Data directory for all durable state of the node. A node that restarts with an empty one receives a snapshot from the leader.',
           {
             advice:
-              'Default: `log` in the directory of `sqlite()` or of a storage engine. Any other database or state machine needs it, or `inMemory`.',
+              'Default: `log` in the directory of `sqlite()` or of a storage engine. Any other database, state machine or external participant needs it, or `inMemory`.',
           },
         ),
       ),
@@ -198,10 +198,13 @@ export const managerConfigSchema = z
       .boolean()
       .optional()
       .meta(
-        meta('Runs a state machine or a database without a data directory. Default: false.', {
-          advice:
-            'For tests and caches: the data is lost when a majority of the voters stop at the same time.',
-        }),
+        meta(
+          'Runs a state machine, a database or an external participant without a data directory. Default: false.',
+          {
+            advice:
+              'For tests and caches: the data is lost when a majority of the voters stop at the same time.',
+          },
+        ),
       ),
     retiredShards: z
       .array(z.int().min(3).max(65_535))

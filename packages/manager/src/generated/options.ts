@@ -55,9 +55,9 @@ export type ManagerConfigInput = {
   gossipKeys?: ManagerConfigInputValues['gossipKeys'];
   /** What the node does with unencrypted gossip: `refuse` it, `accept` it, or accept and `send` it. A running cluster adopts a key in three rolling restarts: `send`, `accept`, `refuse`. Only `send` works without a key: any host can then read and forge membership and metadata. Default `"refuse"`. */
   gossipPlaintext?: ManagerConfigInputValues['gossipPlaintext'];
-  /** Data directory for all durable state of the node. A node that restarts with an empty one receives a snapshot from the leader. Default: `log` in the directory of `sqlite()` or of a storage engine. Any other database or state machine needs it, or `inMemory`. */
+  /** Data directory for all durable state of the node. A node that restarts with an empty one receives a snapshot from the leader. Default: `log` in the directory of `sqlite()` or of a storage engine. Any other database, state machine or external participant needs it, or `inMemory`. */
   dataDir?: ManagerConfigInputValues['dataDir'];
-  /** Runs a state machine or a database without a data directory. Default: false. For tests and caches: the data is lost when a majority of the voters stop at the same time. */
+  /** Runs a state machine, a database or an external participant without a data directory. Default: false. For tests and caches: the data is lost when a majority of the voters stop at the same time. */
   inMemory?: ManagerConfigInputValues['inMemory'];
   /** The Raft groups of former shards of an array, which backups and new voters may omit. Set it on every voter, in place of the shard. It is not needed any more once the shard is retired. */
   retiredShards?: ManagerConfigInputValues['retiredShards'];

@@ -185,10 +185,15 @@ export class ClusterNetworkManager extends PortableManager {
       );
     const { config, identity } = await withIdentity(checked, input, problems);
     const replicated = givenMachine ? 'stateMachine' : database ? 'database' : shards[0] && 'shards';
+    const hasParticipants = Object.keys(participants ?? {}).length > 0;
     // Another problem may be the reason why the node has no directory or no ID.
     if (problems.count === 0)
       problems.check(() =>
-        checkDurability({ ...config, nodeId: identity?.nodeId ?? config.nodeId }, replicated),
+        checkDurability(
+          { ...config, nodeId: identity?.nodeId ?? config.nodeId },
+          replicated,
+          hasParticipants,
+        ),
       );
     problems.throwIfAny();
     const { nodeId, tls, gossipKeys, load } = identity ?? (await developmentIdentityOf(config));

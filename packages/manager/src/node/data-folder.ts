@@ -133,27 +133,33 @@ export async function folderBesideDatabases(
 
 /**
  * @param replicated the option that has given the node data to replicate, if any.
+ * @param hasParticipants whether it has external participants, whose prepared transactions depend on the control store.
  * @throws ClusterError `MANAGER_CONFIG_INVALID` unless that data is either on disk, or in memory on purpose.
  */
 export function checkDurability(
-  { dataDir, inMemory = false, nodeId, voters = [] }: ManagerConfig,
+  { coordination, dataDir, inMemory = false, nodeId, voters = [] }: ManagerConfig,
   replicated: 'stateMachine' | 'database' | 'shards' | undefined,
+  hasParticipants: boolean,
 ): void {
   if (inMemory && dataDir !== undefined)
     throw managerError('MANAGER_CONFIG_INVALID', `inMemory conflicts with the data directory ${dataDir}.`, {
       advice: 'Remove `inMemory`. A database on disk always keeps the Raft log on disk too.',
     });
   const isGateway = voters.length > 0 && !voters.includes(nodeId ?? '');
-  if (replicated === undefined || dataDir !== undefined || inMemory || isGateway) return;
-  throw managerError(
-    'MANAGER_CONFIG_INVALID',
-    `\`${replicated}\` needs a data directory: without one, restarting all nodes loses the data.`,
-    {
-      advice:
-        'Set `dataDir`, or `inMemory: true` if the data may be lost. In a running cluster, add `dataDir` to one node at a time, ' +
-        'and wait until it is ready. If it has fewer than three voters, take a backup before you stop one: see the changelog of 0.11.',
-    },
-  );
+  if (dataDir !== undefined || inMemory || isGateway) return;
+  const refusal = (option: string, lost: string, beforeStop: string): ClusterError =>
+    managerError(
+      'MANAGER_CONFIG_INVALID',
+      `\`${option}\` needs a data directory: without one, restarting all nodes loses ${lost}.`,
+      {
+        advice:
+          'Set `dataDir`, or `inMemory: true` if the data may be lost. In a running cluster, add `dataDir` to one node at a time, ' +
+          `and wait until it is ready. If it has fewer than three voters, ${beforeStop} before you stop one: see the changelog of 0.11.`,
+      },
+    );
+  if (replicated !== undefined) throw refusal(replicated, 'the data', 'take a backup');
+  if (hasParticipants && coordination !== false && coordination?.etcd === undefined)
+    throw refusal('participants', 'the commit decisions', 'let all transactions finish');
 }
 
 export async function lockDataDirectory(path: string, nodeId: string): Promise<FolderLock> {

@@ -1,5 +1,6 @@
 // Replicated data is on disk, unless the program asks for memory.
 import { silentLogger } from '@cluster/core';
+import { participant } from '@cluster/transactions';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it } from 'vitest';
 import { ClusterNetworkManager } from '../../src/node/create.ts';
@@ -57,4 +58,56 @@ it('with the dataDir that the error asks for, a write survives a restart', async
     await node.propose(Uint8Array.of(1));
     expect(stateMachine.count).toBe(expected);
   }
+});
+
+/** An external database that outlives the node. */
+function externalDatabase() {
+  const state = { isDown: false, prepared: new Set<string>(), outcomes: [] as string[] };
+  const billing = participant({
+    work: async () => ({ columns: [], rows: [], rowsAffected: 1, lastInsertRowid: null }),
+    prepare: async (id) => (state.prepared.add(id), 'yes'),
+    finish: async (id, outcome) => {
+      if (state.isDown) throw new Error('billing is down');
+      if (state.prepared.delete(id)) state.outcomes.push(outcome);
+    },
+    inDoubt: async () => [...state.prepared],
+  });
+  return { state, participants: { billing } };
+}
+
+it('create() refuses participants whose commit decisions would be in memory only', async () => {
+  const { participants } = externalDatabase();
+  await expect(create({ participants })).rejects.toMatchObject({
+    code: 'MANAGER_CONFIG_INVALID',
+    message: expect.stringContaining(
+      '`participants` needs a data directory: without one, restarting all nodes loses the commit decisions.',
+    ),
+  });
+  const etcd = { endpoints: ['http://127.0.0.1:2379'] };
+  for (const options of [
+    { inMemory: true },
+    { coordination: { etcd } },
+    { voters: ['a'] },
+    { participants: {} },
+  ])
+    expect((await create({ participants, ...options })).state).toBe('created');
+});
+
+it('with the dataDir that the error asks for, an acknowledged commit is finished after a restart', async () => {
+  const { participants, state } = externalDatabase();
+  const dataDir = (await startCluster()).path('a');
+  const options = { participants, dataDir, nodeId: 'a', voters: ['a'], coordination: { leaseTtlMs: 500 } };
+  {
+    await using node = await create(options);
+    await node.start();
+    state.isDown = true;
+    await node.transactions.run((transaction) => transaction.query('PAY', { participant: 'billing' }));
+    // `leave()` would wait for the participant.
+    await node.stop();
+  }
+  expect(state.prepared.size).toBe(1);
+  state.isDown = false;
+  await using node = await create(options);
+  await node.start();
+  await expect.poll(() => state.outcomes).toEqual(['committed']);
 });
