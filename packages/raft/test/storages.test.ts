@@ -405,6 +405,24 @@ describe('a member from a different cluster', () => {
     expect(typesOf(group.node(leader).events)).toContain('StrangerHeard');
   });
 
+  it('takes no entries as a sole voter that has restarted before it stored its log ID as committed', () => {
+    const group = new TestGroup(['a', 'c']);
+    for (const name of ['a', 'c']) group.replace(name, new MemoryLogStorage(), [name]);
+    group.clock.advance(1000);
+    const { log } = group.node('c').replica.status();
+    group.crash('c');
+    const sent: Uint8Array[] = [];
+    group.network.filter = (from, _, bytes) => from !== 'a' || sent.push(bytes) > 0;
+    valueOf(changeAndWait(group, 'a', { nodeId: 'c', becomes: 'learner' }));
+    group.restart('c');
+    // They arrive before `c` has elected itself.
+    for (const bytes of sent.splice(0)) group.network.inject('a', 'c', bytes);
+    valueOf(proposeAndWait(group, 'a', 'ours'));
+    group.clock.advance(2000);
+    const { ledger, replica } = group.node('c');
+    expect([ledger.lines, replica.status()]).toMatchObject([[], { log, voters: ['c'] }]);
+  });
+
   it('is not treated as having lost data when it rejoins with empty storage and the right voters', () => {
     const group = new TestGroup(three, { config: { readmit: false } });
     group.replace('c', new MemoryLogStorage(), ['c']);

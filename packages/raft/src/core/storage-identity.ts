@@ -382,7 +382,7 @@ export class StorageIdentity {
   checkSender(from: string, label: Label | undefined, out: RaftOut): 'otherLog' | 'namesNoLog' | null {
     if (this.#own === null) return null;
     if (label === undefined) return this.#checkUnlabelled(from, out);
-    const agreed = this.#committedLogId;
+    const agreed = this.#committedLogId || this.#soleVotersLogId();
     const isOther = agreed !== 0 && label.isAgreed && label.log !== agreed;
     if (isOther || this.#hasOtherOrigin(label)) {
       this.#reportForeignMember(from, label, out);
@@ -393,6 +393,16 @@ export class StorageIdentity {
     this.#record(from, this.#nowMs, label, 0);
     this.#noteKnownAs(label);
     return null;
+  }
+
+  /**
+   * A restarted sole voter may not know yet that its log ID is committed. No other log may replace or extend its entries, whose terms and
+   * indexes can match by chance. 0 for any other node.
+   */
+  #soleVotersLogId(): number {
+    const { configuration, electorate } = this.#membership;
+    const isSole = electorate.length === 0 && configuration.voters.length === 1;
+    return isSole && this.origin === 0 ? (this.storages?.log ?? 0) : 0;
   }
 
   /** Whether the sender of this label can lead this node or be elected by it: it has the log ID that is committed here. */
