@@ -25,7 +25,7 @@ export const logLostEnd = (groupId: number, lastIndex: number): ClusterError =>
     fault: 'environment',
     message: `The log of Raft group ${groupId} has lost its end: it stops at index ${lastIndex}, and later writes may have been acknowledged.`,
     advice:
-      'The node does not start, because it is the only voter. Restore the data directory from a complete copy, or from a backup. To accept the loss, run `cluster wal <dataDir> --truncate`, or call cutLog(dataDir).',
+      'The node does not start, because it is the only voter. Restore the data directory from a complete copy, or from a backup. To accept the loss, run `cluster wal <dataDir> --truncate`, or call cutLog(dataDir). The shards and the control store of a node have subdirectories for that, which `cluster wal <dataDir>` lists.',
     retry: 'useless',
   });
 
