@@ -110,7 +110,7 @@ export class ClusterNetworkManager extends PortableManager {
   /** A node at `address` whose state machine is `{ apply, snapshot, restore }`. */
   static create(address: string, options: Omit<SimpleCreateOptions, 'bind'>): Promise<ClusterNetworkManager>;
   /**
-   * A node that gossips at `address` (`host:port`). It works alone immediately, and the cluster grows to three voters once three such nodes
+   * A node that gossips at `address` (`host:port`). It works alone, and the cluster grows to three voters once three such nodes
    * have joined. It is short for `{ bind: address, voters: { expect: 3 }, bootstrap: 'alone' }`.
    * @param options any other setting. With `voters`, `bootstrap` has its usual default.
    */

@@ -2,7 +2,7 @@
 import type { Disk } from '@cluster/core';
 import { decodeJson, encodeJson, toPromise } from '@cluster/core/support';
 import * as z from 'zod';
-import { readStateFile, replaceStateFile, withFile } from '../../base/state-file.ts';
+import { readStateFile, replaceStateFile, reservedPrefix, withFile } from '../../base/state-file.ts';
 import { managerError } from '../../base/errors.ts';
 import { storageSchema } from '../../network/messaging/removal-schemas.ts';
 import { raftGroups } from '../../replication/durable-state.ts';
@@ -14,6 +14,8 @@ const joinedFile = 'joined';
 /** The same for a node with a list of voters. It is a separate file because such a node ignores `joined`, as in 0.3. */
 const yieldedFile = 'joined-existing';
 const stateFile = 'bootstrap.json';
+/** Exists while the logs are being deleted. Its one byte says whether the directory of the shards is among them. */
+const deletionFile = `${reservedPrefix}discarding`;
 
 const ids = z.array(z.string());
 const stateSchema = z.object({
@@ -41,7 +43,7 @@ export async function markJoined(disk: Disk, hasVoterList: boolean): Promise<voi
   await toPromise<void>((done) => disk.syncDirectory('', done));
 }
 
-/** Deletes logs that were never written to. After a crash halfway, the next start does the same. */
+/** Deletes logs that were never written to, the main log first. */
 export async function deleteLogs(
   disk: Disk,
   hasJoined: boolean,
@@ -49,12 +51,30 @@ export async function deleteLogs(
   hasHadShards: boolean,
 ): Promise<void> {
   if (hasJoined) await markJoined(disk, hasVoterList);
-  await deleteLogsIn(
-    disk,
-    Object.values(raftGroups).flatMap((one) => (one !== raftGroups.shards || hasHadShards ? one.folder : [])),
-  );
+  await replaceStateFile(disk, deletionFile, Uint8Array.of(Number(hasHadShards)));
+  await deleteLogsIn(disk, logFolders(hasHadShards));
+  await removeDeletionFile(disk);
   if (!hasJoined && (await hasJoinedOthers(disk, hasVoterList)))
     await toPromise<void>((done) => disk.remove(markerOf(hasVoterList), done));
+}
+
+/**
+ * Completes `deleteLogs` after a crash. If the main log has survived, so have the others, and bootstrap decides again. Otherwise they would
+ * outlive it, each as a Raft group of its own.
+ */
+export async function resumeDeletion(disk: Disk): Promise<void> {
+  const marker = await readStateFile(disk, deletionFile);
+  if (marker === null) return;
+  if (!(await holdsLog(disk))) await deleteLogsIn(disk, logFolders(marker[0] === 1));
+  await removeDeletionFile(disk);
+}
+
+const logFolders = (hasHadShards: boolean): readonly string[] =>
+  Object.values(raftGroups).flatMap((one) => (one !== raftGroups.shards || hasHadShards ? one.folder : []));
+
+async function removeDeletionFile(disk: Disk): Promise<void> {
+  await toPromise<void>((done) => disk.remove(deletionFile, done));
+  await toPromise<void>((done) => disk.syncDirectory('', done));
 }
 
 /** @throws ClusterError `MANAGER_LOG_FAILED` if the file is corrupt: to ignore it could lift a fence. */

@@ -50,8 +50,8 @@ export function riskySetting(
   if (bootstrap === 'never' || voterCount < 2) return null;
   if (voters !== undefined)
     return voters.includes(nodeId) && voters.length < voterCount ? `voters: ${JSON.stringify(voters)}` : null;
-  if (autopilot === undefined) return 'no `voters`';
-  if (bootstrap === 'alone') return 'bootstrap: "alone"';
+  // A node that starts alone waits for its cluster to find it.
+  if (autopilot === undefined || bootstrap === 'alone') return null;
   return autopilot.expect < voterCount - 1 ? `voters: { expect: ${autopilot.expect} }` : null;
 }
 

@@ -39,6 +39,8 @@ const isIsolated = (admission: Admission): boolean => admission === 'isolated' |
 /** Bounds the wait of a call without a timeout. */
 const gateTimeoutMs = 60_000;
 const holdPollMs = 50;
+/** Members redial their seed every second. Unlike locks, reads and writes do not wait out lost pings: every new single node would pay that. */
+const firstRedialMs = 1500;
 
 /** A lower bound: a change that is not committed yet may have added one. */
 export const committedVoters = ({ commitIndex, membersIndex, voters }: LogStatus): number =>
@@ -68,13 +70,13 @@ export class LocalLogs {
   #refresh = (): void => undefined;
   #holdsFirstWrite = (): boolean => false;
   /** Null once this node knows whether its cluster existed before. */
-  #redialEndMs: number | null;
+  #aloneSinceMs: number | null;
 
   constructor(options: LocalLogsOptions) {
     this.#options = options;
     this.#admission = options.admission;
     this.#isReplaying = options.isReplaying;
-    this.#redialEndMs = options.redialMs > 0 ? options.clock.nowMs() + options.redialMs : null;
+    this.#aloneSinceMs = options.redialMs > 0 ? options.clock.nowMs() : null;
   }
 
   /** Whether the node must exchange no Raft messages, report no leader and grant no locks. */
@@ -89,10 +91,15 @@ export class LocalLogs {
 
   /** Whether this node may be a redeployed seed, whose cluster has yet to find it. Its own control store knows no lock and no used key. */
   get isUnconfirmed(): boolean {
-    if (this.#redialEndMs === null) return false;
-    const isOver = this.#options.clock.nowMs() >= this.#redialEndMs && this.#admission !== 'held';
-    if (isOver || this.slotOf(mainGroup).status().voters.length > 1) this.#redialEndMs = null;
-    return this.#redialEndMs !== null;
+    return this.#awaitsRedial(this.#options.redialMs);
+  }
+
+  #awaitsRedial(waitMs: number): boolean {
+    if (this.#aloneSinceMs === null) return false;
+    const { clock, redialMs } = this.#options;
+    const waitedMs = this.#admission === 'held' ? 0 : clock.nowMs() - this.#aloneSinceMs;
+    if (waitedMs >= redialMs || this.slotOf(mainGroup).status().voters.length > 1) this.#aloneSinceMs = null;
+    return this.#aloneSinceMs !== null && waitedMs < waitMs;
   }
 
   onIsolationChanged(listener: () => void): void {
@@ -219,7 +226,7 @@ export class LocalLogs {
       // A listed voter is a member of the new log too, and must not keep what it has built on the old one.
       this.#refresh();
       this.#isReplaying = this.#isReplica = this.#isRemoved = false;
-      this.#redialEndMs = null;
+      this.#aloneSinceMs = null;
       const data = await this.#options.reopen(as, term);
       if (data !== null) this.slotOf(mainGroup).follow(data);
     } catch (error) {
@@ -230,6 +237,7 @@ export class LocalLogs {
   }
 
   #mayEnter(call: GatedCall): boolean {
+    if (call !== 'changeMembers' && this.#awaitsRedial(firstRedialMs)) return false;
     if (call === 'read') return !this.isIsolated;
     if (this.#hasContent && this.#admission === 'open') return true;
     this.#refresh();
@@ -281,6 +289,13 @@ export class LocalLogs {
     const deadline = new Deadline(this.#options.clock, timeoutMs, signal);
     do {
       if (this.#admission === 'fenced') throw splitBrain();
+      // It fails early, so that the caller's own timeout does not hide the reason.
+      if (this.#awaitsRedial(firstRedialMs) && deadline.dueMs < (this.#aloneSinceMs ?? 0) + firstRedialMs)
+        throw managerError(
+          'MANAGER_NO_LEADER',
+          `This node has just started alone, and waits ${firstRedialMs} ms for a cluster that knows it: raise \`timeoutMs\`, or name the node in \`voters\`.`,
+          { retry: 'safe' },
+        );
       if (deadline.leftMs <= 0 || signal?.aborted === true)
         throw managerError('MANAGER_NO_LEADER', 'The cluster has not finished bootstrapping.', {
           retry: 'safe',
@@ -288,7 +303,8 @@ export class LocalLogs {
       if (this.#isStopped)
         throw managerError('MANAGER_STOPPED', 'The node stopped while the call waited for bootstrap.');
       // No event ends a hold.
-      await deadline.sleep(this.#admission === 'open' ? holdPollMs : deadline.leftMs, (wake) => {
+      const isHeld = this.#admission === 'open' || this.#aloneSinceMs !== null;
+      await deadline.sleep(isHeld ? holdPollMs : deadline.leftMs, (wake) => {
         this.#waiting.add(wake);
         return () => void this.#waiting.delete(wake);
       });

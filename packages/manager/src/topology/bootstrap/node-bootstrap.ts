@@ -29,6 +29,7 @@ import {
   foreignPeers,
   hasForeignLog,
   isForeignNode,
+  isOrphaned,
   knowsLogIds,
   removalOf,
   secondCluster,
@@ -61,6 +62,8 @@ export interface BootstrapHealth {
   readonly fencedBy: readonly string[];
   /** This node is not a member, and cannot become one with the Raft log that it has. */
   readonly hasForeignLog: boolean;
+  /** The voters of this learner have lost their data, and have bootstrapped a different cluster. */
+  readonly isOrphaned: boolean;
   /** Why a node without data does not bootstrap a cluster. */
   readonly obstacle: string | null;
 }
@@ -145,11 +148,13 @@ export class NodeBootstrap {
   /** The joins in progress. */
   #joins = 0;
   #hasWarned = false;
+  #isOrphaned = false;
   #learnerTimer: TimerHandle | null = null;
   #signsOfSplitBrain: ReadonlySet<string> = new Set();
   #loggedState: StateName = 'opening';
   /** The part of `health` that visits every member, computed once per survey. */
-  #findings: (Omit<BootstrapHealth, 'fencedBy'> & { readonly situation: Situation }) | null = null;
+  #findings: (Omit<BootstrapHealth, 'fencedBy' | 'isOrphaned'> & { readonly situation: Situation }) | null =
+    null;
 
   constructor(options: NodeBootstrapOptions) {
     this.#options = options;
@@ -346,6 +351,7 @@ export class NodeBootstrap {
     return {
       foreignMembers,
       hasForeignLog: isForeignLog,
+      isOrphaned: this.#isOrphaned,
       obstacle: this.#releaseObstacle() ?? obstacle,
       fencedBy: situation.stored.fencedBy,
     };
@@ -511,7 +517,14 @@ export class NodeBootstrap {
     this.#onSurveyed();
     this.#shareVoters();
     replicas.refresh();
-    if (admission !== null) localLogs.admit(admission);
+    const wasOrphaned = this.#isOrphaned;
+    this.#isOrphaned = isOrphaned(situation);
+    if (this.#isOrphaned && !wasOrphaned)
+      logger.log('error', 'split brain: the voters of this replica now run a different cluster', {
+        voters: situation.log?.voters,
+      });
+    // An orphaned learner would forward its calls to that cluster.
+    if (admission !== null) localLogs.admit(this.#isOrphaned ? 'fenced' : admission);
     this.#watchSplitBrain();
     this.voterContacts.refresh();
     this.#census.refresh();

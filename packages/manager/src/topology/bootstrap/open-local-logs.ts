@@ -17,6 +17,7 @@ import {
   holdsLog,
   loadState,
   markJoined,
+  resumeDeletion,
   storeState,
 } from './data-directory.ts';
 import { GrowthMarker } from './growth-marker.ts';
@@ -95,6 +96,7 @@ export async function openLocalLogs(
         advice: 'Start it with `bootstrap: "never"`, or --bootstrap never.',
       },
     );
+  await resumeDeletion(disk);
   const hasLog = await holdsLog(disk);
   if (config.bootstrap === 'never' && config.voters?.includes(nodeId) === true && !hasLog)
     await markJoined(disk, true);

@@ -232,6 +232,16 @@ export function hasForeignLog(situation: Situation): boolean {
   );
 }
 
+/**
+ * Whether this node is a learner with data whose voters all run a different cluster, as after the only voter has lost its disk. It announces no
+ * log, so they do not fence themselves, although it may have the last replica.
+ */
+export function isOrphaned({ log, peers }: Situation): boolean {
+  if (log?.standing !== 'learner' || log.id === null || (log.usage ?? log.content) !== 'some') return false;
+  const foreign = foreignPeers({ type: 'kept', log: log.id, isStored: true }, peers);
+  return log.voters.every((voter) => foreign.some(({ id }) => id === voter));
+}
+
 /** Two logs can be told apart only after their first elections. The initial voters share one log, whatever its ID is. */
 export function knowsLogIds({ claim, peers }: Situation, initialVoters: readonly string[]): boolean {
   const others = peers.flatMap((peer) =>

@@ -66,14 +66,19 @@ describe("while `shards.replicas` changes from 'all' to a number", () => {
     return cluster;
   }
 
-  it('a retry waits for the shards that still list the node, and its timeout names them', async () => {
-    const cluster = await leftMainGroup();
+  /** The error of the first retry that waits only for the shards. */
+  async function leftControlStore(cluster: PlacedCluster): Promise<unknown> {
     const retry = () => errorOf(cluster, cluster.at('n2').removeNode('n1', { timeoutMs: 200 }));
     // The control store removes n1 first. If n1 leads it, that takes a leadership transfer.
     let error = await retry();
     for (let left = 10; left > 0 && (error as ClusterError).message === 'The call timed out.'; left--)
       error = await retry();
-    expect(error).toMatchObject({
+    return error;
+  }
+
+  it('a retry waits for the shards that still list the node, and its timeout names them', async () => {
+    const cluster = await leftMainGroup();
+    expect(await leftControlStore(cluster)).toMatchObject({
       code: 'MANAGER_CHANGE_UNFINISHED',
       message: expect.stringContaining('n1 has left the main group, but it is still a member of'),
       stateChanged: true,
@@ -84,6 +89,7 @@ describe("while `shards.replicas` changes from 'all' to a number", () => {
 
   it('a retry does not wait for the shards of a node that is down', async () => {
     const cluster = await leftMainGroup();
+    await leftControlStore(cluster);
     // The shards have four voters, so they cannot remove n1 now.
     for (const id of ['n1', 'n4']) cluster.world.crash(id);
     await cluster.until('both are dead', () => cluster.at('n2').getAliveMembers().length === 2);

@@ -55,6 +55,16 @@ describe('a new cluster', () => {
     expect([...cluster.voterCounts]).not.toContain(2);
   });
 
+  it.each([{}, { voters: { expect: 3 }, bootstrap: 'alone' }] as const)(
+    'grows without a warning with the settings %j',
+    async (config) => {
+      const cluster = new Cluster();
+      for (const name of ['a', 'b', 'c']) await cluster.start(name, config);
+      for (const name of ['b', 'c']) await cluster.join(name, 'a');
+      expect([await cluster.settled(), cluster.warnings]).toEqual(['a,b,c', []]);
+    },
+  );
+
   it('grows through joinCluster(), and further nodes are gateways', async () => {
     const cluster = new Cluster();
     for (const name of names) await cluster.start(name, {});
@@ -121,6 +131,28 @@ describe('a new cluster', () => {
     expect(disk.names.list('')).toContain('joined');
   });
 
+  it('adds a node that has crashed between the deletions of its Raft logs', async () => {
+    const cluster = await written('a');
+    await cluster.start('b', {});
+    await cluster.world.pass(1000);
+    const disk = cluster.world.diskOf('b');
+    const options = { ...disk.options };
+    Object.assign(disk.options, { accessMs: 100, syncMs: 100, stallRate: 0 });
+    cluster
+      .at('b')
+      .joinCluster(cluster.seeds('a'))
+      .catch(() => undefined);
+    await cluster.until('only the shards remain', () => disk.names.list('records/wal').length === 0);
+    cluster.world.crash('b');
+    expect(disk.names.list('shards/wal')).toHaveLength(1);
+    Object.assign(disk.options, options);
+    await cluster.add('b');
+    await cluster.world.settle(cluster.at('a').query('SET y 1', { group: 3 }));
+    expect(await cluster.settled()).toBe('a + b');
+    const read = cluster.at('b').query('GET y', { group: 3, consistency: 'stale' });
+    expect((await cluster.world.settle(read)).rows).toEqual([[1]]);
+  });
+
   it('spreads its voters over the datacenters', async () => {
     const cluster = new Cluster();
     const join = cluster.seeds(...names);
@@ -162,6 +194,50 @@ describe('a new cluster', () => {
     await cluster.untilReady('a', 'b', 'c', 'd');
     await cluster.world.pass(8000);
     expect(cluster.at('a').survives().nodes).toBe(1);
+  });
+});
+
+describe('a seed without `join` that returns with an empty disk', () => {
+  async function wiped(...started: readonly string[]): Promise<Cluster> {
+    const cluster = await written(...started);
+    await cluster.settled();
+    cluster.world.crash('a');
+    cluster.wipe('a');
+    await cluster.world.pass(20_000);
+    cluster.world.partition([['a'], started.slice(1)]);
+    await cluster.start('a');
+    return cluster;
+  }
+
+  it('serves its first read and write from the cluster that redials it', async () => {
+    const cluster = await wiped('a', 'b', 'c');
+    cluster.world.after(200, () => cluster.world.heal());
+    const calls = ['GET x', 'SET y 2'].map((sql) => cluster.at('a').query(sql));
+    const [read] = await cluster.world.settle(Promise.all(calls));
+    expect([read?.rows, await cluster.query('b', 'GET y')]).toEqual([[[1]], 2]);
+  });
+
+  it('serves alone after 1.5 s, which its learner then refuses to follow', async () => {
+    const cluster = await wiped('a', 'b');
+    const startedMs = cluster.world.nowMs;
+    const early = cluster.at('a').query('GET x', { timeoutMs: 500 });
+    await expect(cluster.world.settle(early)).rejects.toThrow('name the node in `voters`');
+    const write = await cluster.outcome(cluster.at('a').query('SET x 2'));
+    expect([write.code, Math.round((cluster.world.nowMs - startedMs) / 250) * 250]).toEqual(['ok', 1500]);
+    cluster.world.heal();
+    await cluster.world.pass(8000);
+    expect([await cluster.isReady('b'), await cluster.query('b', 'GET x')]).toEqual([
+      false,
+      'MANAGER_SPLIT_BRAIN',
+    ]);
+    expect((await cluster.failing('b'))['strangers']).toContain('cluster recover');
+    expect(cluster.warnings).toContain(
+      'b: split brain: the voters of this replica now run a different cluster',
+    );
+    cluster.world.crash('b');
+    cluster.wipe('b');
+    await cluster.add('b');
+    expect([await cluster.settled(), await cluster.query('b', 'GET x')]).toEqual(['a + b', 2]);
   });
 });
 

@@ -46,6 +46,10 @@ export function splitBrainChecks({ choice, log }: BootstrapInput): HealthCheck[]
     const detail = `split brain: this node is fenced in favour of the cluster of ${choice.fencedBy.join(', ')}: ${advice}. If you keep this side, run \`cluster remove\` here for each of those nodes that will not return`;
     return failure('strangers', detail, true);
   }
+  if (choice.isOrphaned) {
+    const detail = `split brain: a different cluster now runs on ${log?.status.voters.join(', ')}, and this node may have the last replica of the former one: to keep that data, stop all nodes and run \`cluster recover\` on this data directory. Otherwise restart this node with an empty one`;
+    return failure('strangers', detail, true);
+  }
   if (foreignMembers.length === 0) return [];
   const detail = `split brain: a different cluster runs on ${foreignMembers.join(', ')}: ${advice}`;
   return failure('strangers', detail, false);
