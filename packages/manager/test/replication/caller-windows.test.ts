@@ -29,13 +29,23 @@ test('a new write does not overtake one of its priority whose wait has just ende
   void write(1, 'Low');
   void write(300, 'High');
   end(1);
-  const later = Array.from({ length: 30 }, (_, at) => 600 + at);
+  const later = Array.from({ length: 30 }, (_, at) => 400 + at);
   for (const sequence of later) {
     await Promise.resolve();
     void write(sequence, 'High');
   }
   await nextTurn();
   expect(started).toEqual([1, 300, ...later]);
+});
+
+test('a write waits for one of its own priority whose retry it would push out of the window', async () => {
+  const { end, started, write } = session();
+  for (const sequence of [1, 2, 256, 257, 258]) void write(sequence, 'Normal');
+  await nextTurn();
+  expect(started).toEqual([1, 2, 256]);
+  end(1);
+  await nextTurn();
+  expect(started).toEqual([1, 2, 256, 257]);
 });
 
 test('waiting writes keep their order when the writes that they wait for end out of order', async () => {

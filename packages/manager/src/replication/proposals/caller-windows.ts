@@ -1,7 +1,7 @@
 /**
- * Keeps the writes of a caller's client session within its deduplication window, although priorities reorder them.
+ * Keeps the writes of a caller's client session within its deduplication window, although priorities and retries reorder them.
  *
- * Raft rejects a sequence number that is a whole window below the highest one applied. So a write waits for each write of another priority
+ * Raft rejects a sequence number that is a whole window below the highest one applied. So a write waits for each write
  * that it would push out of the window. It waits only for writes that are in progress here, never for a missing number. It also stays behind
  * the waiting writes of its own priority. A write waits only for lower sequence numbers, so there is no deadlock.
  */
@@ -103,10 +103,13 @@ function blockerOf(
 ): Write | null {
   let blocker: Write | null = null;
   for (const writes of session) {
-    if (writes === peers || isEmpty(writes)) continue;
+    if (isEmpty(writes)) continue;
     for (const other of writes) {
-      const isAtRisk = other.caller === caller && other.sequence <= sequence - sessionWindow;
+      if (other.caller !== caller) continue;
+      const isAtRisk = other.sequence <= sequence - sessionWindow;
       if (isAtRisk && other.sequence > (blocker?.sequence ?? 0)) blocker = other;
+      // The writes of one priority arrive in order, so the oldest is the first at risk.
+      if (writes === peers) break;
     }
   }
   return blocker;
