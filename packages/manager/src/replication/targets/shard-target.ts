@@ -14,7 +14,6 @@ import type { ApplyGuard } from '../containment/apply-guard.ts';
 import { heldEntries } from '../containment/held-entries.ts';
 import { requestReplica } from '../hosting/replica-requests.ts';
 import type { LogPort, LogStatus } from '../ports.ts';
-import { silentMembers } from '../successors.ts';
 import type { Target } from './next-step.ts';
 
 export interface ShardTargetOptions {
@@ -151,8 +150,9 @@ export class ShardTarget {
     const status = this.#log.status();
     if (guard === undefined || [...status.voters, ...status.learners].includes(nodeId)) return null;
     if (guard.isStuck(group)) return `the leader ${status.leaderId} is still applying a long entry`;
-    const silent = silentMembers(status).filter((id) => messenger.isConnected(id));
-    const held = (await heldEntries(messenger, silent, { group, log: status.log ?? '' })).find(({ index }) =>
+    // A held replica is not always silent: it responds for a moment whenever it is opened again.
+    const others = status.followers.map((one) => one.nodeId).filter((id) => messenger.isConnected(id));
+    const held = (await heldEntries(messenger, others, { group, log: status.log ?? '' })).find(({ index }) =>
       guard.isInLog(group, index),
     );
     return held === undefined
