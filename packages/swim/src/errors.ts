@@ -1,6 +1,6 @@
 /** Membership errors, one function for each code. */
 import { type Address, ClusterError, formatAddress } from '@cluster/core';
-import { describeError } from '@cluster/core/support';
+import { describeError, formatDuration } from '@cluster/core/support';
 import type { SeedFailure } from './core/effects.ts';
 import { versionMismatch } from './core/versions.ts';
 
@@ -97,7 +97,7 @@ export const eventsUnsent = (timeoutMs: number): ClusterError =>
   new ClusterError({
     code: 'SWIM_EVENTS_UNSENT',
     fault: 'environment',
-    message: `The queued user events were not sent within leaveTimeoutMs (${timeoutMs} ms), so this member has not left.`,
+    message: `The queued user events were not sent within leaveTimeoutMs (${formatDuration(timeoutMs)}), so this member has not left.`,
     advice:
       'It continues to send them. Call leave() again, raise leaveTimeoutMs, or discard them with stop().',
     retry: 'safe',

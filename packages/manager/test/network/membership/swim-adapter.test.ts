@@ -25,7 +25,7 @@ async function eventsAfter(steps: string): Promise<string> {
     members: () => (x === undefined ? [] : [x]),
     member: () => x,
     events: () => queue.readable,
-    metadata: { watch: () => new ReadableStream() },
+    metadata: { events: () => new ReadableStream() },
   } as unknown as Swim;
   const seen: string[] = [];
   const membership = membershipComponent(

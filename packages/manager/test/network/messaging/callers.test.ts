@@ -20,7 +20,7 @@ it('only application handlers run in an async context, which slows every promise
   expect(callers.serve(query, peer, () => answer, true)).toBe(answer);
   expect(entered).toEqual([]);
   expect(callers.serve(query, peer, () => answer, false)).toBe(answer);
-  expect(entered).toEqual([{ actor: 'client/web', isRouted: false }]);
+  expect(entered).toEqual([{ actor: 'client/web', isFromClient: true, isRouted: false }]);
 });
 
 it("finds the owner of a session outside its handler's context, and never guesses between two", async () => {
