@@ -283,6 +283,21 @@ describe('a session', () => {
     );
   });
 
+  it('lets no write overtake an earlier one that waits for its session to be applied', async () => {
+    const { log, clock, proposer, deadline } = setUp();
+    const order: number[] = [];
+    const write = (sequence: number): Promise<number> =>
+      proposer.authorize({ clientId: 50, sequence }, 'client/app', deadline).then(() => order.push(sequence));
+    const writes = [write(1)];
+    await clock.advance(1);
+    writes.push(write(2));
+    await clock.advance(1);
+    log.owners.set(50, 'client/app');
+    writes.push(write(3));
+    await Promise.all([...writes, clock.advance(10)]);
+    expect(order).toEqual([1, 2, 3]);
+  });
+
   it("that was opened beyond this replica's applied index is awaited, with a timeout", async () => {
     const { log, clock, proposer, deadline } = setUp();
     const mark = { clientId: 50, sequence: 1 };

@@ -75,6 +75,8 @@ export class Proposer {
   readonly #group: number;
   readonly #writer: Writer;
   readonly #shared: EntryBatcher | null;
+  /** By client ID, while writes wait for this replica to apply their session: resolves when the last of them has continued. */
+  readonly #authorizing = new Map<number, Promise<void>>();
   /** A command that waits in the log for a long write, or is one, outlasts its default timeout: otherwise its outcome would be unknown. */
   readonly #renew = (deadline: Deadline): Deadline | null =>
     this.#options.longWrites?.isWorthWaiting === true ? renewed(this.#options.clock, deadline) : null;
@@ -215,7 +217,22 @@ export class Proposer {
   }
 
   /** Lets only the owner of a client session, according to the Raft log, use it. @param actors one of them must be the owner. */
-  async authorize(
+  authorize(mark: BoundMark, actors: string | readonly string[], deadline: Deadline): Promise<void> {
+    const { clientId } = mark;
+    const earlier = this.#authorizing.get(clientId);
+    const checked = this.#checkOwner(mark, actors, deadline);
+    if (earlier === undefined && this.#options.log.sessionOwner(clientId) !== undefined) return checked;
+    // A write that overtook the waiting ones could push them out of the session's deduplication window.
+    const inOrder = Promise.all([checked, earlier]).then(() => undefined);
+    const last: Promise<void> = Promise.allSettled([inOrder, earlier]).then(() => {
+      if (this.#authorizing.get(clientId) === last) this.#authorizing.delete(clientId);
+      return undefined;
+    });
+    this.#authorizing.set(clientId, last);
+    return inOrder;
+  }
+
+  async #checkOwner(
     { clientId, owner: claimed }: BoundMark,
     actors: string | readonly string[],
     deadline: Deadline,
