@@ -92,6 +92,8 @@ describe('a move', () => {
       await world.wait(1500);
       await one.abort();
     };
+    // The first transaction starts late. It would overlap the next one, which then takes the lock ahead of the write in a session.
+    await world.settle(holdLock());
     world.setNetwork({ delayMinMs: 10, delayMeanMs: 12 });
     const load = Promise.all([
       repeat(1900, 'transaction', holdLock),
