@@ -145,6 +145,11 @@ export class ControlStoreGroup {
     });
   }
 
+  /** Resolves when the current attempt to open the log has ended. */
+  async untilOpened(): Promise<void> {
+    await this.#opening;
+  }
+
   async stop(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;

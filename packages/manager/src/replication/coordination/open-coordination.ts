@@ -213,7 +213,8 @@ export async function openCoordination(input: OpenCoordinationInput): Promise<Co
     onUsed: (listener) => void (onUsed = listener),
     keptRecords: async (isStale) => {
       if (group?.isWanted !== true) return [];
-      const local = isStale && !isOnlyHost() ? group.records : null;
+      await group.untilOpened();
+      const local = isStale && !isOnlyHost() ? group?.records : null;
       const read = (done: Done<Snapshot>): void => coordination.controlStore.read(keptSpans, done);
       return (local?.read(keptSpans) ?? (await toPromise(read))).entries;
     },

@@ -54,3 +54,15 @@ it('a backup fails while the control store has no quorum, and a stale one has th
   await cluster.world.settle(cluster.at('a').backup('file', { stale: true }));
   expect(String(cluster.backups.get('file'))).toContain('client/stolen');
 });
+
+it('a backup waits while the local replica of the control store opens', async () => {
+  const cluster = new SimulatedCluster('a');
+  cluster.hasShard = false;
+  await cluster.start('a', { voters: ['a'] });
+  expect(await cluster.query('a', 'SET x 1')).toBe('ok');
+  await cluster.world.settle(cluster.at('a').backup('first'));
+  Object.assign(cluster.world.diskOf('a').options, { accessMs: 50, syncMs: 50 });
+  const locking = cluster.at('a').locks.acquire('job');
+  await cluster.world.settle(Promise.all([cluster.at('a').backup('file'), locking]));
+  expect(cluster.backups.has('file')).toBe(true);
+});
