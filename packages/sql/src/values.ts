@@ -7,6 +7,7 @@ import type { Statement } from '@cluster/transactions';
 import { checkedValue } from '@cluster/transactions/database';
 import { givenName } from '@cluster/transactions/support';
 import { sqlTokens } from '@cluster/transactions/thread';
+import { hasNul, textCast } from './nul-text.ts';
 import { checkCount, parseStatements } from './statements.ts';
 
 /** The driver binds larger integers as REAL: 4937380689 would become '4937380689.0' in a TEXT column. */
@@ -15,16 +16,6 @@ const int32Max = 2 ** 31 - 1;
 const positiveFloatMin = Number.EPSILON;
 
 const encoder = new TextEncoder();
-
-/** The driver would bind such a string only up to its first NUL, so it is bound as bytes, within {@link textCast}. */
-export const hasNul = (value: unknown): value is string => typeof value === 'string' && value.includes('\0');
-
-/** The sign removes the affinity of the cast, because a parameter has none. */
-export const textCast = (parameter: string): string => `(+CAST(${parameter} AS TEXT))`;
-
-/** SQLite names a column after its expression. This restores the parameters in such a name. */
-export const withoutTextCasts = (name: string): string =>
-  name.replaceAll(/\(\+CAST\((\?\d*) AS TEXT\)\)/g, '$1');
 
 export const isTiny = (value: unknown): value is number =>
   typeof value === 'number' && value > 0 && value < positiveFloatMin;

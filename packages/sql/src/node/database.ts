@@ -36,7 +36,8 @@ import { initialCounters, packOutcome, readScript, type Script, scriptKind } fro
 import { takeSettings } from '../declared-settings.ts';
 import { parseStatements } from '../statements.ts';
 import { withSortedGroups } from '../group-order.ts';
-import { hasNul, withExactValues } from '../values.ts';
+import { hasNul } from '../nul-text.ts';
+import { withExactValues } from '../values.ts';
 import { ActiveVersion } from './active-version.ts';
 import { DepthAdmission, mayExtendChain } from './admission/depth-admission.ts';
 import { type DryRunCall, DryRuns } from './admission/dry-runs.ts';

@@ -1,6 +1,6 @@
 /** Turns the rows of a CSV file into statements. They are the same before and after the table is created, so that an import can resume. */
 import type { SqlValue } from '@cluster/transactions';
-import { hasNul } from '../../values.ts';
+import { hasNul } from '../../nul-text.ts';
 import { quotedName } from '../sqlite/row-ids.ts';
 import { columnKey, type Fields, isFilled, isValue, type LayoutDoubt, widthOf } from './csv-layout.ts';
 import type { CsvRow } from './csv-rows.ts';

@@ -2,7 +2,7 @@
 import type { SqlValue } from '@cluster/transactions';
 import { withoutSorts } from '../../group-order.ts';
 import type { SqlColumn } from '../../results.ts';
-import { withoutTextCasts } from '../../values.ts';
+import { withoutTextCasts } from '../../nul-text.ts';
 import { parkIfExiting } from '../threads/exit-gate.ts';
 import { backup, constants, DatabaseSync } from './binding.ts';
 import { toParameters, toReadError } from './conversions.ts';

@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import { packPlain, unpackPlain } from '@cluster/core/thread/support';
 import type { DataSample, SqlValue } from '@cluster/transactions';
 import { supports } from '../../../command-version.ts';
-import { hasNul, textCast } from '../../../values.ts';
+import { hasNul, textCast } from '../../../nul-text.ts';
 import { reserved } from '../../sqlite/authorizer.ts';
 import { Connection } from '../../sqlite/connection.ts';
 import { cutAtNul } from '../../sqlite/conversions.ts';
