@@ -174,7 +174,10 @@ class Datacenters {
       const { manager } = this.#nodes.get(world.prng.pick(nodesOf(from)) ?? '') ?? {};
       this.#underWay++;
       try {
-        return (await manager?.query(text, { timeoutMs: callTimeoutMs }))?.nodeId ?? '';
+        return (
+          (await manager?.query(text, { timeoutMs: callTimeoutMs, consistency: 'read-your-writes' }))
+            ?.nodeId ?? ''
+        );
       } finally {
         this.#underWay--;
       }
