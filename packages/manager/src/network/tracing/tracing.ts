@@ -78,6 +78,7 @@ export async function* inSpan<T>(
 const traced: ReadonlyMap<number, string> = new Map([
   [messageTypeIds.Query, 'query'],
   [controlTypeIds.groupCall, 'query'],
+  [controlTypeIds.forwardedQuery, 'query'],
   [messageTypeIds.Custom, 'message'],
   [controlTypeIds.sessionCall, 'session'],
   [controlTypeIds.sessionRequest, 'session'],
