@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Outcome } from '@cluster/core';
 import type { SecureStream } from '@cluster/transport';
 import { encodeFrame, FrameParser, frameTypes } from '@cluster/transport/internal';
-import { EngineWorld, number } from './engine-world.ts';
+import { type Booted, EngineWorld, number } from './engine-world.ts';
 import { greeting } from './greeting.ts';
 
 const type = 64;
@@ -107,4 +107,22 @@ describe('a peer that claims', () => {
         expect.objectContaining({ message, code: 'TRANSPORT_IDENTITY_MISMATCH' }),
       );
   });
+});
+
+// A manager stops when a call fails with TRANSPORT_BOOT_ENDED, so only the replaced process may get that code.
+it('a node that dials a replaced process does not seem replaced itself', () => {
+  const world = new EngineWorld(1);
+  const [a, replaced] = [world.boot('a'), world.boot('b')];
+  const newer = world.boot('b', { bind: { host: 'memory', port: world.portOf('elsewhere') } });
+  const call = ({ engine }: Booted, to: string): Outcome<Uint8Array>[] => {
+    const outcomes: Outcome<Uint8Array>[] = [];
+    engine.call(to, type, number(1), {}, (outcome) => void outcomes.push(outcome));
+    world.run(5000);
+    return outcomes;
+  };
+  for (const b of [replaced, newer]) call(b, 'a');
+  newer.kill();
+  world.run(10);
+  expect(call(a, 'b')).toMatchObject([{ ok: false, error: { code: 'TRANSPORT_NAME_IN_USE' } }]);
+  expect(call(replaced, 'a')).toMatchObject([{ ok: false, error: { code: 'TRANSPORT_BOOT_ENDED' } }]);
 });

@@ -58,7 +58,8 @@ export class PastSessions {
     };
     if (isPast(nameOf(peer, bootId)))
       return {
-        code: 'TRANSPORT_BOOT_ENDED',
+        // The dialler's calls fail with this code, and TRANSPORT_BOOT_ENDED tells a caller that its own process was replaced.
+        code: proposedId === null ? 'TRANSPORT_NAME_IN_USE' : 'TRANSPORT_BOOT_ENDED',
         reason: `process ${bootId} of ${peer} was replaced by a newer one: two processes use this node ID, or this is a replay`,
       };
     if (proposedId === null || !isPast(nameOf(peer, bootId, proposedId))) return null;
