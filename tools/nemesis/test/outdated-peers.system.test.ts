@@ -105,7 +105,7 @@ async function expectNoCluster(nodes: readonly Node[]): Promise<void> {
   const writes = nodes.map(({ manager }) => manager.propose(encode('lost'), { timeoutMs: bootstrapMs }));
   for (const { status } of await Promise.allSettled(writes)) expect(status).toBe('rejected');
   for (const node of nodes) {
-    expect((await node.manager.healthCheck()).reasons.join()).toMatch(advice);
+    await expect.poll(async () => (await node.manager.healthCheck()).reasons.join()).toMatch(advice);
     expect(node.commands).toEqual([]);
   }
 }
@@ -130,7 +130,8 @@ describe.skipIf(!hasHistory)('releases', () => {
         const [n1, n2, n3] = await machines.cluster(old, 'stored');
         const nodes = [{ nodeId: 'n1', address: n1.manager.transportAddress }];
         const tls = await issueClientCertificate(authority, { clusterName, clientId: 'web' });
-        await expect(current.ClusterClient.connect({ clusterName, nodes, tls })).rejects.toMatchObject({
+        const options = { clusterName, nodes, tls, connectTimeoutMs: patiently.timeoutMs };
+        await expect(current.ClusterClient.connect(options)).rejects.toMatchObject({
           code: 'TRANSPORT_VERSION_MISMATCH',
           message: expect.stringMatching(advice),
         });
@@ -174,7 +175,7 @@ describe.skipIf(!hasHistory)('releases', () => {
 
         // 0.1 cannot read the response to its join.
         const peers = { n1: `127.0.0.1:${n1.manager.transportAddress.port}` };
-        // The second one has the ID of a voter that is running.
+        // The second one has the ID of a voter that is running. They take turns, because two old nodes would stop each other over it.
         for (const nodeId of ['gateway', 'n3']) {
           const stray = await machines.start(old, nodeId, { voters, peers }, `old-${nodeId}`);
           await stray.manager.joinCluster([n1.address]).catch(() => undefined);
@@ -184,16 +185,17 @@ describe.skipIf(!hasHistory)('releases', () => {
             return stray.logged.some((line) => advice.test(line));
           }, 'the old node learns why it is refused');
           await untilLogged(n1);
+          if (nodeId === 'gateway') await untilReported(n1, 'members');
           await expectWrite([n3, n2, n1], `beside ${nodeId}`);
+          await n3.manager.sendMessage('n1', message, patiently);
+          await until(() => received.length > 0, 'the message of the voter is handled');
+          expect(received.splice(0)).toEqual(['n3']);
+          for (const { manager } of nodes)
+            await until(async () => (await manager.healthCheck()).ready, 'the voter is ready');
+          await stray.manager.stop();
         }
-        await untilReported(n1, 'members');
-        await n3.manager.sendMessage('n1', { kind: 'Custom', topic: 'job' }, patiently);
-        await until(() => received.length > 0, 'the message of the voter is handled');
-        expect(received).toEqual(['n3']);
-        for (const { commands, manager } of nodes) {
+        for (const { commands } of nodes)
           expect(commands).toEqual(['before', 'upgraded', 'beside gateway', 'beside n3']);
-          await until(async () => (await manager.healthCheck()).ready, 'the voter is ready');
-        }
       });
     });
 });

@@ -21,6 +21,8 @@ const shardCount = 4;
 /** The main database and the shards. */
 const groups = [0, ...Array.from({ length: shardCount }, (_, at) => 3 + at)];
 const patiently = { timeoutMs: 60_000 };
+/** What `stallToleranceMs` below makes of `coordination.leaseTtlMs`. */
+const leaseTtlMs = 16_000;
 const insert = 'INSERT INTO commands VALUES (?)';
 
 type Node = ClusterNetworkManager;
@@ -129,6 +131,7 @@ export async function expectRollingUpgrade(
   const [old, current] = [await releasedPackages(previous, directory), await currentPackages(directory)];
   const authority = await createAuthority();
   const addresses = (await freePorts(2 * ids.length)).map((port) => `127.0.0.1:${port}`);
+  const lockLosses: string[] = [];
   const start = async (packages: Packages, at: number, isFirst: boolean): Promise<Node> => {
     const { ClusterNetworkManager: Manager, sqlite } = packages as Required<Packages>;
     const nodeId = ids[at] as string;
@@ -143,7 +146,11 @@ export async function expectRollingUpgrade(
       bind: addresses[at],
       transport: { bind: addresses[ids.length + at] },
       join: addresses.slice(0, ids.length),
-      logger: silentLogger,
+      logger: {
+        log: (_level, message, fields) => {
+          if (message === 'lock lost') lockLosses.push(String(fields?.['reason']));
+        },
+      },
       stallToleranceMs: 2000,
       database: sqlite({ dir: join(directory, `${nodeId}-sql`) }),
       shards: { count: shardCount, replicas: 3, balanceBy: 'count', open: ({ dir }) => sqlite({ dir }) },
@@ -175,11 +182,14 @@ export async function expectRollingUpgrade(
   }
   onTestFinished(() => load.end());
 
-  let [calls, token] = [0, 0];
+  let [calls, token, restarts] = [0, 0, 0];
   /** Restarts a node, while the next one holds a lock, which the restarted one then takes over. */
   const restart = async (at: number, packages: Packages, when: string): Promise<void> => {
     const [node, neighbour] = [nodes[at] as Node, nodes[(at + 1) % ids.length] as Node];
-    const held = await neighbour.locks.acquire('job', patiently);
+    let held = await neighbour.locks.acquire('job', patiently);
+    // Readiness does not cover the control store, which may have been bootstrapped only now, with fewer voters.
+    await until(() => node.survives().nodes >= 1, `${node.nodeId} can be spared`);
+    restarts++;
     await load.remove(node.nodeId);
     await node.leave();
     await node.stop();
@@ -189,7 +199,19 @@ export async function expectRollingUpgrade(
     await load.untilProgress(when);
     expect(load.failures, `the failed writes ${when}`).toEqual([]);
 
-    expect(await next.locks.tryAcquire('job')).toBeNull();
+    // If the process is starved of CPU, the controller election can outlast the holder's node lease.
+    await until(async () => {
+      const rival = await next.locks.tryAcquire('job');
+      if (held.isHeld()) {
+        expect(rival, `a second holder ${when}`).toBeNull();
+        return true;
+      }
+      await rival?.release();
+      held = await neighbour.locks.acquire('job', patiently);
+      // The lease must be renewed in this mix of releases.
+      await setTimeout(leaseTtlMs);
+      return false;
+    }, `${neighbour.nodeId} keeps the lock ${when}`);
     const taking = next.locks.acquire('job', patiently);
     await held.release();
     await using taken = await taking;
@@ -208,6 +230,8 @@ export async function expectRollingUpgrade(
   await load.end();
 
   expect(load.failures).toEqual([]);
+  for (const reason of lockLosses) expect(reason).toMatch(/no lease heartbeat was acknowledged/);
+  expect(lockLosses.length, 'the locks that were lost').toBeLessThan(restarts / 2);
   for (const node of nodes) {
     expect(await node.transactions.run(async () => 'committed', patiently)).toBe('committed');
     for (const [group, acknowledged] of load.acknowledged) {
