@@ -59,13 +59,14 @@ async function expectNestedCalls(nodes: readonly Node[]): Promise<void> {
   }, 'each node owns the session with its name');
 }
 
-/** Every node is ready, and every shard has three voting replicas and no move. */
-const untilSettled = (nodes: readonly Node[], when: string): Promise<void> =>
+/** Every node is ready, and every placed shard has three voting replicas and no move. */
+const untilSettled = (nodes: readonly Node[], arePlaced: boolean, when: string): Promise<void> =>
   until(async () => {
     await setTimeout(500);
     const { nodes: all, shards = [] } = await (nodes[0] as Node).status();
+    if (all.filter(({ health }) => health?.ready === true).length < ids.length) return false;
+    if (!arePlaced) return true;
     return (
-      all.filter(({ health }) => health?.ready === true).length === ids.length &&
       shards.length === shardCount &&
       shards.every(
         ({ hosts, move }) => !move && hosts.filter(({ state }) => state === 'voting').length === 3,
@@ -116,6 +117,7 @@ class Load {
 }
 
 export interface Upgrade {
+  /** Partition quorum needs a list of voters, so the shards are then not placed. */
   readonly hasQuorum: boolean;
   /** How many of the three upgraded nodes are downgraded. */
   readonly downgrades: 1 | 3;
@@ -131,6 +133,7 @@ export async function expectRollingUpgrade(
   const [old, current] = [await releasedPackages(previous, directory), await currentPackages(directory)];
   const authority = await createAuthority();
   const addresses = (await freePorts(2 * ids.length)).map((port) => `127.0.0.1:${port}`);
+  const placement = hasQuorum ? {} : ({ replicas: 3, balanceBy: 'count' } as const);
   const lockLosses: string[] = [];
   const start = async (packages: Packages, at: number, isFirst: boolean): Promise<Node> => {
     const { ClusterNetworkManager: Manager, sqlite } = packages as Required<Packages>;
@@ -138,7 +141,7 @@ export async function expectRollingUpgrade(
     const node = await Manager.create({
       nodeId,
       clusterName,
-      voters: { expect: 3 },
+      voters: hasQuorum ? ids : { expect: 3 },
       bootstrap: isFirst ? 'auto' : 'never',
       tls: await issueNodeCertificate(authority, { clusterName, nodeId }),
       gossipKeys: [Buffer.alloc(32, 7).toString('base64')],
@@ -153,7 +156,7 @@ export async function expectRollingUpgrade(
       },
       stallToleranceMs: 2000,
       database: sqlite({ dir: join(directory, `${nodeId}-sql`) }),
-      shards: { count: shardCount, replicas: 3, balanceBy: 'count', open: ({ dir }) => sqlite({ dir }) },
+      shards: { count: shardCount, ...placement, open: ({ dir }) => sqlite({ dir }) },
       // A shorter wait than by default, for each restart.
       ...(hasQuorum && { quorum: { quorumTtlMs: 1500 } }),
     });
@@ -166,7 +169,7 @@ export async function expectRollingUpgrade(
   const nodes = await Promise.all(ids.map((_id, at) => start(old, at, true)));
   for (const group of groups)
     await (nodes[0] as Node).query('CREATE TABLE commands (command TEXT)', { group, ...patiently });
-  await untilSettled(nodes, 'at the start');
+  await untilSettled(nodes, !hasQuorum, 'at the start');
   const load = new Load();
   for (const node of nodes) load.add(node.nodeId, node);
   for (const [clientId, { ClusterClient }] of Object.entries({ old, current })) {
@@ -195,7 +198,7 @@ export async function expectRollingUpgrade(
     await node.stop();
     const next = (nodes[at] = await start(packages, at, false));
     load.add(next.nodeId, next);
-    await untilSettled(nodes, when);
+    await untilSettled(nodes, !hasQuorum, when);
     await load.untilProgress(when);
     expect(load.failures, `the failed writes ${when}`).toEqual([]);
 
