@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { type StorageRecord, withLoss } from '../src/core/storages.ts';
 import { type LogStorage, type RecoveredLog, WriteAheadLog } from '../src/index.ts';
 import { acceptLoss } from '../src/wal/accept-loss.ts';
+import { inspectWal } from '../src/wal/repair.ts';
 import { decodeMessage } from '../src/wire.ts';
 import { changeAndWait, proposeAndWait, TestGroup, type TestNode, valueOf } from './support/group.ts';
 
@@ -120,6 +121,28 @@ const cutAt =
   (order: number): Damage =>
   (bytes) =>
     bytes.subarray(0, bytes.indexOf(`order-${order}-`));
+
+it.each<[string, Damage]>([
+  ['cut', (bytes) => bytes.subarray(0, frameOfOrder10(bytes))],
+  ['corrupt', (bytes) => flipAt(bytes, bytes.indexOf('order-10-'))],
+])('a log without a storage record that is %s is intact once its loss is accepted', (_, change) => {
+  const disk = memoryDisk();
+  const log = logOn(disk);
+  now<RecoveredLog>((done) => log.recover(0, done));
+  for (const [at, order] of orders.entries()) {
+    const entries = [
+      { index: at + 1, term: 1, kind: 'command', session: null, command: Buffer.from(order) },
+    ] as const;
+    now((done) => log.write(0, { hardState: null, base: null, truncateAfter: null, entries }, done));
+  }
+  now((done) => log.close(done));
+  damage(disk, change);
+  accept(disk);
+  expect(now((done) => runTask(inspectWal(disk, 'wal'), done))).toMatchObject({
+    hasLostEnd: false,
+    segments: [{ frames: 10, corruption: null }],
+  });
+});
 
 describe('a majority that has lost acknowledged entries', () => {
   const ledgers = (group: TestGroup): unknown[] =>

@@ -3,11 +3,12 @@
  *
  * The loss itself stays in the storage records: a group with other voters still restricts its vote until it has caught up.
  */
-import type { Disk } from '@cluster/core';
+import type { Disk, DiskFile } from '@cluster/core';
 import { type Task, wait } from '@cluster/core/support';
 import type { RecoveredLog } from '../ports.ts';
+import { trailingZeroBytes } from './format.ts';
 import { emptyMark, HighWaterMark } from './high-water-mark.ts';
-import { cutWal, inspectWal, type WalReport } from './repair.ts';
+import { cutWal, inspectWal, type WalReport, type WalSegmentReport } from './repair.ts';
 import { WriteAheadLog } from './write-ahead-log.ts';
 
 /** Truncates the log at its corruption, if it has any, and accepts the loss. @returns the report from before. */
@@ -22,10 +23,23 @@ export function* acceptLoss(disk: Disk, directory: string): Task<WalReport> {
   } finally {
     yield* wait<void>((done) => log.close(done));
   }
-  // If no storage record is left, the mark is the only evidence.
-  if ((yield* inspectWal(disk, directory)).hasLostEnd)
-    yield* HighWaterMark.replace(disk, directory, emptyMark);
+  const after = yield* inspectWal(disk, directory);
+  if (!after.hasLostEnd) return report;
+  // No storage record is left, so the evidence is the end of the file, and the mark.
+  const last = after.segments.at(-1);
+  if (last !== undefined && last.frames > 0) yield* appendZeros(disk, last);
+  yield* HighWaterMark.replace(disk, directory, emptyMark);
   return report;
+}
+
+function* appendZeros(disk: Disk, { path, bytes }: WalSegmentReport): Task<void> {
+  const file = yield* wait<DiskFile>((done) => disk.open(path, { create: false }, done));
+  try {
+    yield* wait<void>((done) => file.allocate(bytes + trailingZeroBytes, done));
+    yield* wait<void>((done) => file.sync(done));
+  } finally {
+    yield* wait<void>((done) => file.close(done));
+  }
 }
 
 /** Opening the log has copied the loss from the mark into the records. */
