@@ -66,9 +66,9 @@ it.skipIf(postgresBin === undefined && process.env['CI'] === undefined)(
     }
 
     const text = `id\tnote\n${psql('COPY t (id, note) TO STDOUT').toString()}`;
-    expect((await importCsv(manager, 't', text, { nullText: '\\N' })).warnings).toEqual([
-      expect.stringContaining('text format of COPY'),
-    ]);
+    await expect(importCsv(manager, 't', text, { nullText: '\\N' })).rejects.toMatchObject({
+      advice: expect.stringContaining('text format of COPY'),
+    });
     for (const [value, cause] of [
       ["'infinity'::timestamptz AS at", 'not a date'],
       ["'0044-03-15 12:00 BC'::timestamptz AS at", 'not a date'],
