@@ -3,7 +3,7 @@
  * empty.
  */
 import type { Clock } from '@cluster/core';
-import { wrapStateMachine } from '@cluster/core/support';
+import { formatDuration, wrapStateMachine } from '@cluster/core/support';
 import type { StateMachine } from '@cluster/transactions';
 import { Deadline } from '../../base/deadline.ts';
 import { asClusterError, managerError, splitBrain } from '../../base/errors.ts';
@@ -293,7 +293,7 @@ export class LocalLogs {
       if (this.#awaitsRedial(firstRedialMs) && deadline.dueMs < (this.#aloneSinceMs ?? 0) + firstRedialMs)
         throw managerError(
           'MANAGER_NO_LEADER',
-          `This node has just started alone, and waits ${firstRedialMs} ms for a cluster that knows it: raise \`timeoutMs\`, or name the node in \`voters\`.`,
+          `This node has just started alone, and waits ${formatDuration(firstRedialMs)} for a cluster that knows it: raise \`timeoutMs\`, or name the node in \`voters\`.`,
           { retry: 'safe' },
         );
       if (deadline.leftMs <= 0 || signal?.aborted === true)
