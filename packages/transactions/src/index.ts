@@ -8,6 +8,14 @@ export {
 } from './coordinator/transaction-engine.ts';
 export { transactionsError, type TransactionsErrorCode } from './errors.ts';
 export type { DatabaseChannel, DatabaseHost, DatabaseManager, DatabaseSpans } from './ports/database-host.ts';
+export type {
+  DatabaseWatch,
+  RowChange,
+  WatchedRow,
+  WatchItem,
+  WatchPage,
+  WatchRequest,
+} from './ports/database-watch.ts';
 export type { ShardKey, ShardOptions, ShardSelector } from './ports/shard-selector.ts';
 export {
   applyTransactionEntry,

@@ -10,6 +10,7 @@ export { HolderWatch } from './participant/holder-watch.ts';
 export { LogParticipant, type ParticipantLog } from './participant/log-participant.ts';
 export { partName } from './participant/participation-core.ts';
 export type { ComparisonState, IndexCheck, IndexCheckHost } from './ports/database.ts';
+export { enableWatchSql } from './ports/database-watch.ts';
 export { mainParticipant } from './ports/participant.ts';
 export { hasShardKey, shardKeyRule } from './ports/shard-selector.ts';
 export { volatileStateMachine } from './ports/state-machine.ts';

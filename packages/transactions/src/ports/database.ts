@@ -7,6 +7,7 @@
 import type { ClusterError, Logger, SnapshotPort, StateMachinePort } from '@cluster/core';
 import type { QueryRows, SqlValue, StatementResult } from '../sql/sql.ts';
 import type { DatabaseHost } from './database-host.ts';
+import type { DatabaseWatch } from './database-watch.ts';
 import type { DatabaseTransactions } from './held-data.ts';
 
 /** Identifies a proposal for deduplication: `clientId` from `openSession`, and `sequence` counting from 1. */
@@ -179,6 +180,8 @@ export interface DatabaseReading {
     caller?: string,
     onColumns?: (columns: readonly string[]) => void,
   ): AsyncIterable<readonly SqlValue[]>;
+  /** Serves `watch()` and `enableWatch()`. */
+  readonly watch?: DatabaseWatch;
 }
 
 /** What the manager offers to `admitWrite`. */
