@@ -8,6 +8,7 @@ import { ClusterClient } from '@cluster/manager/node';
 import { startTransport } from '@cluster/transport/node';
 import type { Place } from '../transport/contender.ts';
 import { rawTls } from '../transport/contenders/raw.ts';
+import { field, grpcCall, grpcFrame } from './grpc.ts';
 import { bareHeadBytes, putCommand } from './key-value.ts';
 import { isPutPeer, type PutPeerName, putPeers } from './peers/all.ts';
 import { requestTypes } from './request-types.ts';
@@ -89,13 +90,6 @@ async function tell(done: Done, answer: Promise<unknown>): Promise<void> {
   done(ok);
 }
 
-/** A field of bytes in a message of Protocol Buffers, for lengths below 16,384. */
-const field = (number: number, bytes: Uint8Array): readonly Uint8Array[] => {
-  const { length } = bytes;
-  const size = length < 128 ? [length] : [(length & 127) | 128, length >> 7];
-  return [Uint8Array.of((number << 3) | 2, ...size), bytes];
-};
-
 /** etcd by gRPC, on one connection to each server, as its own client does. A library for gRPC would take more time than etcd. */
 async function openEtcd({ servers }: StoreOptions): Promise<Store> {
   const sessions = new Map<string, ClientHttp2Session>();
@@ -108,19 +102,12 @@ async function openEtcd({ servers }: StoreOptions): Promise<Store> {
     return session.on('error', () => undefined);
   };
   const call = (server: string, method: string, fields: readonly Uint8Array[], done: Done): void => {
-    const message = Buffer.concat([new Uint8Array(5), ...fields]);
-    message.writeUInt32BE(message.length - 5, 1);
-    const stream = sessionTo(server).request({
-      ':method': 'POST',
-      ':path': `/etcdserverpb.KV/${method}`,
-      'content-type': 'application/grpc',
-      te: 'trailers',
-    });
+    const stream = grpcCall(sessionTo(server), `/etcdserverpb.KV/${method}`);
     let ok = false;
     stream.once('trailers', (trailers) => (ok = trailers['grpc-status'] === '0'));
     stream.setTimeout(5000, () => stream.destroy());
     stream.on('error', () => undefined).once('close', () => done(ok));
-    stream.resume().end(message);
+    stream.resume().end(grpcFrame(fields));
   };
   return {
     put: (server, key, value, done) =>
