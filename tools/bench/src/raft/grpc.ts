@@ -3,16 +3,20 @@ import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 
 const frameHeadBytes = 5;
 
-/** A field of bytes in a message, for lengths below 16,384. */
-export const field = (number: number, bytes: Uint8Array): readonly Uint8Array[] => {
-  const { length } = bytes;
-  const size = length < 128 ? [length] : [(length & 127) | 128, length >> 7];
-  return [Uint8Array.of((number << 3) | 2, ...size), bytes];
-};
+const varintOf = (value: number): number[] =>
+  value < 128 ? [value] : [(value & 127) | 128, ...varintOf(value >> 7)];
 
-/** The values of a field of bytes, in a message whose other fields are bytes or varints. */
-export function valuesOf(message: Buffer, number: number): Buffer[] {
-  const values: Buffer[] = [];
+export const field = (number: number, bytes: Uint8Array): readonly Uint8Array[] => [
+  Uint8Array.of((number << 3) | 2, ...varintOf(bytes.length)),
+  bytes,
+];
+
+export const integerField = (number: number, value: number): Uint8Array =>
+  Uint8Array.of(number << 3, ...varintOf(value));
+
+/** The values of one field, in a message whose fields are all bytes or varints. */
+export function valuesOf(message: Buffer, number: number): (Buffer | number)[] {
+  const values: (Buffer | number)[] = [];
   let at = 0;
   const varint = (): number => {
     let value = 0;
@@ -23,10 +27,10 @@ export function valuesOf(message: Buffer, number: number): Buffer[] {
     }
   };
   while (at < message.length) {
-    const [tag, length] = [varint(), varint()];
-    if ((tag & 7) !== 2) continue;
-    if (tag >> 3 === number) values.push(message.subarray(at, at + length));
-    at += length;
+    const [tag, value] = [varint(), varint()];
+    const isBytes = (tag & 7) === 2;
+    if (tag >> 3 === number) values.push(isBytes ? message.subarray(at, at + value) : value);
+    if (isBytes) at += value;
   }
   return values;
 }

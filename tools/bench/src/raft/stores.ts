@@ -91,7 +91,7 @@ async function tell(done: Done, answer: Promise<unknown>): Promise<void> {
 }
 
 /** etcd by gRPC, on one connection to each server, as its own client does. A library for gRPC would take more time than etcd. */
-async function openEtcd({ servers }: StoreOptions): Promise<Store> {
+export async function openEtcd({ servers }: Pick<StoreOptions, 'servers'>): Promise<Store> {
   const sessions = new Map<string, ClientHttp2Session>();
   const sessionTo = (server: string): ClientHttp2Session => {
     const known = sessions.get(server);
