@@ -59,12 +59,12 @@ it('two restores of one backup keep once() keys and revocations, and share no po
 
     await cluster('restore', file, testCluster.path(name), '--id', 'n1', '--voters', 'n1');
     node = await start(name);
-    const feed = node.changes();
+    const feed = node.logEntries();
     await expectKept(node);
     await expect(node.query('INSERT INTO t VALUES (1)', write)).rejects.toMatchObject({
       code: 'MANAGER_SESSION_EXPIRED',
     });
-    await expect(node.changes({ fromIndex: position + 1 }).next()).rejects.toThrow(/restored/);
+    await expect(node.logEntries({ fromIndex: position + 1 }).next()).rejects.toThrow(/restored/);
     expect((await node.query('SELECT count(*) FROM t', { minIndex: position })).rows).toEqual([[0]]);
     await node.query('INSERT INTO t VALUES (2)');
     expect((await feed.next()).value?.index).toBeGreaterThan(position);
@@ -77,8 +77,8 @@ it('a position of a history whose clock was ahead is not waited for', async () =
   await node.query('CREATE TABLE t (n)');
   const position = (Date.now() + 3_600_000) * 1024;
   expect((await node.query('SELECT count(*) FROM t', { minIndex: position })).rows).toEqual([[0]]);
-  await expect(node.changes({ fromIndex: position }).next()).rejects.toMatchObject({
-    code: 'MANAGER_CHANGES_GONE',
+  await expect(node.logEntries({ fromIndex: position }).next()).rejects.toMatchObject({
+    code: 'MANAGER_LOG_ENTRIES_GONE',
   });
   await expect(
     node.query('INSERT INTO t VALUES (1)', { session: { clientId: position, sequence: 1 } }),

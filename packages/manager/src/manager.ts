@@ -19,7 +19,7 @@ import {
 import { hasShardKey, withCapturedParams, withNumbers, withRowsAs } from '@cluster/transactions/support';
 import { calls, certificateName } from './network/arguments.ts';
 import type { AllMetrics } from './base/metrics.ts';
-import type { ChangeOptions } from './data/changes/change-feed.ts';
+import type { LogEntriesOptions } from './data/log-entries/log-feed.ts';
 import { isWildcard, splitAddress } from './base/config.ts';
 import { queryDeadline } from './base/context.ts';
 import { LeaseAccess } from './replication/coordination/lease-access.ts';
@@ -540,15 +540,15 @@ export class PortableManager implements AsyncDisposable {
   }
 
   /**
-   * Change data capture: yields every applied command once and in order, from `fromIndex` or from now. It works on any
-   * node, and fails over to another replica when its source fails. To resume later, pass the index of the last change
-   * plus one. It ends when the signal aborts or this node leaves.
-   * @throws ClusterError `MANAGER_CHANGES_GONE` during iteration, if log compaction has removed the entries.
+   * Yields the commands of the Raft log once and in order, from `fromIndex` or from now, including those that failed or changed
+   * nothing. For changed rows, use `watch()`. It works on any node, and fails over to another replica when its source fails.
+   * To resume later, pass the index of the last entry plus one. It ends when the signal aborts or this node leaves.
+   * @throws ClusterError `MANAGER_LOG_ENTRIES_GONE` during iteration, if log compaction has removed the entries.
    */
-  changes(options: ChangeOptions = {}): AsyncIterableIterator<AppliedEntry> {
-    calls.check('changes', {}, options);
-    checkSiblingOptions('changes', options);
-    return this.#runtime.running('changes').changes.follow(options, this.#shards);
+  logEntries(options: LogEntriesOptions = {}): AsyncIterableIterator<AppliedEntry> {
+    calls.check('logEntries', {}, options);
+    checkSiblingOptions('logEntries', options);
+    return this.#runtime.running('logEntries').logEntries.follow(options, this.#shards);
   }
 
   /**

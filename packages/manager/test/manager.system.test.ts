@@ -279,7 +279,7 @@ describe('three nodes on loopback', () => {
       const ended = new AbortController();
       const following = (async () => {
         const { manager } = await makeGateway(nodes);
-        for await (const { command } of manager.changes({ fromIndex: 1, signal: ended.signal }))
+        for await (const { command } of manager.logEntries({ fromIndex: 1, signal: ended.signal }))
           followed.push(new TextDecoder().decode(command));
       })();
       const write = async (ask: (sql: string) => Promise<unknown>): Promise<void> => {

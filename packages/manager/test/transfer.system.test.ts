@@ -47,7 +47,7 @@ it.each([false, true])(
     // Each command has its own buffer, so the transfer succeeds, and affects neither the other commands nor the log.
     expect(answers.map(({ result }) => decode(result))).toEqual(texts.map((text) => `${text} 0`));
     const logged: string[] = [];
-    for await (const { command } of node.changes({ fromIndex: 1 }))
+    for await (const { command } of node.logEntries({ fromIndex: 1 }))
       if (logged.push(decode(command)) === texts.length) break;
     expect(logged).toEqual(texts);
   },

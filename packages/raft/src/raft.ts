@@ -251,7 +251,7 @@ export class Raft {
     return this.#applied.readBack(fromIndex, options.bytesMax ?? 1024 * 1024);
   }
 
-  /** The replica continues after a failed read, and a change feed retries it silently. So the first failure is logged. */
+  /** The replica continues after a failed read, and a log feed retries it silently. So the first failure is logged. */
   async #readEvicted(from: number, to: number): Promise<readonly Entry[]> {
     const replica = this.#replica;
     try {

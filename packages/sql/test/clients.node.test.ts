@@ -37,8 +37,8 @@ it('a client can do what it is permitted to, and is told immediately which permi
     missing("clients['report'].sessions"),
   );
   await expect(report.paths(options)).rejects.toMatchObject(missing("clients['report'].metadata"));
-  await expect(report.changes().next()).rejects.toMatchObject(missing("clients['report'].changes"));
-  for await (const change of shop.changes({ fromIndex: 1 })) {
+  await expect(report.logEntries().next()).rejects.toMatchObject(missing("clients['report'].changes"));
+  for await (const change of shop.logEntries({ fromIndex: 1 })) {
     expect(change.index).toBeGreaterThan(0);
     break;
   }

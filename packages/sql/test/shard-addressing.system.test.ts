@@ -225,10 +225,10 @@ describe('a read with a shard key', () => {
     });
     const fromIndex = (await caller.query(`INSERT INTO t VALUES ('feed of ${who}')`, to)).index ?? 0;
     expect(await cluster.node('a').barrier(to)).toBeGreaterThanOrEqual(fromIndex);
-    const feed = caller.changes({ ...to, fromIndex });
+    const feed = caller.logEntries({ ...to, fromIndex });
     expect(Buffer.from((await feed.next()).value.command).toString()).toContain(`feed of ${who}`);
     await feed.return?.();
-    await expect(caller.changes({ group: 9 }).next()).rejects.toMatchObject({
+    await expect(caller.logEntries({ group: 9 }).next()).rejects.toMatchObject({
       code: 'MANAGER_SHARD_UNKNOWN',
     });
   });
@@ -304,7 +304,7 @@ describe('a placed shard', () => {
       for await (const row of caller.rows(sql, to)) rows.push(row);
       expect(rows).toEqual([['read']]);
       expect(hosts()).toContain((await caller.explainRoute(sql, to)).split(':')[0]);
-      const feed = caller.changes({ ...to, fromIndex });
+      const feed = caller.logEntries({ ...to, fromIndex });
       expect((await feed.next()).value).toMatchObject({ index: fromIndex });
       await feed.return?.();
     }

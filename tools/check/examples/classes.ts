@@ -69,7 +69,7 @@ const session = { clientId: await manager.openSession(), sequence: 1 };
 await manager.query("INSERT INTO towns VALUES ('Rome')", { session });
 await manager.query("INSERT INTO towns VALUES ('Rome')", { session }); // has no further effect
 //: changes
-for await (const { index } of manager.changes({ fromIndex: 1 })) {
+for await (const { index } of manager.logEntries({ fromIndex: 1 })) {
   console.log(index > 0); // → true
   break;
 }

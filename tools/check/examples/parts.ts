@@ -51,7 +51,7 @@ await manager.query('CREATE TABLE towns (name TEXT)');
   let lastIndex = 0;
   const keep = async (index: number, _command: Uint8Array): Promise<void> => void (lastIndex = index);
   const follow = async (): Promise<void> => {
-    for await (const { index, command } of manager.changes({ fromIndex: lastIndex + 1 }))
+    for await (const { index, command } of manager.logEntries({ fromIndex: lastIndex + 1 }))
       await keep(index, command);
   };
   follow().catch(() => undefined);

@@ -14,7 +14,7 @@ const layers: readonly (readonly string[])[] = [
   ['topology/bootstrap/'],
   ['topology/removals/'],
   ['topology/placement/', 'topology/reconfiguration/', 'topology/voters/'],
-  ['data/changes/'],
+  ['data/log-entries/'],
   ['data/queries/'],
   ['data/transactions/'],
   ['data/sessions/'],

@@ -167,10 +167,10 @@ export const managerErrors = {
       'Fix the cause, then restart this node. The cluster stays available while a majority of the voters is up.',
     retry: 'useless',
   },
-  MANAGER_CHANGES_GONE: {
+  MANAGER_LOG_ENTRIES_GONE: {
     fault: 'environment',
     advice:
-      'The entries were removed by log compaction or a restore. Read the current state, and resume after the index of that read. Increase raft.logTailEntries to retain more history.',
+      'The entries were removed by log compaction or a restore. Increase raft.logTailEntries to retain more of them. To keep a copy of tables, use watch(), which recovers by itself.',
     retry: 'useless',
   },
   MANAGER_CHANGE_UNFINISHED: {

@@ -8,7 +8,7 @@ import { managerError } from './errors.ts';
 type Call =
   | 'barrier'
   | 'broadcastMessage'
-  | 'changes'
+  | 'logEntries'
   | 'client.query'
   | 'openSession'
   | 'propose'

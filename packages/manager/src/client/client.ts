@@ -23,8 +23,8 @@ import {
   withRowsAs,
 } from '@cluster/transactions/support';
 import { calls } from '../network/arguments.ts';
-import { type ChangeOptions, followChanges } from '../data/changes/change-feed.ts';
-import { patienceMs } from '../data/changes/change-source.ts';
+import { type LogEntriesOptions, followLog } from '../data/log-entries/log-feed.ts';
+import { patienceMs } from '../data/log-entries/log-source.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
 import { type Deadline, renewableDeadline } from '../base/deadline.ts';
 import { asClusterError, codeOf, managerError, remotePermissionError } from '../base/errors.ts';
@@ -407,19 +407,19 @@ export class PortableClient implements AsyncDisposable {
   }
 
   /**
-   * Yields every applied command once and in order, like `manager.changes()`. It needs the permission `clients: { name:
+   * Yields the commands of the Raft log once and in order, like `manager.logEntries()`. It needs the permission `clients: { name:
    * { changes: true } }`.
-   * @throws ClusterError `MANAGER_CHANGES_GONE`, `MANAGER_RIGHT_MISSING`
+   * @throws ClusterError `MANAGER_LOG_ENTRIES_GONE`, `MANAGER_RIGHT_MISSING`
    */
-  changes(options: ChangeOptions = {}): AsyncIterableIterator<AppliedEntry> {
-    calls.check('changes', {}, options);
-    checkSiblingOptions('changes', options);
+  logEntries(options: LogEntriesOptions = {}): AsyncIterableIterator<AppliedEntry> {
+    calls.check('logEntries', {}, options);
+    checkSiblingOptions('logEntries', options);
     this.assertOpen();
     const clock = this.#clock;
     const { messenger } = this.#parts;
     const { view } = this.#reads;
     const codec = new MessageCodec();
-    return followChanges(
+    return followLog(
       {
         clock,
         shards: this.#shards,

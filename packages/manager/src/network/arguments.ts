@@ -170,7 +170,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     planShardRecovery: recovering,
     recoverShard: recovering,
     dumpTrace: { values: rules.flag },
-    changes: { signal: rules.signal, ...shard, fromIndex: rules.whole(1) },
+    logEntries: { signal: rules.signal, ...shard, fromIndex: rules.whole(1) },
     read: {
       ...streaming,
       consistency: rules.oneOf(['linearizable', 'lease', 'stale']),

@@ -62,7 +62,7 @@ export type {
   Vote,
   WriteSharing,
 } from '@cluster/transactions';
-export type { ChangeOptions } from '../data/changes/change-feed.ts';
+export type { LogEntriesOptions } from '../data/log-entries/log-feed.ts';
 export type { ClientQueryOptions } from '../client/client.ts';
 export type { QuorumView } from '../replication/quorum/ports.ts';
 export type { Route } from '../data/queries/ports.ts';

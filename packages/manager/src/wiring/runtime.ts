@@ -7,7 +7,7 @@ import { coordinationSettings } from '@cluster/leases/support';
 import { ManagerMetrics } from '../base/metrics.ts';
 import { type Bootstrap, openBootstrap } from '../topology/bootstrap/node-bootstrap.ts';
 import { Discovery } from '../topology/bootstrap/discovery.ts';
-import { NodeChanges } from '../data/changes/node-changes.ts';
+import { NodeLogEntries } from '../data/log-entries/node-log-entries.ts';
 import { closeEach, closeInOrder } from './closing.ts';
 import type { Components } from './components.ts';
 import type { NodeContext } from '../base/context.ts';
@@ -82,7 +82,7 @@ export interface RunningNode {
   readonly growth: Growth | null;
   readonly placement: Placement;
   readonly reconfiguration: Reconfiguration;
-  readonly changes: NodeChanges;
+  readonly logEntries: NodeLogEntries;
   readonly queries: NodeQueries;
   /** Null if `coordination` is false. */
   readonly transactions: NodeTransactions | null;
@@ -403,7 +403,7 @@ export class Runtime {
     const shardRecovery = this.#own(
       new ShardRecovery({ ...components, context, databases, members, reports, onBug }),
     );
-    const changes = this.#own(new NodeChanges({ context, dispatcher, own, replicas, isOpen }));
+    const logEntries = this.#own(new NodeLogEntries({ context, dispatcher, own, replicas, isOpen }));
     this.sqlStreams.attach(messenger);
     this.gatewayChannels.open({ nodeId: context.nodeId, messenger, replicas });
     if (coordinationSettings(context.config.coordination)?.nodeLeases === 'always')
@@ -602,7 +602,7 @@ export class Runtime {
     return {
       ...monitored,
       groupHealth,
-      changes,
+      logEntries,
       discovery,
       backups,
       queries,

@@ -106,7 +106,7 @@ test.each<[string, (node: Manager) => Promise<unknown>]>([
   ['rows', (node) => Array.fromAsync(node.rows('GET a', soon))],
   ['propose', (node) => node.propose(new TextEncoder().encode('SET a 1'), soon)],
   ['openSession', (node) => node.openSession(soon)],
-  ['changes', (node) => node.changes().next()],
+  ['logEntries', (node) => node.logEntries().next()],
   ['a transaction', (node) => node.transactions.run((one) => one.query('ADD a 1'), soon)],
   ['a lock', (node) => node.locks.acquire('job', soon)],
   ['backup', (node) => node.backup('backup')],

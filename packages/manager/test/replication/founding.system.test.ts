@@ -144,7 +144,7 @@ test('a shard that is added later is founded by the current voters, unseen by a 
   expect(read.rows).toEqual([[null]]);
 
   const next = await cluster.world.settle(cluster.at('n1').query('SET a 2'));
-  const changes = cluster.at('n3').changes({ fromIndex: (index ?? 0) + 1 });
+  const changes = cluster.at('n3').logEntries({ fromIndex: (index ?? 0) + 1 });
   expect((await cluster.world.settle(changes.next())).value).toMatchObject({ index: next.index });
   await changes.return?.();
 });

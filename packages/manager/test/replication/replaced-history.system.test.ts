@@ -125,11 +125,11 @@ describe('a position from before cold copies were put back', () => {
     const client = await simulatedClient(cluster, 'old', ['n1']);
     await fillTo(30);
     await write(client, 'before');
-    const feed = cluster.at('g').changes({ fromIndex: 31 });
+    const feed = cluster.at('g').logEntries({ fromIndex: 31 });
     expect((await world.settle(feed.next())).value).toMatchObject({ index: 31 });
     await replace();
     await fillTo(length);
-    expect((await cluster.outcome(feed.next())).code).toBe('MANAGER_CHANGES_GONE');
+    expect((await cluster.outcome(feed.next())).code).toBe('MANAGER_LOG_ENTRIES_GONE');
   });
 
   it.each(['client', 'gateway'])(

@@ -74,7 +74,7 @@ describe('a write session', () => {
       const session = { clientId: await world.settle(node.openSession({ group })), sequence: 1 };
       const { index } = await world.settle(node.propose(encode('ADD a 1'), { group, session }));
       expect(JSON.stringify(apply.mock.lastCall)).toContain(JSON.stringify(session));
-      const change = await world.settle(node.changes({ group, fromIndex: index }).next());
+      const change = await world.settle(node.logEntries({ group, fromIndex: index }).next());
       expect(change.value).toMatchObject({ session });
     }
   });

@@ -224,7 +224,9 @@ const table: Readonly<Record<string, Check>> = {
   changes: async ({ manager, key }) => {
     for (const group of [0, 3]) {
       const { index } = await cluster.at('n1').propose(encode(`SET ${key} 1`), { group });
-      expect(decode((await next(manager.changes({ group, fromIndex: index }))).command)).toBe(`SET ${key} 1`);
+      expect(decode((await next(manager.logEntries({ group, fromIndex: index }))).command)).toBe(
+        `SET ${key} 1`,
+      );
     }
   },
   onMessage: echoes,

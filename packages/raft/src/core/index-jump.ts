@@ -1,7 +1,7 @@
 /**
  * Makes a restored log continue at a far higher index.
  *
- * Client session IDs, read positions and change feed positions are log indexes, and their holders outlive a restore. If the
+ * Client session IDs, read positions and log feed positions are log indexes, and their holders outlive a restore. If the
  * restored log used those indexes again, a write could be deduplicated against another client's. After the jump, every
  * earlier position is below the start of the log. etcd does the same with `--bump-revision`.
  *

@@ -23,7 +23,10 @@ export interface StatementResult extends QueryRows {
 export interface QueryResult extends StatementResult {
   /** The node that executed the read, or that proposed the write. */
   readonly nodeId: string;
-  /** Log index of the write, or the index applied when a linearizable read was served; null for a weaker read without `minIndex`. */
+  /**
+   * The log index of a write. For a read it is a lower bound, for use as `minIndex`: the rows may include later writes.
+   * Null for a read that is not linearizable and has no `minIndex`.
+   */
   readonly index: number | null;
 }
 

@@ -198,7 +198,7 @@ export class LevelCluster {
   async compacted(nodeId: string, index: number): Promise<void> {
     await assert.rejects(async () => {
       for (; ; await sleep(100)) await this.call(nodeId, 'readLog', index);
-    }, /MANAGER_CHANGES_GONE/);
+    }, /MANAGER_LOG_ENTRIES_GONE/);
   }
 
   #child(nodeId: string): Node['child'] {

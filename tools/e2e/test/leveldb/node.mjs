@@ -59,7 +59,7 @@ await runNode({ ...options, database }, (node) => ({
   arm: (point) => void (armed = point),
   barrier: () => node.barrier({ timeoutMs }),
   async readLog(fromIndex) {
-    for await (const { index } of node.changes({ fromIndex })) return index;
+    for await (const { index } of node.logEntries({ fromIndex })) return index;
     return null;
   },
   async hashes() {

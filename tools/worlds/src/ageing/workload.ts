@@ -36,7 +36,7 @@ export async function useAsClient(api: ClientApi, name: string): Promise<void> {
   await api.query(read(name));
   await api.query(`SELECT * FROM "${name}"`, { consistency: 'read-your-writes' }).catch(() => undefined);
   await first(api.rows(read(name)));
-  await first(api.changes({ fromIndex: index ?? 0 }));
+  await first(api.logEntries({ fromIndex: index ?? 0 }));
   await api.sessions.call(name, bytes);
   await first(api.sessions.listen(name, { after: 0 }));
   await api.sessions.call(`${name}-ended`, bytes);

@@ -48,7 +48,7 @@ export class OwnWrites {
     if (index !== null && index < required && this.#index === required) this.#index = index;
   }
 
-  /** This process has seen the write at this index in a change feed, so its later reads must see it too. */
+  /** This process has seen the write at this index in a log feed, so its later reads must see it too. */
   observed(index: number): void {
     this.#index = Math.max(this.#index, index);
   }

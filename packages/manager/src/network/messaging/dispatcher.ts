@@ -245,7 +245,7 @@ export class Dispatcher {
         const direct = options.ack === 'received' ? undefined : messenger.direct;
         const bytes = this.#codec.pack(message, 0, direct !== undefined);
         const typeId = messageTypeIds[message.kind];
-        // A change feed request is a long poll, so its latency says nothing about the peer.
+        // A log feed request is a long poll, so its latency says nothing about the peer.
         const end = message.kind === 'ReplicationLog' ? undefined : this.#beginCall?.(to);
         const done = this.#settling(
           resolve,
@@ -436,7 +436,7 @@ export class Dispatcher {
     const own = instead === undefined ? this.#ownHandler(request) : undefined;
     const answer = instead === undefined ? this.#handle(request, context, own, client) : instead(request);
     if (!isPromise(answer)) return this.#respond(answer, false, mayBeWrite);
-    // A change feed reader long-polls, and can resume on another node.
+    // A log feed reader long-polls, and can resume on another node.
     const end = kind === 'ReplicationLog' ? undefined : this.#inFlight.begin();
     const followed: typeof answer =
       own === undefined

@@ -1,4 +1,4 @@
-/** The foundings in the main log. They are annotations of that log, so no state machine or change feed sees them. */
+/** The foundings in the main log. They are annotations of that log, so no state machine or log feed sees them. */
 
 /** How a Raft group beside the main group came to exist. */
 export type Founding =

@@ -1,7 +1,7 @@
 /**
  * Keeps the session IDs of one owner distinct across Raft groups.
  *
- * A session's ID is the log index that opened it, and programs find it again in `changes()` and `apply`. Every group counts from 1, so a
+ * A session's ID is the log index that opened it, and programs find it again in `logEntries()` and `apply`. Every group counts from 1, so a
  * session that is used in the wrong group could meet another one of the same owner, and get its cached results: writes would be
  * acknowledged without being applied.
  *

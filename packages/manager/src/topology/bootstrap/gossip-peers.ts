@@ -104,7 +104,7 @@ export class GossipPeers {
 
   /**
    * Infers the claim of a node that announces none, because its metadata fills the gossip packet. It is asked for a
-   * change feed, which only a node with a Raft log serves. Null until it has answered.
+   * log feed, which only a node with a Raft log serves. Null until it has answered.
    */
   #inferClaim({ id, tags }: MemberView): LogClaim | null {
     const process = `${id} ${tags[tagNames.boot] ?? ''}`;

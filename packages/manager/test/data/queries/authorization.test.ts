@@ -106,7 +106,7 @@ test.each([
   const client = await simulatedClient(cluster, 'web', [entry]);
   const codes: string[] = [];
   for (const group of [4, 3, 0, 9])
-    codes.push((await cluster.outcome(client.changes({ group, fromIndex: 1 }).next())).code);
+    codes.push((await cluster.outcome(client.logEntries({ group, fromIndex: 1 }).next())).code);
   expect(codes).toEqual(['MANAGER_RIGHT_MISSING', 'ok', 'MANAGER_RIGHT_MISSING', 'MANAGER_SHARD_UNKNOWN']);
 });
 

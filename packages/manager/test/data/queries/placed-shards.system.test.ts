@@ -49,7 +49,7 @@ describe('a client', () => {
     for (let retry = 0; retry < 2; retry++) await world.settle(client.query('ADD a 1', { ...to, session }));
     expect((await world.settle(client.query('GET a', to))).rows).toEqual([[2]]);
     expect((await world.settle(client.rows('GET a', to).next())).value).toEqual([2]);
-    const change = await world.settle(client.changes({ group, fromIndex: index ?? 0 }).next());
+    const change = await world.settle(client.logEntries({ group, fromIndex: index ?? 0 }).next());
     expect(change.value).toMatchObject({ index });
   });
 });

@@ -30,7 +30,7 @@ test.each<object>([
       () => caller.rows('GET a', options).next(),
       () => caller.openSession(options),
       () => caller.explainRoute('GET a', options),
-      () => caller.changes(options).next(),
+      () => caller.logEntries(options).next(),
     ],
   );
   for (const node of [cluster.at('n1'), cluster.at('gateway')])

@@ -52,7 +52,7 @@ describe('a client', () => {
     const client = await simulatedClient(cluster, 'web', ['n1']);
     const { index } = await world.settle(node.query('ADD a 1', { shardKey }));
     world.crash('n1');
-    const next = client.changes({ shardKey, fromIndex: index ?? 0 }).next();
+    const next = client.logEntries({ shardKey, fromIndex: index ?? 0 }).next();
     await world.pass(40_000);
     await cluster.start('n1');
     expect((await world.settle(next)).value).toMatchObject({ index });

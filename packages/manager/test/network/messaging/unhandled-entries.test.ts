@@ -34,7 +34,7 @@ it('requests without a payload, and those of a change feed, need no handler', as
   const [n1, { world }] = [cluster.at('n1'), cluster];
   await world.settle(n1.sendMessage('n2', { ...sync, entries: {} }));
   await world.settle(n1.sendMessage('n2', { ...log, term: 3, entries: [] }));
-  const feed = n1.changes();
+  const feed = n1.logEntries();
   for (const value of [1, 2, 3]) {
     const next = feed.next();
     await world.pass(200);

@@ -278,7 +278,7 @@ it.each<Role>(['leader', 'follower'])(
     serve(0);
     shop.onMessage('Custom', () => world.wait(10_000));
     // These long polls keep built-in handlers running.
-    for (const name of ['shop', 'gateway']) void cluster.at(name).changes().next();
+    for (const name of ['shop', 'gateway']) void cluster.at(name).logEntries().next();
     const pending = errorOf(worker.sendMessage('shop', job));
     await world.pass(100);
     void worker.stop();

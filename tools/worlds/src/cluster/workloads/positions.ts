@@ -83,7 +83,7 @@ export class Positions {
     const { after, open } = feed;
     // Concurrent operations resume from the same position, each with a feed of its own.
     this.#feeds.set(process.name, { after });
-    const changes = open?.process === process ? open.changes : api.changes({ fromIndex: after.index + 1 });
+    const changes = open?.process === process ? open.changes : api.logEntries({ fromIndex: after.index + 1 });
     const marker = await append(operation).catch((error: unknown) => {
       this.#feeds.set(process.name, { after, open: { process, changes } });
       throw error;
@@ -97,7 +97,7 @@ export class Positions {
       });
       if (!staysOpen) await changes.return?.();
     } catch (error) {
-      if (codeOf(error) === 'MANAGER_CHANGES_GONE') this.#feeds.delete(process.name);
+      if (codeOf(error) === 'MANAGER_LOG_ENTRIES_GONE') this.#feeds.delete(process.name);
       throw error;
     }
   }

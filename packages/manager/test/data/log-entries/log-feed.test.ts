@@ -1,9 +1,9 @@
 import { decode, encode, failure, ManualClock, rejection, settle } from '@cluster/sim/testing';
 import type { AppliedEntry } from '@cluster/transactions';
 import { describe, expect, it } from 'vitest';
-import { type ChangeOptions, followChanges } from '../../../src/data/changes/change-feed.ts';
-import { ChangeSource, patienceMs } from '../../../src/data/changes/change-source.ts';
-import { decodeChange, encodeChange } from '../../../src/data/changes/wire.ts';
+import { type LogEntriesOptions, followLog } from '../../../src/data/log-entries/log-feed.ts';
+import { LogSource, patienceMs } from '../../../src/data/log-entries/log-source.ts';
+import { decodeEntry, encodeEntry } from '../../../src/data/log-entries/wire.ts';
 import type { LogPort } from '../../../src/replication/ports.ts';
 import { type ClusterMessage, replicationLogSchema } from '../../../src/network/messaging/messages.ts';
 import { OwnWritesByGroup } from '../../../src/data/queries/own-writes.ts';
@@ -37,13 +37,13 @@ function logOf(first: number, last: number): LogPort & { last: number } {
   });
 }
 
-function setUp(nodes: Readonly<Record<string, LogPort>>, options: ChangeOptions) {
+function setUp(nodes: Readonly<Record<string, LogPort>>, options: LogEntriesOptions) {
   const clock = new ManualClock();
   const asked: string[] = [];
   const dead = new Set<string>();
   const own = new OwnWritesByGroup();
   let isOpen = true;
-  const feed = followChanges(
+  const feed = followLog(
     {
       clock,
       own,
@@ -53,7 +53,7 @@ function setUp(nodes: Readonly<Record<string, LogPort>>, options: ChangeOptions)
       ask: async (to, question, signal) => {
         asked.push(`${to} ${question.fromIndex}`);
         if (dead.has(to)) throw failure('TRANSPORT_TIMEOUT', 'unsafe');
-        const answer = await new ChangeSource(clock, () => nodes[to] ?? null).answer(question, signal);
+        const answer = await new LogSource(clock, () => nodes[to] ?? null).answer(question, signal);
         return replicationLogSchema.parse(answer) satisfies ClusterMessage;
       },
     },
@@ -122,12 +122,12 @@ describe('the change feed', () => {
     const late = setUp({ a: logOf(9, 10), b: logOf(5, 10) }, { fromIndex: 3 });
     const never = rejection(late.next());
     await late.clock.advance(500);
-    expect(await never).toMatchObject({ code: 'MANAGER_CHANGES_GONE', retry: 'useless' });
+    expect(await never).toMatchObject({ code: 'MANAGER_LOG_ENTRIES_GONE', retry: 'useless' });
   });
 
   it.each([
     { down: ['c'], downMs: 3000, outcome: '3 c3' },
-    { down: ['c'], downMs: 6000, outcome: 'MANAGER_CHANGES_GONE' },
+    { down: ['c'], downMs: 6000, outcome: 'MANAGER_LOG_ENTRIES_GONE' },
     { down: ['b', 'c'], downMs: 60_000, outcome: '3 c3' },
   ])('with the only copy of an index on c, and $down down for $downMs ms: $outcome', async (row) => {
     const { clock, dead, next } = setUp(
@@ -145,7 +145,7 @@ describe('the change feed', () => {
   it('requests unreadable changes again, and skips none after them', async () => {
     const clock = new ManualClock();
     const answer = { kind: 'ReplicationLog', group: 0, term: 1, fromIndex: 4 } as const;
-    const feed = followChanges(
+    const feed = followLog(
       {
         clock,
         own: new OwnWritesByGroup(),
@@ -155,7 +155,7 @@ describe('the change feed', () => {
         ask: async (to) => ({
           ...answer,
           entries: [1, 2, 3].map((index) =>
-            to === 'a' && index === 2 ? new Uint8Array(5) : encodeChange(change(index)),
+            to === 'a' && index === 2 ? new Uint8Array(5) : encodeEntry(change(index)),
           ),
         }),
       },
@@ -168,13 +168,13 @@ describe('the change feed', () => {
   });
 
   it('round-trips changes through the codec, and rejects invalid bytes', () => {
-    for (const one of [change(1), change(2)]) expect(decodeChange(encodeChange(one))).toEqual(one);
+    for (const one of [change(1), change(2)]) expect(decodeEntry(encodeEntry(one))).toEqual(one);
     for (const bytes of [
       new Uint8Array(0),
       new Uint8Array(31),
       new Uint8Array(40),
       new Uint8Array(40).fill(255),
     ])
-      expect(() => decodeChange(bytes)).toThrow(expect.objectContaining({ code: 'MANAGER_MESSAGE_REFUSED' }));
+      expect(() => decodeEntry(bytes)).toThrow(expect.objectContaining({ code: 'MANAGER_MESSAGE_REFUSED' }));
   });
 });

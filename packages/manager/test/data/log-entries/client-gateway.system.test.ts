@@ -27,7 +27,7 @@ it.each([
   const { world } = cluster;
   const indexes: number[] = [];
   void (async () => {
-    for await (const { index } of client.changes({ group })) indexes.push(index);
+    for await (const { index } of client.logEntries({ group })) indexes.push(index);
   })();
   await world.pass(1000);
   const first = await world.settle(cluster.at('n1').query('ADD a 1', { group }));
@@ -47,11 +47,23 @@ it('a forwarded feed of a compacted index ends while one of two voters is down',
   world.crash('n2');
   const ended: string[] = [];
   client
-    .changes({ fromIndex: 1 })
+    .logEntries({ fromIndex: 1 })
     .next()
     .catch(({ code }: { readonly code: string }) => ended.push(code));
   await world.pass(20_000);
-  expect(ended).toEqual(['MANAGER_CHANGES_GONE']);
+  expect(ended).toEqual(['MANAGER_LOG_ENTRIES_GONE']);
+});
+
+it('a compacted index ends the feed of a client that knows the voters, but reaches only a gateway', async () => {
+  const voters = ['n1', 'n2', 'n3'];
+  const cluster = new SimulatedCluster(...voters, 'gateway');
+  cluster.createDatabase = (name) => new StoredKvDatabase(cluster.world.diskOf(name), 'kv');
+  const client = await stage(cluster, voters, { raft: { snapshotEntries: 10, logTailEntries: 0 } });
+  for (let left = 40; left > 0; left--) await cluster.world.settle(client.query('ADD a 1'));
+  await cluster.world.pass(1000);
+  const { code, tookMs } = await cluster.outcome(client.logEntries({ fromIndex: 1 }).next());
+  expect(code).toBe('MANAGER_LOG_ENTRIES_GONE');
+  expect(tookMs).toBeLessThan(10_000);
 });
 
 it('a forwarded feed does not wait for a voter that is partitioned', async () => {
@@ -59,7 +71,7 @@ it('a forwarded feed does not wait for a voter that is partitioned', async () =>
   const client = await stage(cluster, ['n1', 'n2', 'n3']);
   const { world } = cluster;
   const delaysMs: number[] = [];
-  const feed = client.changes();
+  const feed = client.logEntries();
   await world.pass(1000);
   world.partition([['n1'], ['n2', 'n3', 'gateway', 'web']]);
   await world.pass(20_000);

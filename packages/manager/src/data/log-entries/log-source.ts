@@ -6,17 +6,17 @@ import { codeOf, managerError } from '../../base/errors.ts';
 import type { ClusterMessageInput, MessageOf } from '../../network/messaging/messages.ts';
 import { AppliedWatch } from '../../replication/applied-watch.ts';
 import { mayBeOfEarlierHistory } from '../../replication/proposals/earlier-history.ts';
-import { decodeChange, encodeAnchor, encodeChange, isAnchor } from './wire.ts';
+import { decodeEntry, encodeAnchor, encodeEntry, isAnchor } from './wire.ts';
 
 type LogMessage = Extract<ClusterMessageInput, { kind: 'ReplicationLog' }>;
 
-/** Long-poll timeout: how long a request waits for changes. After that, the reader polls again. */
+/** Long-poll timeout: how long a request waits for entries. After that, the reader polls again. */
 export const patienceMs = 5000;
 /** While commands keep arriving, a reader that has caught up gets the next batch after this delay. */
 const gatherMs = 20;
 const entriesMax = 10_000;
 
-export class ChangeSource {
+export class LogSource {
   readonly #clock: Clock;
   readonly #logOf: (group: number) => LogPort | null;
   /** By Raft group. */
@@ -85,7 +85,7 @@ export class ChangeSource {
           ...answer,
           term,
           fromIndex: next,
-          entries: commands.slice(0, entriesMax).map(encodeChange),
+          entries: commands.slice(0, entriesMax).map(encodeEntry),
         };
       await patience.sleep(patience.leftMs, (wake) => this.#watch(group).until(next, wake));
     }
@@ -103,11 +103,11 @@ export class ChangeSource {
 const appliedIn = async (log: LogPort, index: number): Promise<ReturnType<LogPort['applied']>> =>
   log.readApplied?.(index) ?? log.applied(index);
 
-/** Whether the log has something else than the reader's last change at its index. A compacted entry cannot be compared. */
+/** Whether the log has something else than the reader's last entry at its index. A compacted entry cannot be compared. */
 async function contradicts(log: LogPort, anchor: Uint8Array): Promise<boolean> {
   if (anchor.length === 0) return false;
   try {
-    const { index } = decodeChange(anchor);
+    const { index } = decodeEntry(anchor);
     const [found] = (await appliedIn(log, index)).commands;
     return found === undefined || encodeAnchor(found).some((byte, at) => byte !== anchor[at]);
   } catch (error) {
@@ -122,6 +122,6 @@ export const indexGone = (message: string): ClusterError =>
     code: 'RAFT_CHANGES_GONE',
     fault: 'environment',
     message,
-    advice: 'Copy the current state, and resume after the index of that copy.',
+    advice: 'Resume at a later index. To keep a copy of tables, use watch().',
     retry: 'useless',
   });

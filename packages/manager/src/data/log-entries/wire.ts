@@ -5,7 +5,7 @@ import { managerError } from '../../base/errors.ts';
 
 const headerBytes = 32;
 
-export function encodeChange({ index, term, session, command }: AppliedEntry): Uint8Array {
+export function encodeEntry({ index, term, session, command }: AppliedEntry): Uint8Array {
   const bytes = new Uint8Array(headerBytes + command.length);
   const view = new DataView(bytes.buffer);
   const header = [index, term, session?.clientId ?? 0, session?.sequence ?? 0];
@@ -19,24 +19,24 @@ const hashedBytesMax = 4096;
 const anchorBytes = headerBytes + 8;
 
 /**
- * The last change that a feed has read, with a hash in place of its command. A request carries it in `entries`, so that the replica
+ * The last entry that a feed has read, with a hash in place of its command. A request carries it in `entries`, so that the replica
  * can tell whether its log has the same history.
  */
-export function encodeAnchor(change: AppliedEntry): Uint8Array {
+export function encodeAnchor(entry: AppliedEntry): Uint8Array {
   const command = new Uint8Array(8);
   const view = new DataView(command.buffer);
-  view.setUint32(0, change.command.length);
-  view.setUint32(4, hashText(String.fromCharCode(...change.command.subarray(0, hashedBytesMax))));
-  return encodeChange({ ...change, command });
+  view.setUint32(0, entry.command.length);
+  view.setUint32(4, hashText(String.fromCharCode(...entry.command.subarray(0, hashedBytesMax))));
+  return encodeEntry({ ...entry, command });
 }
 
-/** The anchor of a feed that has read no change yet. It says only that a replica has issued the feed's position. */
+/** The anchor of a feed that has read no entry yet. It says only that a replica has issued the feed's position. */
 export const emptyAnchor: Uint8Array = new Uint8Array(0);
 
 export const isAnchor = ({ length }: Uint8Array): boolean => length === 0 || length === anchorBytes;
 
 /** @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
-export function decodeChange(bytes: Uint8Array): AppliedEntry {
+export function decodeEntry(bytes: Uint8Array): AppliedEntry {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const isWhole = bytes.length >= headerBytes;
   const [index = 0, term = 0, clientId = 0, sequence = 0] = isWhole

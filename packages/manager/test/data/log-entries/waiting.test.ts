@@ -33,7 +33,7 @@ async function pair() {
   return { world, voter: managers[0] as Manager, other: managers[1] as Manager, timersPerSecond };
 }
 
-const nextChange = (manager: Manager) => manager.changes()[Symbol.asyncIterator]().next();
+const nextChange = (manager: Manager) => manager.logEntries()[Symbol.asyncIterator]().next();
 
 it.each(['voter', 'other'] as const)('no node polls while the %s waits for changes', async (reader) => {
   const nodes = await pair();
@@ -44,7 +44,7 @@ it.each(['voter', 'other'] as const)('no node polls while the %s waits for chang
 });
 
 it.each([
-  ['changes', nextChange],
+  ['logEntries', nextChange],
   ['news of the records', (manager: Manager) => manager.locks.acquire('job')],
 ])('a node stops immediately while another node waits on it for %s', async (_, wait) => {
   // The long poll is renewed every few seconds, so it may happen to end just then.

@@ -1,5 +1,5 @@
 /**
- * Change data capture: yields every applied command once and in order, from any index that the Raft log still retains.
+ * Yields every applied command of a Raft log once and in order, from any index that the Raft log still retains.
  *
  * Log indexes are identical on all replicas, so the feed can fail over to another replica.
  */
@@ -13,11 +13,11 @@ import type { ClusterMessage } from '../../network/messaging/messages.ts';
 import type { ShardResolver } from '../../replication/shard-resolver.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import { areInDifferentHistories } from '../../replication/proposals/earlier-history.ts';
-import { decodeChange, emptyAnchor, encodeAnchor } from './wire.ts';
+import { decodeEntry, emptyAnchor, encodeAnchor } from './wire.ts';
 
-/** Options of `changes()`. */
-export interface ChangeOptions {
-  /** The first log index to read; to resume, the index of the last change plus one. Default: the changes after the call of `changes()`. */
+/** Options of `logEntries()`. */
+export interface LogEntriesOptions {
+  /** The first log index to read; to resume, the index of the last entry plus one. Default: the entries after the call of `logEntries()`. */
   readonly fromIndex?: number;
   /** The Raft group: 0 for `database` (default), or that of a shard. */
   readonly group?: number;
@@ -26,7 +26,7 @@ export interface ChangeOptions {
   readonly signal?: AbortSignal;
 }
 
-export interface ChangeFeedOptions {
+export interface LogFeedOptions {
   readonly clock: Clock;
   /** The replicas of the Raft group, in the order in which to try them. */
   readonly sources: (group: number) => readonly string[];
@@ -37,7 +37,7 @@ export interface ChangeFeedOptions {
     question: { readonly group: number; readonly fromIndex: number; readonly entries?: Uint8Array[] },
     signal: AbortSignal | undefined,
   ) => Promise<ClusterMessage | undefined>;
-  /** Learns of each change before the reader does, so that a query after a change sees it. */
+  /** Learns of each entry before the reader does, so that a later query sees it. */
   readonly own: { of(group: number): { observed(index: number): void } };
   readonly shards: Pick<ShardResolver, 'inGroup' | 'resolve'>;
   /** False once the manager leaves or stops. */
@@ -51,24 +51,24 @@ const catalogueTimeouts: ReadonlySet<unknown> = new Set(['MANAGER_NO_LEADER', 'M
 /** Once half of the replicas have compacted an index: how long to wait for the others, which may still have it. */
 const lastReplicaWaitMs = 5000;
 
-/** Ends when the signal aborts or the manager stops. @throws ClusterError `MANAGER_CHANGES_GONE`, `MANAGER_RIGHT_MISSING` */
-export function followChanges(
-  feed: ChangeFeedOptions,
-  given: ChangeOptions,
+/** Ends when the signal aborts or the manager stops. @throws ClusterError `MANAGER_LOG_ENTRIES_GONE`, `MANAGER_RIGHT_MISSING` */
+export function followLog(
+  feed: LogFeedOptions,
+  given: LogEntriesOptions,
 ): AsyncGenerator<AppliedEntry, void, undefined> {
   return interruptible(given.signal, (signal) => {
     const open = async ({
       fromIndex,
       group = mainGroup,
-    }: ChangeOptions): Promise<AsyncIterable<AppliedEntry>> => {
-      const reader = new ChangeReader(feed, group, signal);
+    }: LogEntriesOptions): Promise<AsyncIterable<AppliedEntry>> => {
+      const reader = new LogReader(feed, group, signal);
       return reader.from(fromIndex ?? (await reader.read(0))?.nextIndex ?? 0);
     };
     const options = { ...copyOptions(given), signal, timeoutMs: catalogueRetryMs };
     // A feed outlasts any outage, including one that keeps it from mapping its shard key.
     const start = (): Promise<AsyncIterable<AppliedEntry>> =>
       feed.shards
-        .inGroup('changes', options, open)
+        .inGroup('logEntries', options, open)
         .catch((error: unknown) =>
           catalogueTimeouts.has(codeOf(error)) && !signal.aborted && feed.isOpen()
             ? start()
@@ -86,12 +86,12 @@ export function followChanges(
 }
 
 interface Page {
-  readonly changes: readonly AppliedEntry[];
+  readonly entries: readonly AppliedEntry[];
   readonly nextIndex: number;
 }
 
-class ChangeReader {
-  readonly #feed: ChangeFeedOptions;
+class LogReader {
+  readonly #feed: LogFeedOptions;
   readonly #group: number;
   readonly #signal: AbortSignal;
   /** Selects the replica: each failure moves on to the next one. */
@@ -99,7 +99,7 @@ class ChangeReader {
   /** Null while the position is the caller's, which may lie in the future. */
   #anchor: Uint8Array | null = null;
 
-  constructor(feed: ChangeFeedOptions, group: number, signal: AbortSignal) {
+  constructor(feed: LogFeedOptions, group: number, signal: AbortSignal) {
     this.#feed = feed;
     this.#group = group;
     this.#signal = signal;
@@ -107,10 +107,10 @@ class ChangeReader {
 
   async *from(start: number): AsyncGenerator<AppliedEntry, void, undefined> {
     for (let page = await this.read(start); page !== null; page = await this.read(page.nextIndex))
-      for (const change of page.changes) {
+      for (const entry of page.entries) {
         if (!this.#isWanted()) return;
-        this.#feed.own.of(this.#group).observed(change.index);
-        yield change;
+        this.#feed.own.of(this.#group).observed(entry.index);
+        yield entry;
       }
   }
 
@@ -139,7 +139,9 @@ class ChangeReader {
           if (end !== null && areInDifferentHistories(fromIndex, end.nextIndex)) throw gone(fromIndex, error);
         }
         const others = nodes.filter((node) => isReplica(node) && !without.has(node)).length;
-        if (without.size > 0 && without.size >= others) {
+        // A gateway reports for the replicas, which this reader may be unable to reach.
+        const isReported = [...without].some((node) => !isReplica(node));
+        if (isReported || (without.size > 0 && without.size >= others)) {
           wait ??= new Deadline(clock, lastReplicaWaitMs, undefined);
           if (others === 0 || wait.leftMs <= 0) throw gone(fromIndex, error);
         }
@@ -152,7 +154,7 @@ class ChangeReader {
   async #checkShard(): Promise<void> {
     try {
       await this.#feed.shards.resolve(
-        'changes',
+        'logEntries',
         { group: this.#group },
         { signal: this.#signal, timeoutMs: catalogueWaitMs },
       );
@@ -171,11 +173,11 @@ class ChangeReader {
         'MANAGER_MESSAGE_REFUSED',
         `${to} responded with ${answer?.kind ?? 'no message'} instead of ReplicationLog.`,
       );
-    const changes = answer.entries.map(decodeChange);
-    const last = changes.at(-1);
+    const read = answer.entries.map(decodeEntry);
+    const last = read.at(-1);
     if (last !== undefined) this.#anchor = encodeAnchor(last);
     else if (answer.fromIndex > fromIndex) this.#anchor ??= emptyAnchor;
-    return { changes, nextIndex: Math.max(fromIndex, answer.fromIndex) };
+    return { entries: read, nextIndex: Math.max(fromIndex, answer.fromIndex) };
   }
 
   #isWanted(): boolean {
@@ -185,7 +187,7 @@ class ChangeReader {
 
 const gone = (fromIndex: number, error: unknown): ClusterError =>
   managerError(
-    'MANAGER_CHANGES_GONE',
+    'MANAGER_LOG_ENTRIES_GONE',
     `No replica has index ${fromIndex}: log compaction has removed it, or the cluster has been restored or rebuilt since.`,
     {
       cause: asClusterError(error),

@@ -1,4 +1,4 @@
-/** Change data capture at a running node: serves its applied commands to readers, and reads them for `manager.changes()`. */
+/** Serves the applied commands of a running node to readers, and reads them for `manager.logEntries()`. */
 import type { Clock } from '@cluster/core';
 import { LazySignal } from '@cluster/core/support';
 import type { AppliedEntry } from '@cluster/transactions';
@@ -6,32 +6,32 @@ import { codeOf, managerError } from '../../base/errors.ts';
 import { type Dispatcher, unhandledEntries } from '../../network/messaging/dispatcher.ts';
 import type { ClusterMessage, MessageOf } from '../../network/messaging/messages.ts';
 import type { Replicas } from '../../replication/replicas.ts';
-import { type ChangeFeedOptions, type ChangeOptions, followChanges } from './change-feed.ts';
-import { ChangeSource, indexGone, patienceMs } from './change-source.ts';
+import { type LogFeedOptions, type LogEntriesOptions, followLog } from './log-feed.ts';
+import { LogSource, indexGone, patienceMs } from './log-source.ts';
 import { isAnchor } from './wire.ts';
 
-export interface NodeChangesOptions {
+export interface NodeLogEntriesOptions {
   readonly context: { readonly nodeId: string; readonly clock: Clock };
   readonly dispatcher: Dispatcher;
   readonly replicas: Replicas;
-  readonly own: ChangeFeedOptions['own'];
+  readonly own: LogFeedOptions['own'];
   readonly isOpen: () => boolean;
 }
 
-/** A change feed sends at most one entry, its anchor, and no term. */
+/** A log feed sends at most one entry, its anchor, and no term. */
 const hasPayload = ({ entries, term }: MessageOf<'ReplicationLog'>): boolean =>
   entries.some((entry, at) => at > 0 || term !== 0 || !isAnchor(entry));
 
-export class NodeChanges {
-  readonly #options: NodeChangesOptions;
+export class NodeLogEntries {
+  readonly #options: NodeLogEntriesOptions;
   /** Cancels the long polls that this node has forwarded. */
   readonly #forwarded = new Set<LazySignal>();
   #isStopped = false;
 
-  constructor(options: NodeChangesOptions) {
+  constructor(options: NodeLogEntriesOptions) {
     this.#options = options;
     const { context, dispatcher, replicas } = options;
-    const source = new ChangeSource(context.clock, (group) =>
+    const source = new LogSource(context.clock, (group) =>
       this.#isStopped ? null : (replicas.serving(group)?.log ?? null),
     );
     dispatcher.setBuiltIn('ReplicationLog', async (request, _from, { role, signal }) => {
@@ -44,7 +44,7 @@ export class NodeChanges {
             ? replicas.locate(request.group).candidates()
             : replicas.peersOf(request.group);
         // A replica that has just moved has little history, so a placed shard's index is gone only if most hosts say so.
-        const goneAfter = isPlaced ? Math.floor(hosts.length / 2) + 1 : 1;
+        const goneAfter = isPlaced ? Math.floor(hosts.length / 2) + 1 : Math.ceil(hosts.length / 2);
         if (isPlaced || hosts.length > 0) return this.#forward(request, { hosts, goneAfter }, signal);
       }
       return source.answer(request, signal);
@@ -82,7 +82,7 @@ export class NodeChanges {
       : managerError('MANAGER_NO_ENDPOINT', `No host of Raft group ${request.group} has responded.`);
   }
 
-  follow(options: ChangeOptions, shards: ChangeFeedOptions['shards']): AsyncIterableIterator<AppliedEntry> {
+  follow(options: LogEntriesOptions, shards: LogFeedOptions['shards']): AsyncIterableIterator<AppliedEntry> {
     const {
       context: { clock, nodeId },
       dispatcher,
@@ -90,7 +90,7 @@ export class NodeChanges {
       own,
       replicas,
     } = this.#options;
-    return followChanges(
+    return followLog(
       {
         clock,
         isOpen,

@@ -15,6 +15,6 @@ it.each([
   for (let left = 3; left > 0; left--) await write();
   await cluster.start('n1');
   await write();
-  const feed = cluster.at('n1').changes({ group, fromIndex: written[0] ?? 0 });
+  const feed = cluster.at('n1').logEntries({ group, fromIndex: written[0] ?? 0 });
   for (const index of written) expect((await world.settle(feed.next())).value).toMatchObject({ index });
 });
