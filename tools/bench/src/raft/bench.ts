@@ -1,11 +1,11 @@
 /**
  * The cost of consensus: three of our servers against three of each peer and a bare loop without a protocol. All run on the same
- * cores, flush their logs to disk, are loaded by one process over the network, and are interleaved in every round. Or against three
- * of our servers from another checkout.
+ * cores, flush their logs to disk, are loaded by one process over the network, and are interleaved in every round. Or against etcd and
+ * three of our servers from another checkout.
  */
 import { join } from 'node:path';
 import type { Network } from '@cluster/nemesis';
-import { hasCommand } from '@cluster/programs';
+import { hasCommand, type OtherCheckout, type Remote } from '@cluster/programs';
 import { raftConfigSchema } from '@cluster/raft/support';
 import { machine } from '../machine.ts';
 import { inTurn, type Say, untilSteady } from '../measure.ts';
@@ -50,7 +50,7 @@ const warmUpClients = { many: 32, few: 4 } as const;
 
 const followerAttemptsMax = 3;
 
-const takesReads = (name: StoreName): boolean => ['ours', 'leveldb', 'before', 'etcd'].includes(name);
+const takesReads = (name: StoreName): boolean => name !== 'bare' && !isPutPeer(name);
 
 /** Whether its servers need JIT warm-up. */
 const compiles = (name: StoreName): boolean => !['etcd', 'libraft'].includes(name);
@@ -62,14 +62,21 @@ const sources = {
   lone: 'raft/lone-program.ts',
 };
 
-/** `before`: the server of another checkout. */
-type Programs = typeof sources & { readonly before?: string };
+/** `before`: another checkout, its Raft server, and the load generator with its `ClusterClient`. */
+type Programs = typeof sources & {
+  readonly before?: Readonly<Record<'server' | 'client', string>> & { readonly checkout: OtherCheckout };
+};
 
 export function benchRaft(options: RaftBenchOptions, say: Say = () => undefined): Promise<BenchResult> {
   const { beside, folder } = options;
   return Workplace.use(async (place) => {
-    const before = beside && join(otherCheckout(beside).importer, 'src', sources.server);
-    const programs = { ...(await place.bundle(sources)), ...(before ? await place.bundle({ before }) : {}) };
+    const checkout = beside === undefined ? undefined : otherCheckout(beside);
+    const before = checkout && {
+      checkout,
+      ...(await place.bundle({ server: join(checkout.importer, 'src', sources.server) })),
+      ...(await place.bundle({ client: sources.client }, { packagesOf: checkout })),
+    };
+    const programs = { ...(await place.bundle(sources)), ...(before && { before }) };
     return new RaftBench({ place, identities: await issueServers() }, programs, options, say).run();
   }, folder);
 }
@@ -93,8 +100,8 @@ class RaftBench {
     for (const name of isWanted && options.cases.includes('memory') ? options.peers.filter(isPutPeer) : [])
       if (putPeers[name].isInstalled()) this.#putPeers.push(name);
       else this.#notes.push(`1 peer skipped: ${name}, which is not installed.`);
-    this.#hasEtcd = isWanted && hasCommand('etcd', '--version');
-    if (isWanted && !this.#hasEtcd) this.#notes.push(skippedPeer('etcd'));
+    this.#hasEtcd = hasCommand('etcd', '--version');
+    if (!this.#hasEtcd) this.#notes.push(skippedPeer('etcd'));
   }
 
   async run(): Promise<BenchResult> {
@@ -118,12 +125,9 @@ class RaftBench {
         ...options,
         servers: serverNames.length,
         flush: 'every write of all, on disk',
-        ...(beside === undefined
-          ? {
-              wire: { ours: 'mutual TLS', limit: 'mutual TLS', etcd: 'gRPC without TLS', others: 'no TLS' },
-              etcd: { load: 'its defaults (100 ms, 1000 ms)', failover: equalTimings },
-            }
-          : { wire: 'mutual TLS', before: `the servers of ${beside}` }),
+        wire: { ours: 'mutual TLS', limit: 'mutual TLS', etcd: 'gRPC without TLS', others: 'no TLS' },
+        etcd: { load: 'its defaults (100 ms, 1000 ms)', failover: equalTimings },
+        ...(beside !== undefined && { before: `the servers of ${beside}` }),
         machine: machine(),
         ours: raftConfigSchema.parse({ nodeId: 'n1', voters: [...serverNames], ...settings }),
       },
@@ -144,12 +148,11 @@ class RaftBench {
   }
 
   async #startOurStores(): Promise<ReadonlyMap<StoreName, ProfiledCluster>> {
-    const { cases, settings, beside } = this.#options;
+    const { cases, settings } = this.#options;
     const stores = new Map<StoreName, ProfiledCluster>();
     if (cases.includes('memory'))
       stores.set('ours', await startOurs(this.#site, this.#programs.server, settings));
-    if (cases.includes('leveldb') && beside === undefined)
-      stores.set('leveldb', await startLevelDb(this.#site, settings));
+    if (cases.includes('leveldb')) stores.set('leveldb', await startLevelDb(this.#site, settings));
     return stores;
   }
 
@@ -158,8 +161,11 @@ class RaftBench {
     const [site, { bare, before }] = [this.#site, this.#programs];
     const ours = await this.#startOurStores();
     const clusters = new Map<StoreName, Cluster>(ours);
-    if (before !== undefined) clusters.set('before', await startOurs(site, before, settings));
-    else if (ours.has('ours')) clusters.set('bare', await startBare(site, bare));
+    if (ours.has('ours'))
+      if (before === undefined) clusters.set('bare', await startBare(site, bare));
+      else clusters.set('before', await startOurs(site, before.server, settings));
+    if (ours.has('leveldb') && before !== undefined)
+      clusters.set('leveldb-before', await startLevelDb(site, settings, before.checkout));
     if (this.#hasEtcd) clusters.set('etcd', await startEtcd(site));
     for (const name of this.#putPeers) clusters.set(name, await startPeer(site.place, putPeers[name]));
     const client = this.#startClient();
@@ -286,7 +292,9 @@ class RaftBench {
   #startClient(network?: Network): RaftClient {
     const { place, identities } = this.#site;
     const prefix = network?.prefix(clientHost);
-    return new RaftClient(place.start('clients', this.#programs.client, { prefix }), identities);
+    const { before, client } = this.#programs;
+    const start = (program: string): Remote => place.start('clients', program, { prefix });
+    return new RaftClient(start(client), identities, before && start(before.client));
   }
 }
 
@@ -303,6 +311,6 @@ async function connect(
 ): Promise<() => Promise<void>> {
   for (const [name, cluster] of clusters) await client.open(name, cluster);
   return async () => {
-    await Promise.all([client.process.kill(), ...[...clusters.values()].map((cluster) => cluster.stop())]);
+    await Promise.all([client.stop(), ...[...clusters.values()].map((cluster) => cluster.stop())]);
   };
 }

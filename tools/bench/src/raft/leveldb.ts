@@ -2,26 +2,30 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { type Address, formatAddress } from '@cluster/core';
-import { bundle, type Remote } from '@cluster/programs';
+import { bundle, type OtherCheckout, type Remote } from '@cluster/programs';
 import { callAll, killAll, totalOf } from '../process/remotes.ts';
 import type { Place } from '../transport/contender.ts';
 import { agreed, type ProfiledCluster, serverNames, type Site } from './clusters.ts';
 
 const root = join(import.meta.dirname, '../../../..');
 
-/** @param raft overrides of the defaults. */
+/**
+ * @param raft overrides of the defaults.
+ * @param checkout has the packages and the example. Default: this one.
+ */
 export async function startLevelDb(
   { place, identities }: Site,
   raft: Readonly<Record<string, number>>,
+  checkout?: OtherCheckout,
 ): Promise<ProfiledCluster> {
   const { server, example } = await bundle({
     programs: {
       server: join(import.meta.dirname, 'leveldb-program.ts'),
-      example: join(root, 'docs/examples/leveldb/leveldb.ts'),
+      example: join(checkout?.root ?? root, 'docs/examples/leveldb/leveldb.ts'),
     },
     outdir: await place.directory('programs'),
     // The example's directory has no node_modules.
-    packagesOf: { root: join(root, 'packages'), importer: import.meta.dirname },
+    packagesOf: checkout ?? { root: join(root, 'packages'), importer: import.meta.dirname },
     outside: { 'classic-level': createRequire(import.meta.url).resolve('classic-level') },
   });
   const directory = await place.directory('leveldb', serverNames);

@@ -28,7 +28,7 @@ export interface RaftBenchOptions {
   readonly awaySliceMs: number;
   /** Overrides of the servers' default configuration: empty in a run whose figures count. */
   readonly settings: Readonly<Record<string, number>>;
-  /** Another checkout, whose servers are loaded beside ours in place of etcd and the bare loop. */
+  /** Another checkout, whose servers are loaded beside ours in place of the bare loop and the put-only peers. */
   readonly beside?: string;
   /** Which of the put-only peers are measured, if installed. */
   readonly peers: readonly string[];

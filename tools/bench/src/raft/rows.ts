@@ -17,8 +17,8 @@ export interface RaftRunResult extends RaftLoadResult {
   readonly cpuUs: number;
 }
 
-/** `before`: our servers from another checkout. */
-export type StoreName = 'ours' | 'leveldb' | 'bare' | 'etcd' | 'before' | PutPeerName;
+/** `before` and `leveldb-before`: our servers from another checkout. */
+export type StoreName = 'ours' | 'leveldb' | 'bare' | 'etcd' | 'before' | 'leveldb-before' | PutPeerName;
 
 /** By `store kind clients`, or `store kind first` for new servers: the results of the rounds. */
 export type RaftSamples = Map<string, RaftRunResult[]>;
@@ -50,7 +50,12 @@ export function loadRows(
   const compare = (ours: StoreName, prefix: string, others: readonly StoreName[]): BenchRow[] => {
     const rows = (key: string, shown: readonly Figure<RaftRunResult>[]): BenchRow[] => {
       const of = (store: StoreName): RaftRunResult[] => samples.get(`${store} ${key}`) ?? [];
-      const byStore = { ours: of(ours), ...Object.fromEntries(others.map((store) => [store, of(store)])) };
+      const byStore = {
+        ours: of(ours),
+        ...Object.fromEntries(
+          others.map((store) => [store === 'leveldb-before' ? 'before' : store, of(store)]),
+        ),
+      };
       return byStore.ours.length === 0 ? [] : comparedRows(byStore, limitName, shown);
     };
     const rowsOf = (kind: 'put' | 'read', what: string): BenchRow[] => [
@@ -70,7 +75,7 @@ export function loadRows(
   };
   return [
     ...compare('ours', '', [limitName, 'etcd', ...putPeerNames]),
-    ...compare('leveldb', 'LevelDB, ', ['etcd']),
+    ...compare('leveldb', 'LevelDB, ', ['leveldb-before', 'etcd']),
   ];
 }
 

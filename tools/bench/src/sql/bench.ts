@@ -35,7 +35,7 @@ export interface SqlBenchOptions {
   readonly clients?: readonly number[];
   /** Where the databases are written. */
   readonly folder: string;
-  /** Another checkout to compare with, in place of SQLite alone and the peers. */
+  /** Another checkout to compare with, in place of SQLite alone and dqlite. */
   readonly beside?: string;
   /** The directory for CPU profiles of the leaders. Default: no profiles. */
   readonly profile?: string;
@@ -110,9 +110,8 @@ type StartHttpClients = (url: string) => Promise<Record<'http' | 'light', Remote
 export async function benchSql(options: SqlBenchOptions, say: Say): Promise<BenchResult> {
   const { runMs, folder, beside, profile } = options;
   const cases = Object.entries(allCases).flatMap(([name, one]) => (options.cases.includes(name) ? one : []));
-  const isNeeded = (peer: string): boolean =>
-    beside === undefined && cases.some(({ work }) => worksOf[peer]?.includes(work));
-  const hasDqlite = isNeeded('dqlite') && hasCommand('dqlite-benchmark', '--help');
+  const isNeeded = (peer: string): boolean => cases.some(({ work }) => worksOf[peer]?.includes(work));
+  const hasDqlite = beside === undefined && isNeeded('dqlite') && hasCommand('dqlite-benchmark', '--help');
   const hasPostgres = isNeeded('PostgreSQL') && findPostgres() !== undefined;
   const notes =
     !hasPostgres && isNeeded('PostgreSQL') ? ['PostgreSQL is skipped: no server is installed.'] : [];

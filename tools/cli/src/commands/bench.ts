@@ -67,7 +67,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--beside <checkout>',
-      'balancer (statement costs), transport, raft, manager (proposals), sql, priority: compare with another checkout, instead of the baseline and the peers',
+      'balancer (statement costs), transport, raft, manager (proposals), sql, priority: compare with another checkout, instead of the baseline and all peers but etcd and PostgreSQL',
     )
     .option('--clients <list>', 'raft, manager, sql: numbers of clients, e.g. 1,8,64', integers(1, 10_000))
     .option(
@@ -93,7 +93,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--seconds <n>',
-      'sim-cost: how long that pool runs (60); swim-join: time limit for each pool (45); cluster: how long readiness and idle cost are watched (30); groups: the same for idle cost (5); placement: length of each warm-up and measurement (30); shards: length of a measurement (5)',
+      'sim-cost: how long that pool runs (60); swim-join: time limit for each pool (45); cluster: how long readiness and idle cost are watched (30); groups: the same for idle cost (5); placement: length of each warm-up and measurement (30); shards: length of a measurement (5); raft: a fixed length for the two warm-up loads, instead of waiting for a steady rate',
       integer(1, 3600),
     )
     .option(
@@ -214,12 +214,9 @@ function benchmarks(
     raft: () => {
       const { failover, steady, away, restart } = flags;
       const usual = bench.raftDefaults;
-      // Another checkout has no LevelDB server to compare with.
-      const chosen = {
-        cases: cases(beside === undefined ? usual.cases : ['memory']),
-        peers: peers(usual.peers),
-      };
-      const given = { ...onDisk, ...chosen, failover, steady, away, restart };
+      const chosen = { cases: cases(usual.cases), peers: peers(usual.peers) };
+      const warmUp = flags.seconds === undefined ? {} : { compileMs: flags.seconds * 1000, settleMsMax: 0 };
+      const given = { ...onDisk, ...chosen, ...warmUp, failover, steady, away, restart };
       return bench.benchRaft(override(base(usual, bench.raftQuick), given), say);
     },
     groups: () => {
