@@ -4,7 +4,7 @@ import { packTimeoutMs } from '@cluster/e2e/testing';
 import { GuideCluster, lacksNamespaces } from '@cluster/e2e/testing/cluster';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { executablePath } from './chromium.ts';
+import { executablePath } from '@cluster/e2e/testing/chromium';
 import { patiently, usePackedLab } from './packed-lab.ts';
 
 /** Preloaded into every node: harmless stalls, and a bug that SIGURG triggers. */

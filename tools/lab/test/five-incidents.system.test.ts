@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Supervisor } from '@cluster/programs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { executablePath } from './chromium.ts';
+import { executablePath } from '@cluster/e2e/testing/chromium';
 import { canMount, sessionId, stageIncidents } from './five-incidents.ts';
 import { patiently, usePackedLab } from './packed-lab.ts';
 

@@ -15,7 +15,7 @@ import { encodeTrace, type TraceEvent } from '@cluster/core';
 import { openRun } from '@cluster/worlds/lab';
 import type { CDPSession, Page } from 'playwright-core';
 import { buildPage } from '../src/index.ts';
-import { launch } from './chromium.ts';
+import { launch } from '@cluster/e2e/testing/chromium';
 
 const [what = 'play'] = process.argv.slice(2);
 const frames = 200;

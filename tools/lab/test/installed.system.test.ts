@@ -4,7 +4,7 @@ import { readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { installPacked, packTimeoutMs, type Project, root } from '@cluster/e2e/testing';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { executablePath, launch } from './chromium.ts';
+import { executablePath, launch } from '@cluster/e2e/testing/chromium';
 
 const cluster = `
 import { mkdtempSync } from 'node:fs';

@@ -11,7 +11,7 @@ import type Axe from 'axe-core';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { buildPage } from '../src/index.ts';
-import { executablePath, launch } from './chromium.ts';
+import { executablePath, launch } from '@cluster/e2e/testing/chromium';
 import { names, SlowCluster } from './slow-cluster.ts';
 import { StagedCluster } from './staged-cluster.ts';
 

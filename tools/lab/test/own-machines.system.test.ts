@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { root } from '@cluster/e2e/testing';
 import type { Page } from 'playwright-core';
 import { describe, expect, test } from 'vitest';
-import { executablePath } from './chromium.ts';
+import { executablePath } from '@cluster/e2e/testing/chromium';
 import { patiently, usePackedLab } from './packed-lab.ts';
 
 /** Two versions of a machine with nested and parallel states, under the ID of one of ours. */

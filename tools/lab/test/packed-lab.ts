@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { installPacked, packTimeoutMs, type Project } from '@cluster/e2e/testing';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
-import { launch } from './chromium.ts';
+import { launch } from '@cluster/e2e/testing/chromium';
 
 /** The limit only ends a test that hangs. */
 export const patiently = { timeout: 120_000, interval: 200 };

@@ -16,7 +16,7 @@ import * as lab from '@cluster/worlds/lab';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { buildPage } from '../src/index.ts';
-import { executablePath, launch } from './chromium.ts';
+import { executablePath, launch } from '@cluster/e2e/testing/chromium';
 import { recordCluster } from './live-cluster.ts';
 
 /** Equal for equal records; runs in both places, so it needs nothing from outside. */

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { workspaceRoot } from '@cluster/check';
 import { buildPage } from '../src/index.ts';
-import { launch } from './chromium.ts';
+import { launch } from '@cluster/e2e/testing/chromium';
 
 const path = join(workspaceRoot(), 'docs/lab.png');
 const html = await buildPage();

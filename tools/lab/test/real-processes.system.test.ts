@@ -2,7 +2,7 @@
 import { bundleForProject, Remote, Supervisor } from '@cluster/programs';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { executablePath } from './chromium.ts';
+import { executablePath } from '@cluster/e2e/testing/chromium';
 import { patiently, usePackedLab } from './packed-lab.ts';
 
 /** A node with two packages, and so with two live URLs and two traces. The parent relays its Raft messages. */

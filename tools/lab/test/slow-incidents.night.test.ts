@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { packTimeoutMs } from '@cluster/e2e/testing';
 import { GuideCluster, lacksNamespaces } from '@cluster/e2e/testing/cluster';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { executablePath } from './chromium.ts';
+import { executablePath } from '@cluster/e2e/testing/chromium';
 import { patiently, usePackedLab } from './packed-lab.ts';
 
 /** A preloaded library, which delays each durable write while the file `fault` begins with `d`. */

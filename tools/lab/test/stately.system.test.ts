@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { root } from '@cluster/e2e/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { executablePath } from './chromium.ts';
+import { executablePath } from '@cluster/e2e/testing/chromium';
 import { usePackedLab } from './packed-lab.ts';
 
 const guide = readFileSync(join(root, 'docs/guides/debug.md'), 'utf8');
