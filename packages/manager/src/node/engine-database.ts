@@ -7,7 +7,8 @@ import {
   type SnapshotRecord,
   type StorageEngine,
 } from '@cluster/raft/node';
-import type { Database, QueryRows } from '@cluster/transactions';
+import { packResults } from '@cluster/raft/node/support';
+import type { Database, DatabaseRules, QueryRows } from '@cluster/transactions';
 import { forwardingSignal, takesSignal } from '../base/takes-signal.ts';
 import type { Classifier } from '../data/queries/statement.ts';
 import {
@@ -76,12 +77,26 @@ export function engineDatabase<Record extends SnapshotRecord>(
   return {
     stateMachine,
     logDir: stateMachine.logDir,
+    rules: versionsOf(stateMachine),
     released: () => stateMachine.close(),
     ...classifierOf(classify),
     // oxlint-disable-next-line typescript/unbound-method -- it is inspected, not called
     read: forwardingSignal(read, () => typeof opened?.read !== 'function' || takesSignal(opened.read, 2)),
     encodeWrite: (statement, params) => codec.encodeCommand(statement, params),
     decodeResult: (bytes) => codec.decodeResult(bytes),
+  };
+}
+
+/** Version 1 (0.11) packs results. It changes no command, so each start can begin at 0. */
+function versionsOf(stateMachine: EngineStateMachine): DatabaseRules {
+  let current = 0;
+  return {
+    newest: 1,
+    current: () => current,
+    raise: (version) => {
+      current = Math.max(current, version);
+      if (current >= 1) packResults(stateMachine);
+    },
   };
 }
 

@@ -46,7 +46,8 @@ const start = (options: CreateOptions): Promise<ClusterNetworkManager> => cluste
 async function startDatabase(execute: (request: EngineRequest) => EngineResult) {
   const engine = recordingEngine(execute);
   const classify = ({ statement }: EngineRequest) => ({ COUNT: 'read', WRITE: 'write' })[statement] as 'read';
-  return { ...engine, node: await start({ database: engineDatabase({ ...engine, classify }) }) };
+  const database = engineDatabase({ ...engine, classify });
+  return { ...engine, database, node: await start({ database }) };
 }
 
 describe('engineDatabase', () => {
@@ -96,6 +97,26 @@ describe('engineDatabase', () => {
     const again = await start({ database: engineDatabase({ dir, open, classify: () => 'write' }) });
     expect((await again.query('WRITE', { ...wait, session })).rows).toEqual([['x'.repeat(100_000)]]);
     expect(commands).toHaveLength(6);
+  });
+
+  it('packs the results of a turn, and returns each to a retry after a restart', async () => {
+    const { node, commands, database, dir, open } = await startDatabase(({ params }) => ({ rows: [params] }));
+    const clientId = await node.openSession(wait);
+    const sequences = Array.from({ length: 100 }, (_, at) => at + 1);
+    const writeAll = (at: ClusterNetworkManager, params = (sequence: number) => [sequence]) =>
+      Promise.all(
+        sequences.map(async (sequence) => {
+          const options = { ...wait, params: params(sequence), session: { clientId, sequence } };
+          return (await at.query('WRITE', options)).rows[0]?.[0];
+        }),
+      );
+    await expect.poll(() => database.rules?.current()).toBe(1);
+    expect(await writeAll(node)).toEqual(sequences);
+    expect(open().metadata().length).toBeLessThan(20);
+    await node.stop();
+    const again = await start({ database: engineDatabase({ dir, open, classify: () => 'write' }) });
+    expect(await writeAll(again, () => [0])).toEqual(sequences);
+    expect(commands).toHaveLength(100);
   });
 
   it('names a missing option', () => {

@@ -12,6 +12,11 @@ import { engineUnavailable } from './errors.ts';
 import { ReplicatedEngine } from './replicated-engine.ts';
 import type { EngineOptions, StorageEngine } from './storage-engine.ts';
 
+const packing = new WeakSet<EngineStateMachine>();
+
+/** Lets the small results of a batch share metadata records. Call it once no replica can be downgraded to 0.10, which would lose them. */
+export const packResults = (stateMachine: EngineStateMachine): void => void packing.add(stateMachine);
+
 /**
  * Replicates a storage engine. Pass it as the `stateMachine` of `startRaft()` or of a manager, which open the engine when they start and
  * close it when they stop. It stores the applied index and the client sessions, and makes snapshot installs crash-safe.
@@ -57,7 +62,7 @@ export class EngineStateMachine<Engine extends StorageEngine = StorageEngine> im
 
   /** Applies a batch. The replica calls it. */
   readonly apply: StateMachine['apply'] = (batch, done) =>
-    void complete(() => this.#replica.apply(batch), done);
+    void complete(() => this.#replica.apply(batch, packing.has(this)), done);
 
   /** Takes, installs and flushes snapshots for the replica. */
   readonly snapshots: StateMachineSnapshots = {

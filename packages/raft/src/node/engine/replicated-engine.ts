@@ -43,17 +43,18 @@ export class ReplicatedEngine<Engine extends StorageEngine> {
         (await this.handle.call('snapshot()', (engine) => hasData(engine, this.handle.signal))))
     )
       throw engineNotEmpty(this.#dir);
-    const state = stored.type === 'intact' ? stored.state : noState;
-    this.#serve(state);
+    const { state, records } = stored.type === 'intact' ? stored : { state: noState, records: [] };
+    this.#serve(new MetadataWriter(state, records));
     return state;
   }
 
-  apply(batch: ApplyBatch): Promise<readonly Uint8Array[]> {
+  /** @param packs whether several results may share a metadata record. */
+  apply(batch: ApplyBatch, packs: boolean): Promise<readonly Uint8Array[]> {
     const metadata = this.#metadata;
     const entries = batch.entries.map(({ index, command }) => ({ index, command: asPlain(command) }));
     return this.handle.call(applyCallOf(batch), async (engine) => {
       try {
-        const results = await commit(engine, entries, (all) => metadata.changesOf(batch, all));
+        const results = await commit(engine, entries, (all) => metadata.changesOf(batch, all, packs));
         // A gap can be detected only after a durable batch.
         if (metadata.appliedIndex === 0) await verifyAndFlush(engine, batch.lastIndex);
         metadata.committed(batch);
@@ -83,7 +84,7 @@ export class ReplicatedEngine<Engine extends StorageEngine> {
       handle.assertOpen();
       await setInstallMarker(this.#dir, false);
     });
-    this.#serve(state);
+    this.#serve(new MetadataWriter(state));
   }
 
   /** As `EngineContents.inspect`. */
@@ -143,8 +144,8 @@ export class ReplicatedEngine<Engine extends StorageEngine> {
       );
   }
 
-  #serve(state: AppliedState): void {
-    this.#metadata = new MetadataWriter(state);
+  #serve(metadata: MetadataWriter): void {
+    this.#metadata = metadata;
     this.#unavailability = null;
   }
 }
