@@ -1,13 +1,15 @@
 /** A client's copy of the shard catalogue. */
+import type { Clock } from '@cluster/core';
 import type { Deadline } from '../base/deadline.ts';
+import { managerError } from '../base/errors.ts';
 import { controlMessages } from '../network/messaging/control-messages.ts';
-import { tryControl } from '../network/messaging/peer-support.ts';
+import { orThrow, tryControl } from '../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
 import type { Catalogue, CatalogueSource } from '../replication/catalogue/catalogue.ts';
-
-const pauseMs = 100;
+import { Failover } from '../replication/failover.ts';
 
 export interface ClientCatalogueOptions {
+  readonly clock: Clock;
   readonly messenger: Pick<MessengerComponent, 'request'> & Partial<Pick<MessengerComponent, 'onPeer'>>;
   /** In the order in which to ask them. @throws ClusterError once the client has stopped. */
   readonly nodes: () => readonly string[];
@@ -16,13 +18,14 @@ export interface ClientCatalogueOptions {
 
 export class ClientCatalogue implements CatalogueSource {
   readonly #options: ClientCatalogueOptions;
+  readonly #failover: Failover;
   #last: { readonly catalogue: Catalogue; readonly from: string } | null = null;
-  /** Concurrent calls share it. */
-  #round: Promise<Catalogue | null> | null = null;
-  #failure: unknown;
+  /** The requests in flight, by node. Concurrent calls share them. */
+  readonly #requests = new Map<string, Promise<Catalogue>>();
 
   constructor(options: ClientCatalogueOptions) {
     this.#options = options;
+    this.#failover = new Failover({ ...options, targets: { all: options.nodes } });
     // A cluster's shard count never changes, but a client may outlive its cluster, and then reach a rebuilt one.
     options.messenger.onPeer?.(({ peer }) => {
       if (peer === this.#last?.from) this.#last = null;
@@ -33,32 +36,23 @@ export class ClientCatalogue implements CatalogueSource {
     return this.#options.messenger.onPeer === undefined ? null : (this.#last?.catalogue ?? null);
   }
 
-  async get(deadline: Deadline): Promise<Catalogue> {
-    for (;;) {
-      this.#round ??= this.#askNodes().finally(() => (this.#round = null));
-      const catalogue = await deadline.limit(this.#round, 'MANAGER_QUERY_TIMEOUT');
-      if (catalogue !== null) return catalogue;
-      await deadline.sleep(pauseMs);
-      deadline.check('MANAGER_QUERY_TIMEOUT', this.#failure);
-    }
+  get(deadline: Deadline): Promise<Catalogue> {
+    const found = this.#failover.call(deadline, { seeksLeader: false, isHedged: false }, (from) =>
+      this.#requests.getOrInsertComputed(from, () =>
+        this.#ask(from).finally(() => this.#requests.delete(from)),
+      ),
+    );
+    // A shared request does not end with one of its callers.
+    return deadline.limit(found, 'MANAGER_QUERY_TIMEOUT');
   }
 
-  /** Null: no node could confirm a catalogue now. */
-  async #askNodes(): Promise<Catalogue | null> {
+  async #ask(from: string): Promise<Catalogue> {
     const { attemptTimeoutMs: timeoutMs, messenger } = this.#options;
-    const preferred = this.#last?.from;
-    const nodes = this.#options.nodes().toSorted((a, b) => Number(b === preferred) - Number(a === preferred));
-    this.#failure = undefined;
-    for (const from of nodes) {
-      const reply = await tryControl(messenger, from, controlMessages.catalogue, undefined, {
-        timeoutMs,
-        failFast: true,
-      });
-      if (reply.type === 'failed') this.#failure = reply.error;
-      if (reply.type !== 'response' || reply.value === null) continue;
-      this.#last = { catalogue: reply.value, from };
-      return reply.value;
-    }
-    return null;
+    const call = { timeoutMs, failFast: true };
+    const catalogue = orThrow(await tryControl(messenger, from, controlMessages.catalogue, undefined, call));
+    if (catalogue === null)
+      throw managerError('MANAGER_NO_ENDPOINT', `${from} cannot confirm the shard catalogue now.`);
+    this.#last = { catalogue, from };
+    return catalogue;
   }
 }

@@ -20,6 +20,7 @@ import { Deadline } from '../base/deadline.ts';
 import { asClusterError, managerError, stoppedMeanwhile } from '../base/errors.ts';
 import { typeOf } from '../network/messaging/message-type.ts';
 import { Semaphore } from '../base/semaphore.ts';
+import { Failover, type FailoverCall } from '../replication/failover.ts';
 
 export interface ClientSenderOptions {
   readonly clock: Clock;
@@ -37,6 +38,13 @@ const pauseMs = 25;
 const callsMax = 4096;
 /** Timeout of the message that cancels a call. */
 const cancelTimeoutMs = 1000;
+/** A retry has to say whether an earlier attempt may have run, so a call has one attempt at a time. */
+const sessionCall: FailoverCall = {
+  seeksLeader: false,
+  isHedged: false,
+  // The request itself is invalid, for example too large, so every node would refuse it.
+  isFinal: ({ fault }) => fault === 'caller',
+};
 
 export class ClientSender {
   readonly #options: ClientSenderOptions;
@@ -47,10 +55,11 @@ export class ClientSender {
   readonly #epochs = new Map<number, number>();
   /** A permit covers one attempt, so a slow session does not hold it for long. */
   readonly #permits: Semaphore;
-  #preferred = 0;
+  readonly #failover: Failover;
 
   constructor(options: ClientSenderOptions) {
     this.#options = options;
+    this.#failover = new Failover({ ...options, targets: { all: options.targets } });
     this.#permits = new Semaphore(options.clock, callsMax);
   }
 
@@ -61,9 +70,8 @@ export class ClientSender {
 
   /** Cancels a call, so that its handler can end early. If the message is lost, the handler runs to completion. */
   #cancel(request: SessionRequest): void {
-    const { messenger, targets } = this.#options;
-    const nodes = targets();
-    const to = nodes[this.#preferred % Math.max(1, nodes.length)];
+    const { messenger } = this.#options;
+    const to = this.#failover.next;
     const epoch = request.epoch === 0 ? (this.#epochs.get(slotOf(request.sessionId)) ?? 0) : request.epoch;
     if (to === undefined || epoch === 0) return;
     const givenUp = {
@@ -82,79 +90,60 @@ export class ClientSender {
 
   async #send(request: SessionRequest, listener: CallListener): Promise<void> {
     const { signal } = listener;
-    const isGivenUp = (): boolean => signal?.aborted === true;
-    const { clock, attemptTimeoutMs, messenger, targets } = this.#options;
+    const { clock, attemptTimeoutMs, messenger } = this.#options;
     const slot = slotOf(request.sessionId);
-    const dueMs = clock.nowMs() + request.timeoutMs;
+    const deadline = new Deadline(clock, request.timeoutMs, signal);
     let epoch = request.epoch === 0 ? (this.#epochs.get(slot) ?? 0) : request.epoch;
     let isRepeated = false;
     let last: ClusterError | undefined;
     // A listener gets its response when there is an event.
     const isListening = request.extras?.asks === 'events';
     const permits = isListening ? null : this.#permits;
-    for (let attempt = 1; ; attempt++) {
-      const hasPermit = permits?.takeNow() !== null || (await this.#awaitPermit(dueMs, signal));
-      const leftMs = dueMs - clock.nowMs();
-      if (!hasPermit || isGivenUp() || leftMs <= 0) {
-        if (hasPermit) permits?.release();
-        return isGivenUp() ? undefined : listener.onError(timedOut(request, isRepeated, last));
-      }
-      const nodes = targets();
-      const at = this.#preferred;
-      const to = nodes[at % Math.max(1, nodes.length)];
-      const attemptMs = isListening ? leftMs : attemptTimeoutMs;
+    const attempt = async (to: string): Promise<ReturnType<typeof decodeSessionAnswer>> => {
+      if (permits?.takeNow() === null) await permits.wait(deadline, 'MANAGER_QUERY_TIMEOUT');
+      const { leftMs } = deadline;
       try {
-        if (to === undefined)
-          throw managerError('MANAGER_NO_ENDPOINT', 'No node is known to send the call to.');
+        if (leftMs <= 0) throw deadline.ofRead().error('MANAGER_QUERY_TIMEOUT');
         const bytes = encodeSessionRequest(
           { ...request, isRouted: false },
           { epoch, isRepeated, timeoutMs: leftMs },
         );
-        const timeoutMs = Math.ceil(Math.min(attemptMs, leftMs));
-        const answer = decodeSessionAnswer(
-          await messenger.request(to, typeOf(bytes), bytes, {
-            timeoutMs,
-            signal,
-            failFast: true,
-          }),
-        );
-        if (isGivenUp()) return;
-        const { kind } = answer;
-        const hasLostNothing =
-          kind === answerKinds.lost && answer.body.length === 0 && !isRepeated && !listener.hasKnown();
-        if (kind !== answerKinds.epoch && kind !== answerKinds.moved && !hasLostNothing)
-          return listener.onAnswer(kind, answer.epoch, answer.body, epoch);
-        if (answer.epoch > 0) this.#epochs.set(slot, answer.epoch);
-        const hasLearned = answer.epoch > epoch && kind !== answerKinds.moved;
-        if (hasLearned) epoch = answer.epoch;
-        else await this.#pause();
+        const timeoutMs = Math.ceil(isListening ? leftMs : Math.min(attemptTimeoutMs, leftMs));
+        const call = { timeoutMs, signal, failFast: true };
+        return decodeSessionAnswer(await messenger.request(to, typeOf(bytes), bytes, call));
       } catch (error) {
-        if (isGivenUp()) return;
         last = asClusterError(error);
-        if (last.code === 'TRANSPORT_CLOSED') return listener.onError(stoppedMeanwhile(last, isRepeated));
-        // The request itself is invalid, for example too large, so every node would refuse it.
-        if (last.fault === 'caller') return listener.onError(last);
         // A request with epoch 0 only asks for the epoch, and cannot have run.
         if (last.retry !== 'safe' && epoch > 0) isRepeated = true;
-        if (this.#preferred === at) this.#preferred = (at + 1) % Math.max(1, nodes.length);
-        if (attempt % Math.max(1, nodes.length) === 0) await this.#pause();
+        throw last;
       } finally {
         permits?.release();
       }
+    };
+    // Each turn follows a response that names the slot's epoch, or says that the slot is moving.
+    for (;;) {
+      let answer;
+      try {
+        answer = await this.#failover.call(deadline, sessionCall, attempt);
+      } catch (thrown) {
+        if (signal?.aborted === true) return;
+        const error = asClusterError(thrown);
+        if (error.code === 'MANAGER_STOPPED' && last?.code === 'TRANSPORT_CLOSED')
+          return listener.onError(stoppedMeanwhile(last, isRepeated));
+        return listener.onError(
+          error.code === 'MANAGER_QUERY_TIMEOUT' ? timedOut(request, isRepeated, last) : error,
+        );
+      }
+      if (signal?.aborted === true) return;
+      const { kind } = answer;
+      const hasLostNothing =
+        kind === answerKinds.lost && answer.body.length === 0 && !isRepeated && !listener.hasKnown();
+      if (kind !== answerKinds.epoch && kind !== answerKinds.moved && !hasLostNothing)
+        return listener.onAnswer(kind, answer.epoch, answer.body, epoch);
+      if (answer.epoch > 0) this.#epochs.set(slot, answer.epoch);
+      if (answer.epoch > epoch && kind !== answerKinds.moved) epoch = answer.epoch;
+      else await deadline.sleep(pauseMs);
     }
-  }
-
-  /** False: the call has timed out or was aborted. */
-  #awaitPermit(dueMs: number, signal: AbortSignal | undefined): Promise<boolean> {
-    const { clock } = this.#options;
-    return this.#permits.wait(new Deadline(clock, dueMs - clock.nowMs(), signal), 'MANAGER_OVERLOADED').then(
-      () => true,
-      () => false,
-    );
-  }
-
-  #pause(): Promise<void> {
-    return new Deadline(this.#options.clock, pauseMs, undefined).sleep(pauseMs);
   }
 }
 

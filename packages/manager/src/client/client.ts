@@ -36,6 +36,7 @@ import { OwnWritesByGroup } from '../data/queries/own-writes.ts';
 import { consistencyOf, type QueryOptions } from '../data/queries/options.ts';
 import { endingPromptly, type OnColumns, rowsAs } from '../data/queries/reads/row-iterator.ts';
 import { type RowsOptions, rowsOfNodes } from '../data/queries/reads/row-streams.ts';
+import { firstToServe } from '../replication/failover.ts';
 import { withWeakerLevels } from '../replication/quorum-loss.ts';
 import { ShardResolver } from '../replication/shard-resolver.ts';
 import type { ShardInfo } from '../replication/catalogue/catalogue.ts';
@@ -120,7 +121,7 @@ export class PortableClient implements AsyncDisposable {
     const { view } = this.#reads;
     const reachable = (): readonly string[] => [...new Set([...view.candidates(), ...view.inOrder()])];
     this.#quorums = new ClientQuorums({ clock, messenger, nodes: reachable });
-    const catalogue = new ClientCatalogue({ messenger, attemptTimeoutMs, nodes });
+    const catalogue = new ClientCatalogue({ clock, messenger, attemptTimeoutMs, nodes });
     this.#shards = new ShardResolver({
       clock,
       queryTimeoutMs: timeoutMs,
@@ -369,18 +370,25 @@ export class PortableClient implements AsyncDisposable {
     this.assertOpen();
     const { nodes } = this.#parts;
     const { messenger } = this.#database(group);
-    let failure: ClusterError | null = null;
-    for (const to of nodeId === null ? new Set([...this.#reads.view.inOrder(), ...nodes]) : [nodeId]) {
+    const none = managerError('MANAGER_NO_ENDPOINT', 'The node has no connections.', { retry: 'safe' });
+    // A node without connections must not hide the failure of one that may have them.
+    let failure: unknown = none;
+    const ask = async (to: string): Promise<{ readonly nodeId: string; readonly response: Uint8Array }> => {
       const call = { timeoutMs, failFast: true };
       const reply = await tryControl(messenger, to, controlMessages.connection, request, call);
       if (reply.type === 'response' && reply.value.length > 0) return { nodeId: to, response: reply.value };
-      if (reply.type !== 'failed') continue;
-      if (group !== undefined && codeOf(reply.error) === 'MANAGER_GROUP_UNAVAILABLE') continue;
-      failure = asClusterError(reply.error);
-      if (failure.retry !== 'safe') break;
-    }
-    if (failure !== null) throw failure;
-    return null;
+      if (
+        reply.type === 'failed' &&
+        (group === undefined || codeOf(reply.error) !== 'MANAGER_GROUP_UNAVAILABLE')
+      )
+        failure = asClusterError(reply.error);
+      throw failure;
+    };
+    const order = nodeId === null ? new Set([...this.#reads.view.inOrder(), ...nodes]) : [nodeId];
+    return firstToServe(order, ask, ({ retry }) => retry !== 'safe').catch((error: unknown) => {
+      if (failure === none) return null;
+      throw error;
+    });
   }
 
   /** Returns the path quality between each pair of nodes, like `manager.paths()`, from the first node that responds. */
@@ -388,22 +396,19 @@ export class PortableClient implements AsyncDisposable {
     calls.check('client.paths', {}, options);
     const deadline = this.#deadline(options);
     const { attemptTimeoutMs, messenger, nodes } = this.#parts;
-    let failure: ClusterError = managerError('MANAGER_NO_ENDPOINT', 'The client knows no node address.');
-    for (const node of nodes) {
+    const ask = async (to: string): Promise<PathMatrix> => {
       // The node needs time to ask the others.
       const timeoutMs = Math.min(deadline.leftMs, 2 * attemptTimeoutMs);
-      if (timeoutMs <= 0) break;
-      try {
-        const call = { timeoutMs, failFast: true, signal: deadline.signal };
-        return orThrow(await tryControl(messenger, node, controlMessages.pathMatrix, undefined, call));
-      } catch (error) {
-        deadline.check('MANAGER_QUERY_TIMEOUT');
-        failure = asClusterError(error);
-        const refusal = remotePermissionError(error);
-        if (refusal !== undefined) throw refusal;
-      }
-    }
-    throw failure;
+      const call = { timeoutMs, failFast: true, signal: deadline.signal };
+      return orThrow(await tryControl(messenger, to, controlMessages.pathMatrix, undefined, call));
+    };
+    const endsCall = (error: ClusterError): boolean => {
+      deadline.check('MANAGER_QUERY_TIMEOUT');
+      return remotePermissionError(error) !== undefined;
+    };
+    return firstToServe(nodes, ask, endsCall).catch((error: unknown) => {
+      throw remotePermissionError(error) ?? error;
+    });
   }
 
   /**

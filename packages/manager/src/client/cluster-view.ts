@@ -52,6 +52,11 @@ export class ClusterView {
     return this.#reachable.has(nodeId);
   }
 
+  /** Whether it has failed a call, and has not responded to a ping since. */
+  hasFailed(nodeId: string): boolean {
+    return this.#failed.has(nodeId);
+  }
+
   addHosts(hosts: readonly Endpoint[]): void {
     const added = hosts.filter(({ nodeId }) => !this.#hosts.has(nodeId));
     for (const host of hosts) this.#hosts.set(host.nodeId, host);

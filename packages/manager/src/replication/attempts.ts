@@ -72,6 +72,11 @@ export class Attempts<T> {
     });
   }
 
+  /** Ends the current `wait` early. */
+  wake(): void {
+    this.#wake?.();
+  }
+
   take(): Ended<T> | undefined {
     const ended = this.#ended.shift();
     if (ended !== undefined) this.inFlight.splice(this.inFlight.indexOf(ended.sent), 1);

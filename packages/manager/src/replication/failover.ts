@@ -3,13 +3,14 @@
  *
  * A slow attempt is hedged: the next node is tried too, and the first final response counts. If the attempt were cancelled, no commit that
  * takes longer than `attemptTimeoutMs` would ever be acknowledged. Pings cannot replace this, because a node with a hung disk or without a
- * leader responds to them.
+ * leader responds to them. A call moves on much earlier when `leader-watch.ts` finds that its node has failed.
  */
 import type { Clock, ClusterError } from '@cluster/core';
 import { type Deadline, messageTimeoutMs, renewed, retryPauseMs } from '../base/deadline.ts';
 import { isDiskFull } from '../base/disk-problem.ts';
-import { codeOf, managerError, stoppedMeanwhile } from '../base/errors.ts';
+import { asClusterError, codeOf, managerError, stoppedMeanwhile } from '../base/errors.ts';
 import { Attempts, type Ended, mayHaveRun, type Send, type Sent } from './attempts.ts';
+import { type CallKind, type Confirmed, LeaderWatch, type Witnesses } from './leader-watch.ts';
 import { afterDoubt } from './proposals/write-outcome.ts';
 
 /** A node could not refuse a shorter attempt in time, so the outcome of the write would become unknown. */
@@ -20,9 +21,11 @@ export interface Targets {
   /** In a stable order. */
   all(): readonly string[];
   /** The node to try first, usually the leader; null if unknown. @param next the target that is next in turn. */
-  first(all: readonly string[], next: string | undefined): string | null;
+  first?(all: readonly string[], next: string | undefined): string | null;
   /** Reports that the result of `first` has failed. */
-  failed(nodeId: string): void;
+  failed?(nodeId: string): void;
+  /** Without them, only `attemptTimeoutMs` ends the wait for an unresponsive node. */
+  readonly witnesses?: Witnesses | undefined;
 }
 
 export interface FailoverOptions {
@@ -43,6 +46,8 @@ export interface FailoverCall {
   readonly isHedged?: boolean;
   /** Whether the call is an attempt of another process, which has to learn in time that the write is waiting. */
   readonly isRelayed?: boolean;
+  /** Whether every node would give this error. Default: those of a bad statement, and of a lost client session. */
+  readonly isFinal?: (error: ClusterError) => boolean;
 }
 
 /** The position of the target that is next in turn. All calls share it. */
@@ -53,19 +58,63 @@ interface Rotation {
 export class Failover {
   readonly #options: FailoverOptions;
   readonly #rotation: Rotation = { at: 0 };
+  readonly #watch: LeaderWatch | undefined;
 
   constructor(options: FailoverOptions) {
     this.#options = options;
+    const { witnesses } = options.targets;
+    this.#watch = witnesses && new LeaderWatch(options.clock, witnesses);
+  }
+
+  /** The node that is next in turn. It stays so while it serves calls. */
+  get next(): string | undefined {
+    const all = this.#options.targets.all();
+    return all[this.#rotation.at % all.length];
+  }
+
+  /**
+   * For a linearizable read that is routed elsewhere: calls `onLost` if its node has failed, or has lost its leader. Hedge the read then, but
+   * do not cancel it: a long read may block its node.
+   * @returns a function to call when the attempt has ended.
+   */
+  suspect(nodeId: string, onLost: () => void): (hasSucceeded?: boolean) => void {
+    const end = this.#watch?.add(nodeId, 'read', onLost);
+    return (hasSucceeded = true) => end?.(hasSucceeded);
   }
 
   call<T>(deadline: Deadline, call: FailoverCall, send: Send<T>): Promise<T> {
-    return new RunningCall(this.#options, this.#rotation, call, deadline, send).run();
+    return new RunningCall(this.#options, this.#rotation, this.#watch, call, deadline, send).run();
   }
 }
+
+/**
+ * For a call that must not wait for the cluster: tries each node once, in this order.
+ * @throws ClusterError the first final error, or else the last.
+ */
+export async function firstToServe<Node, T>(
+  nodes: Iterable<Node>,
+  send: (to: Node) => Promise<T>,
+  endsCall: (error: ClusterError) => boolean,
+): Promise<T> {
+  let last: ClusterError | undefined;
+  for (const to of nodes) {
+    try {
+      return await send(to);
+    } catch (error) {
+      last = asClusterError(error);
+      if (endsCall(last)) throw error;
+    }
+  }
+  throw last ?? noNode();
+}
+
+const noNode = (): ClusterError =>
+  managerError('MANAGER_NO_ENDPOINT', 'No node is known to send the call to.');
 
 class RunningCall<T> {
   readonly #options: FailoverOptions;
   readonly #rotation: Rotation;
+  readonly #watch: LeaderWatch | undefined;
   readonly #call: FailoverCall;
   readonly #attempts: Attempts<T>;
   readonly #startMs: number;
@@ -75,6 +124,8 @@ class RunningCall<T> {
   #last: ClusterError | undefined;
   /** The node that has made the write wait, and has not proposed it. */
   #waitingAt: string | null = null;
+  /** The node that replaces the one of the last attempt. */
+  #successor: string | null = null;
   #mayBeInLog = false;
   /** Whether an attempt has ended with an unknown outcome. */
   #isInDoubt = false;
@@ -89,12 +140,14 @@ class RunningCall<T> {
   constructor(
     options: FailoverOptions,
     rotation: Rotation,
+    watch: LeaderWatch | undefined,
     call: FailoverCall,
     deadline: Deadline,
     send: Send<T>,
   ) {
     this.#options = options;
     this.#rotation = rotation;
+    this.#watch = call.seeksLeader || call.isWrite === true ? watch : undefined;
     this.#call = call;
     this.#deadline = deadline;
     this.#startMs = options.clock.nowMs();
@@ -122,11 +175,12 @@ class RunningCall<T> {
     const size = Math.max(1, all.length);
     const { at } = this.#rotation;
     const next = all[at % size];
-    const leader = this.#call.seeksLeader && turn === 1 ? targets.first(all, next) : null;
-    const to = this.#waitingAt ?? leader ?? this.#available(all, at);
+    const leader = this.#call.seeksLeader && turn === 1 ? (targets.first?.(all, next) ?? null) : null;
+    const to = this.#waitingAt ?? this.#successor ?? leader ?? this.#available(all, at);
+    this.#successor = null;
     if (to === undefined) {
       if (all.length === 0) {
-        this.#last = managerError('MANAGER_NO_ENDPOINT', 'No node is known to send the query to.');
+        this.#last = noNode();
         if (this.#options.isStopped?.() === true)
           throw stoppedMeanwhile(this.#last, this.#attempts.count > 0);
       }
@@ -139,17 +193,27 @@ class RunningCall<T> {
     const isHedged = this.#call.isHedged !== false && timeoutMs > attemptTimeoutMs;
     const hedgeAtMs = isHedged ? sent.atMs + attemptTimeoutMs : Infinity;
     let ended: Ended<T> | undefined;
-    do {
-      await this.#attempts.wait(Math.ceil(hedgeAtMs - clock.nowMs()));
-      ended = this.#receive(sent);
-      if (this.#result !== null) return;
-    } while (ended !== undefined && ended.sent !== sent);
-    if (this.#waitingAt !== null) return;
+    const kind: CallKind = this.#call.isWrite === true ? 'write' : 'read';
+    const unwatch = this.#watch?.add(to, kind, (confirmed) => this.#lost(sent, confirmed));
+    try {
+      do {
+        await this.#attempts.wait(Math.ceil(hedgeAtMs - clock.nowMs()));
+        ended = this.#receive(sent);
+      } while (
+        this.#result === null &&
+        this.#successor === null &&
+        ended !== undefined &&
+        ended.sent !== sent
+      );
+    } finally {
+      unwatch?.(this.#result !== null);
+    }
+    if (this.#result !== null || this.#successor !== null || this.#waitingAt !== null) return;
     if (ended === undefined) {
       // Each attempt may add a log entry, so they back off exponentially. The last is in time to learn of a long write.
       this.#resendAtMs = Math.min(2 * sent.atMs - this.#startMs, this.#deadline.dueMs - attemptTimeoutMs);
     }
-    if (leader !== null) targets.failed(leader);
+    if (leader !== null) targets.failed?.(leader);
     const movesOn = leader === null || (ended === undefined && leader === next);
     if (movesOn && this.#rotation.at === at) this.#rotation.at = (all.indexOf(to) + 1) % size;
     const haveAllFailed = ended !== undefined && leader === null && turn % size === 0;
@@ -160,6 +224,19 @@ class RunningCall<T> {
     // More attempts would only be more load. The refusal says nothing about an earlier attempt.
     if (this.#hasInFlight) return this.#pause(attemptTimeoutMs);
     throw this.#isInDoubt ? this.#deadline.error('MANAGER_QUERY_TIMEOUT', last) : last;
+  }
+
+  /** The attempt stays in flight, because its node may still respond. */
+  #lost({ atMs, to }: Sent, { by, leaderId }: Confirmed): void {
+    const { attemptTimeoutMs, targets } = this.#options;
+    const all = targets.all();
+    const successor = leaderId !== to && all.includes(leaderId) ? leaderId : by;
+    if (all[this.#rotation.at % all.length] === to) this.#rotation.at = Math.max(0, all.indexOf(successor));
+    if (this.#attempts.inFlight.some((other) => other.to === successor)) return;
+    this.#successor = successor;
+    this.#waitingAt = null;
+    this.#resendAtMs = Math.max(this.#resendAtMs, atMs + attemptTimeoutMs);
+    this.#attempts.wake();
   }
 
   #checkDeadline(): void {
@@ -205,7 +282,8 @@ class RunningCall<T> {
       throw managerError('MANAGER_RATE_LIMITED', error.message, { cause: error });
     }
     if (error.code === 'TRANSPORT_CLOSED') throw stoppedMeanwhile(error, this.#attempts.count > 1);
-    if (isFinal(error)) throw this.#call.isWrite === true && isInDoubt ? afterDoubt(error) : error;
+    if ((this.#call.isFinal ?? isFinal)(error))
+      throw this.#call.isWrite === true && isInDoubt ? afterDoubt(error) : error;
     const lacksGroup = codeOf(error) === 'MANAGER_GROUP_UNAVAILABLE';
     if (!isInDoubt && lacksGroup && (this.#withoutGroup ??= new Set()).add(to).size >= targets.all().length)
       throw managerError('MANAGER_GROUP_UNAVAILABLE', error.message, { cause: error });
@@ -239,7 +317,7 @@ const isWaiting = ({ code }: ClusterError): boolean =>
   code === 'MANAGER_WRITES_BLOCKED' || code === 'MANAGER_WRITE_PENDING';
 
 /** Whether every node would give the same error, because it is the fault of the statement or of the caller. */
-const isFinal = (error: ClusterError): boolean =>
+export const isFinal = (error: ClusterError): boolean =>
   error.code === 'MANAGER_SESSION_EXPIRED' ||
   // This is the result of the sequence on every node.
   error.code === 'MANAGER_DATA_HELD' ||

@@ -13,6 +13,7 @@ import { controlMessages } from '../network/messaging/control-messages.ts';
 import type { GroupLeader } from '../network/messaging/control-schemas.ts';
 import { orThrow, tryControl } from '../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
+import type { Witnesses } from './leader-watch.ts';
 import type { LogPort, LogStatus } from './ports.ts';
 
 /** How long a response is cached while there are calls. It is also longer than an ordinary leader election. */
@@ -35,18 +36,35 @@ export interface GroupLocatorOptions {
 }
 
 export class GroupLocator {
+  readonly witnesses: Witnesses;
   readonly #options: GroupLocatorOptions;
   /** The leader according to another member. */
   #reported: { readonly by: string; readonly leaderId: string } | null = null;
   #askedMs = -Infinity;
+  /** When a witness last confirmed the leader. A response to an earlier request is outdated. */
+  #confirmedMs = -Infinity;
   #turn = 0;
   #avoided = { nodeId: '', untilMs: -Infinity };
+  /** A leader that the other members reach, and this node does not. It gets no calls while it is avoided. */
+  #unreachable: string | null = null;
   #isDetached = false;
   #timer: TimerHandle | null = null;
   #isStopped = false;
 
   constructor(options: GroupLocatorOptions) {
     this.#options = options;
+    this.witnesses = {
+      messenger: options.messenger,
+      group: options.group,
+      nodes: () => this.candidates(),
+      leader: () => this.preferred(),
+      replace: (suspect, confirmed) => {
+        this.failed(suspect);
+        this.#reported = confirmed;
+        this.#confirmedMs = options.clock.nowMs();
+        this.#unreachable = confirmed.leaderId === suspect ? suspect : null;
+      },
+    };
   }
 
   /** Whether the local replica cannot reach the leader, while another member can. */
@@ -81,7 +99,9 @@ export class GroupLocator {
   /** The best node for a call: the leader if this node reaches it, or else a member that does. Null if unknown. */
   preferred(): string | null {
     if (this.#isDetached) return this.#reported?.by ?? null;
-    return this.view().leaderId ?? this.#reported?.by ?? null;
+    const { leaderId } = this.view();
+    const isAvoided = leaderId === this.#unreachable && this.#options.clock.nowMs() < this.#avoided.untilMs;
+    return (isAvoided ? null : leaderId) ?? this.#reported?.by ?? null;
   }
 
   /** The other voters in the order in which to try them: the preferred one, connected ones, the rest. */
@@ -166,10 +186,12 @@ export class GroupLocator {
     const connected = this.peers().filter((id) => messenger.isConnected(id));
     const to =
       connected.find((id) => id === this.#reported?.by) ?? connected[this.#turn++ % connected.length];
-    if (to !== undefined) this.#askedMs = clock.nowMs();
+    const askedMs = clock.nowMs();
+    if (to !== undefined) this.#askedMs = askedMs;
     const response = to === undefined ? null : await this.#request(to).catch(() => null);
     const leaderId = response?.leaderId ?? null;
-    this.#reported = to === undefined || leaderId === null ? null : { by: to, leaderId };
+    if (askedMs > this.#confirmedMs)
+      this.#reported = to === undefined || leaderId === null ? null : { by: to, leaderId };
     return response;
   }
 

@@ -198,6 +198,11 @@ export class Replicas {
     return this.#groups.get(group)?.shard?.database ?? null;
   }
 
+  /** The Raft group of a database; undefined if this node does not have that shard. */
+  groupNamed(name: string): number | undefined {
+    return name === mainParticipant ? mainGroup : this.databases.find((shard) => shard.name === name)?.group;
+  }
+
   /** Whether the group is a counted shard, whose replica may be closed while the node runs. */
   isCounted(group: number): boolean {
     return group !== mainGroup && this.#options.context.shardCount !== undefined && this.#groups.has(group);
@@ -471,6 +476,7 @@ export class Replicas {
           return all.find((peer) => peer === preferred) ?? null;
         },
         failed: (peer) => locator.failed(peer),
+        witnesses: locator.witnesses,
       },
     });
   }

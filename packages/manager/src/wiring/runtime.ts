@@ -52,6 +52,7 @@ import { LeadershipTransfers } from '../replication/leadership-transfers.ts';
 import type { LogPort } from '../replication/ports.ts';
 import { PreferredLeader } from '../replication/leadership/preferred-leader.ts';
 import { VoterReports } from '../replication/voter-reports.ts';
+import { serveLeaderChecks } from '../replication/leader-check.ts';
 import { Replicas } from '../replication/replicas.ts';
 import { ReportTable } from '../replication/report-table.ts';
 import { type NodeRestarts, openRestarts } from '../operations/restart/open-restarts.ts';
@@ -491,6 +492,12 @@ export class Runtime {
         assertOpen: (what) => lifecycle.assertOpen(what),
       }),
     );
+    serveLeaderChecks({
+      nodeId: context.nodeId,
+      messenger,
+      replicas,
+      groupOf: (identity) => replicas.groupNamed(guard.databaseOf(identity)),
+    });
     const departure = this.#own(
       new Departure({
         catalogue,

@@ -203,6 +203,17 @@ export const controlMessages = {
     request: json('leader request', ofGroup),
     response: json('leader response', schemas.groupLeaderSchema),
   },
+  /** Whether a caller should stop waiting for the node `suspect`: `replication/leader-watch.ts`. A null `group` is a client's default database. */
+  leaderCheck: {
+    since: '0.11',
+    id: extended(240),
+    from: all,
+    request: json('leader check', z.object({ group: index.nullable(), suspect: identity })),
+    response: json(
+      'response to a leader check',
+      z.object({ leaderId: identity.nullable(), forwards: z.boolean() }),
+    ),
+  },
   /** Opens a client session in a Raft group, for a node without a usable replica. */
   groupSession: {
     id: extended(1),
