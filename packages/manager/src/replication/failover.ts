@@ -313,7 +313,7 @@ class RunningCall<T> {
   }
 }
 
-const isWaiting = ({ code }: ClusterError): boolean =>
+export const isWaiting = ({ code }: ClusterError): boolean =>
   code === 'MANAGER_WRITES_BLOCKED' || code === 'MANAGER_WRITE_PENDING';
 
 /** Whether every node would give the same error, because it is the fault of the statement or of the caller. */
