@@ -49,6 +49,8 @@ export const introducedIn = {
   wholeText: 5,
   /** See group-order.ts. The first such command also corrects the stored views and triggers. */
   sortedGroups: 5,
+  /** The command of `enableWatch`: see change-capture.ts. */
+  watch: 5,
 } as const;
 
 export type Feature = keyof typeof introducedIn;

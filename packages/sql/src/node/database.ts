@@ -15,6 +15,7 @@ import type {
   DatabaseRules,
   DatabaseSpace,
   DatabaseTransactions,
+  DatabaseWatch,
   QueryRows,
   ReplicaChecksums,
   SqlParams,
@@ -25,7 +26,7 @@ import type {
   WriteSharing,
 } from '@cluster/transactions';
 import type { DatabaseHost, LockOutcome } from '@cluster/transactions/database';
-import { withCapturedParams, withNumbers } from '@cluster/transactions/support';
+import { enableWatchSql, withCapturedParams, withNumbers } from '@cluster/transactions/support';
 import { calls } from '../arguments.ts';
 import { sqliteDefaults } from '../defaults.ts';
 import { accepted, diskFull, waiting } from '../errors.ts';
@@ -276,7 +277,7 @@ export class SqliteDatabase implements Database {
   classify(sql: string): { readonly readOnly: boolean } {
     const script = scriptKind(sql);
     if (script !== null) return { readOnly: script === 'read' };
-    if (isVacuum(sql)) return { readOnly: false };
+    if (sql === enableWatchSql || isVacuum(sql)) return { readOnly: false };
     return { readOnly: parseStatements(takeSettings(sql).sql).every(({ readOnly }) => readOnly) };
   }
 
@@ -293,6 +294,8 @@ export class SqliteDatabase implements Database {
     // A corrupt replica cannot tell whether the write ends.
     const { error } = this.#files.corruption;
     if (error !== null) return Promise.reject(error);
+    if (sql === enableWatchSql)
+      return this.#version.isPending ? this.#version.agreed(this.#ports.clock, admission?.signal) : undefined;
     const call = { caller, admission };
     const isScript = scriptKind(sql) !== null;
     const admit = (): Promise<void> | undefined => {
@@ -440,6 +443,11 @@ export class SqliteDatabase implements Database {
     freeBytes: () => this.#disk.freeBytes,
     usedBytes: () => this.#open?.reading.position()?.usedBytes ?? null,
     mayGrow,
+  };
+
+  /** Serves the manager's `watch()`. */
+  readonly watch: DatabaseWatch = {
+    read: (request) => this.#read((thread, done) => thread.call('watch', [request], done)),
   };
 
   readonly rules: DatabaseRules = this.#version.port;

@@ -1,8 +1,9 @@
 /** Validates a write, and encodes it as a deterministic command of the active command version. */
 import { BlockCopier } from '@cluster/core/support';
 import type { SqlValue, Statement } from '@cluster/transactions';
+import { enableWatchSql } from '@cluster/transactions/support';
 import { checkClockIndexes } from '../clock-indexes.ts';
-import { baselineVersion } from '../command-version.ts';
+import { baselineVersion, predates } from '../command-version.ts';
 import { encodeCommand } from '../commands.ts';
 import { takeSettings } from '../declared-settings.ts';
 import { outdated } from '../errors.ts';
@@ -59,6 +60,11 @@ export class WriteEncoder {
         ? params
         : [packScript({ ...script, steps })];
       return this.#pack({ sql: writeScriptSql, params: packed }, settingsOf(script), true, key);
+    }
+    if (text === enableWatchSql) {
+      if (predates(this.#version.current, 'watch'))
+        throw outdated('enableWatch() needs 0.11 on every replica');
+      return this.#pack({ sql: text, params }, null, false, key);
     }
     if (isVacuum(text)) {
       checkCount([], params);

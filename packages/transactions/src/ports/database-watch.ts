@@ -34,7 +34,7 @@ export interface WatchRequest {
   readonly from: string;
   /** Default: all watched tables, also those that are enabled later. */
   readonly tables?: readonly string[] | undefined;
-  /** Whether the replica has passed a read barrier since the cursor was received. A cursor that is still ahead then yields a reset. */
+  /** Whether the replica has passed a read barrier since the cursor was received. A cursor that is still unknown then yields a reset. */
   readonly isCaughtUp?: boolean | undefined;
   /** The page ends after about so many changes. A transaction is never split. Default 1000. */
   readonly rowsMax?: number | undefined;
@@ -47,7 +47,7 @@ export interface WatchRequest {
  *
  * - `more`: read again from the last item's cursor.
  * - `end`: read again when the replica has applied another entry. Only this status can have no items.
- * - `behind`: the replica lacks the cursor's transaction. Await a read barrier, and read again with `isCaughtUp`.
+ * - `behind`: the replica does not have the cursor's transaction, or no longer. Await a read barrier, and read again with `isCaughtUp`.
  * - `unwatched`: watching is not enabled for these `tables`, or for any if there are none. A replica that lags may say so too.
  */
 export type WatchPage =
@@ -65,5 +65,8 @@ export interface DatabaseWatch {
   read(request: WatchRequest): Promise<WatchPage>;
 }
 
-/** The statement of `enableWatch()`. It takes the path of any write, and its parameters are the names of all tables to watch. */
+/**
+ * The statement of `enableWatch()`, which takes the path of any write. Its parameters are the names of all tables to watch, and then
+ * optionally `historyBytes`, as a number.
+ */
 export const enableWatchSql = 'PRAGMA cluster_enable_watch';

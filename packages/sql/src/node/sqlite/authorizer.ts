@@ -14,6 +14,9 @@ import { codes } from './driver.ts';
 
 /** Prefix of the internal tables. */
 export const reserved = '_cluster_';
+/** See `watch-triggers.ts`. */
+export const watchTriggerPrefix = '_cluster_watch_';
+export const noteFunction = '_cluster_watch_note';
 export const reservedName = `names that begin with ${reserved} are reserved for internal tables`;
 export const replicaSpecific = (what: string): string =>
   `${what} is specific to one replica and is not supported here`;
@@ -100,6 +103,15 @@ export interface Access {
 }
 
 export const isWrite = ({ action }: Access): boolean => writeActions.has(action);
+
+/**
+ * Whether one of the watch triggers calls the note function, or is dropped with its table. A common table expression could take a trigger's
+ * name, so `ChangeCapture` refuses statements with these names.
+ */
+export const isCapture = ({ action, first, second, within }: Access): boolean =>
+  action === codes.SQLITE_FUNCTION
+    ? second === noteFunction && within?.startsWith(watchTriggerPrefix) === true
+    : action === codes.SQLITE_DROP_TEMP_TRIGGER && first.startsWith(watchTriggerPrefix);
 
 /** Whether SQLite may choose other plans after this. */
 export const changesPlans = (access: Access): boolean =>

@@ -11,6 +11,7 @@ import {
   type Access,
   changesPlans,
   denialOf,
+  isCapture,
   isWrite,
   type Purpose,
   replicaSpecific,
@@ -110,6 +111,9 @@ export class Connection {
   schemaEpoch = 0;
   /** Whether a statement may have created a temporary object. `CommitChecks` resets it. */
   usesTemporary = false;
+  /** Whether tables are watched, and what prepares their triggers for a transaction: see `change-capture.ts`. */
+  isWatched = false;
+  beforeBegin: (() => void) | null = null;
   #settings = usualSettings;
   readonly #isWriter: boolean;
   readonly #prepared = new Map<string, Prepared>();
@@ -226,14 +230,24 @@ export class Connection {
     // See `DepthGuard.allows`.
     if (sql.includes('pragma_table_list')) this.depth.schema();
     try {
-      return rowsOf(this.#ownStatement(sql), values);
+      return rowsOf(this.ownStatement(sql), values);
     } finally {
       this.depth.after();
     }
   }
 
   run(sql: string, ...values: readonly SqlValue[]): void {
-    this.#ownStatement(sql).run(values);
+    this.ownStatement(sql).run(values);
+  }
+
+  /** A statement of ours, which is cached. */
+  ownStatement(sql: string): PreparedStatement {
+    return cached(this.#own, sql, () => this.database.prepare(sql));
+  }
+
+  /** Runs statements of ours, even from a function that a user's statement has called. */
+  unrestricted<T>(work: () => T): T {
+    return this.#compiling(null, work);
   }
 
   /** Whether the plans of all statements show that their work is proportional to the data. Null: the only statement does not compile. */
@@ -377,7 +391,14 @@ export class Connection {
     this.#prepared.clear();
   }
 
+  /** To be called after a schema change of ours. */
+  invalidatePlans(): void {
+    this.#plansChanged = true;
+    this.refreshPlans();
+  }
+
   begin(): void {
+    this.beforeBegin?.();
     this.#plansChangedInTransaction = false;
     this.run('BEGIN IMMEDIATE');
   }
@@ -479,7 +500,7 @@ export class Connection {
 
   #authorize(access: Access): number {
     if (!this.depth.allows(access)) return codes.SQLITE_DENY;
-    if (this.#purpose === null) return codes.SQLITE_OK;
+    if (this.#purpose === null || (this.isWatched && isCapture(access))) return codes.SQLITE_OK;
     const denial = denialOf(this.#purpose, this.#rules, access) ?? this.depth.denialOf(access);
     if (denial !== null) {
       this.#denial ??= denial;
@@ -530,7 +551,7 @@ export class Connection {
   /** After a rollback, SQLite's own version of the writer's schema can repeat. */
   #schemaVersion(): number {
     if (this.#isWriter) return this.#plansChanged ? NaN : this.schemaEpoch;
-    return Number(this.#compiling(null, () => this.#ownStatement('PRAGMA schema_version').first()?.[0]));
+    return Number(this.#compiling(null, () => this.ownStatement('PRAGMA schema_version').first()?.[0]));
   }
 
   #compiling<T>(purpose: Purpose | null, work: () => T): T {
@@ -675,10 +696,6 @@ export class Connection {
       this.#largestRows.set(key, find);
     }
     return find !== null && find.first() !== undefined;
-  }
-
-  #ownStatement(sql: string): PreparedStatement {
-    return cached(this.#own, sql, () => this.database.prepare(sql));
   }
 
   #find(given: string, purpose: Purpose): Prepared {

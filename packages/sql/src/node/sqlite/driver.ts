@@ -67,8 +67,9 @@ export class DatabaseFile {
     return this.prepare(`SELECT (${sql})`).first()?.[0] ?? null;
   }
 
-  prepare(sql: string): PreparedStatement {
-    return new PreparedStatement(this.#database.prepare(sql));
+  /** @param binding `exact` binds every number as a REAL, without the rules of `conversions.ts`. */
+  prepare(sql: string, binding?: 'exact'): PreparedStatement {
+    return new PreparedStatement(this.#database.prepare(sql), binding === 'exact' ? unchanged : toParameters);
   }
 
   /** @param valueBytesMax longest text or blob. */
@@ -124,12 +125,16 @@ const callIn =
   (...args) =>
     (functions.get(name) as SqlFunction)(...args);
 
+const unchanged: typeof toParameters = (values) => values;
+
 /** A compiled statement. Integers in its rows are bigints. */
 export class PreparedStatement {
   readonly #statement: Statement;
+  readonly #toParameters: typeof toParameters;
   #returnsRows: boolean | undefined;
 
-  constructor(statement: Statement) {
+  constructor(statement: Statement, convert: typeof toParameters) {
+    this.#toParameters = convert;
     statement.setReadBigInts(true);
     statement.setReturnArrays(true);
     this.#statement = statement;
@@ -158,17 +163,17 @@ export class PreparedStatement {
     readonly lastInsertRowid: number | bigint;
   } {
     parkIfExiting();
-    return this.#statement.run(...toParameters(values));
+    return this.#statement.run(...this.#toParameters(values));
   }
 
   /** The first row. */
   first(values: readonly SqlValue[] = []): readonly SqlValue[] | undefined {
-    return this.#statement.get(...toParameters(values)) as SqlValue[] | undefined;
+    return this.#statement.get(...this.#toParameters(values)) as SqlValue[] | undefined;
   }
 
   all(values: readonly SqlValue[] = []): readonly (readonly SqlValue[])[] {
     try {
-      return this.#statement.all(...toParameters(values)) as SqlValue[][];
+      return this.#statement.all(...this.#toParameters(values)) as SqlValue[][];
     } catch (error) {
       throw toReadError(error);
     }
@@ -177,7 +182,7 @@ export class PreparedStatement {
   /** Reads the rows one by one. A statement has one such iterator at a time. */
   rows(values: readonly SqlValue[] = []): IterableIterator<SqlValue[]> {
     parkIfExiting();
-    return new Rows(this.#statement, values);
+    return new Rows(this.#statement, this.#toParameters(values));
   }
 }
 
@@ -188,7 +193,7 @@ class Rows implements IterableIterator<SqlValue[]> {
 
   constructor(statement: Statement, values: readonly SqlValue[]) {
     this.statement = statement;
-    this.#rows = statement.iterate(...toParameters(values)) as Iterator<SqlValue[]>;
+    this.#rows = statement.iterate(...values) as Iterator<SqlValue[]>;
   }
 
   next(): IteratorResult<SqlValue[]> {

@@ -65,8 +65,11 @@ export function withoutInternalTables(sql: string): string {
   const columns = !hasStar && tokens.some(({ word }) => word === 'rowid') ? 'rowid AS rowid, *' : '*';
   const shadows = Array.from(used, (name) => {
     if (name === databaseList) return databases;
-    const list = `${name.includes('_temp_') ? 'temp' : 'main'}.${name}`;
-    return `${name} AS (SELECT ${columns} FROM ${list} WHERE substr(${lists.get(name)}, 1, ${reserved.length}) <> '${reserved}')`;
+    const isTemporary = name.includes('_temp_');
+    // The watch triggers belong to the tables of users.
+    const names = isTemporary ? [lists.get(name), 'name'] : [lists.get(name)];
+    const visible = names.map((column) => `substr(${column}, 1, ${reserved.length}) <> '${reserved}'`);
+    return `${name} AS (SELECT ${columns} FROM ${isTemporary ? 'temp' : 'main'}.${name} WHERE ${visible.join(' AND ')})`;
   });
   return withCommonTables(edited(sql, edits), shadows);
 }

@@ -1,5 +1,10 @@
 /** The messages to and from the threads of a database. */
-import type { DataSample, Statement as StatementWithValues } from '@cluster/transactions';
+import type {
+  DataSample,
+  Statement as StatementWithValues,
+  WatchPage,
+  WatchRequest,
+} from '@cluster/transactions';
 import type { Write } from '../../commands.ts';
 import type { SqlFailure, SqlResult } from '../../results.ts';
 import type { Counters, DescribeStep, Precondition, Script, SqlStep, Step } from '../../script.ts';
@@ -78,6 +83,7 @@ export interface ReaderCalls {
   blockedRename(steps: readonly Step[]): SqlFailure | null;
   /** The error of a script that would leave a foreign key to a shadow table or an internal table; null if there is none. */
   forbiddenKey(script: Script): SqlFailure | null;
+  watch(request: WatchRequest): WatchPage;
   /** Fails if the b-trees of the file are corrupt. */
   checkStructure(): void;
 }

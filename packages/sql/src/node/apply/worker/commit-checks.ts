@@ -6,6 +6,7 @@
  */
 import { supports } from '../../../command-version.ts';
 import { noRows, type SqlResult } from '../../../results.ts';
+import { watchTriggerPrefix } from '../../sqlite/authorizer.ts';
 import type { Connection } from '../../sqlite/connection.ts';
 import { foreignKeyError } from '../../sqlite/driver.ts';
 
@@ -22,8 +23,8 @@ const probeSchema = `
 /** The tables exist only on replicas that have needed them, so no statement may name them. */
 export const probeName = /_cluster_probe/i;
 
-const findTemporary =
-  "SELECT name FROM sqlite_temp_schema WHERE name NOT GLOB '_cluster_probe_*' ORDER BY type = 'index', name LIMIT 1";
+const findTemporary = `SELECT name FROM sqlite_temp_schema
+  WHERE name NOT GLOB '_cluster_probe_*' AND name NOT GLOB '${watchTriggerPrefix}*' ORDER BY type = 'index', name LIMIT 1`;
 
 export class CommitChecks {
   readonly #connection: Connection;

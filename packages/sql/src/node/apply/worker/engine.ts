@@ -7,6 +7,7 @@ import { dirname } from 'node:path';
 import { assert, ClusterError, packPlain, unpackPlain } from '@cluster/core/thread/support';
 import {
   applyTransactionEntry,
+  enableWatchSql,
   type Holder,
   type LockOutcome,
   lockOutcomeOf,
@@ -41,6 +42,7 @@ import { Rehearsal, type Rehearsed } from '../../transactions/worker/rehearsal.t
 import { Speculation, type SpeculationState } from '../../transactions/worker/speculation.ts';
 import { vacuum, vacuumSql } from '../vacuum.ts';
 import { WalFile } from '../../integrity/worker/wal-file.ts';
+import { ChangeCapture } from '../../watch/worker/change-capture.ts';
 import type { WorkerPorts } from '../../worker-ports.ts';
 import { systemWorkerPorts } from '../../threads/worker/system-worker-ports.ts';
 
@@ -108,6 +110,7 @@ class Restart extends Error {}
 export class SqlEngine {
   readonly wal: WalFile;
   readonly #connection: Connection;
+  readonly #capture: ChangeCapture;
   readonly #executor: Executor;
   readonly #rehearsal: Rehearsal;
   readonly #speculation: Speculation;
@@ -144,7 +147,8 @@ export class SqlEngine {
     if (state === undefined) mkdirSync(dirname(path), { recursive: true });
     this.#connection = new Connection(path, 'write', ports);
     this.#connection.schemaEpoch = state?.schemaEpoch ?? 0;
-    this.#executor = new Executor(this.#connection);
+    this.#capture = new ChangeCapture(this.#connection);
+    this.#executor = new Executor(this.#connection, this.#capture);
     this.#rehearsal = new Rehearsal(this.#executor);
     this.#speculation = new Speculation(
       this.#executor,
@@ -429,10 +433,13 @@ export class SqlEngine {
     let result: SqlResult;
     try {
       const write = (given: Write): SqlResult => this.#write(given, corrupt.has(at));
-      result =
-        'transaction' in command
-          ? this.#transact(command, index, write)
-          : this.#perform(command, index, write);
+      result = enablesWatch(command)
+        ? this.#perform(command, index, (given) => this.#capture.enable(given))
+        : this.#capture.record(this.#vacuumed?.ok === true, () =>
+            'transaction' in command
+              ? this.#transact(command, index, write)
+              : this.#perform(command, index, write),
+          );
     } catch (error) {
       // An index on `'now'` corrupts itself on every replica alike. If rebuilding it does not help, this replica's file is corrupt.
       if (!isCorrupt(error) || !this.#connection.isInMemory || corrupt.has(at)) throw error;
@@ -490,10 +497,15 @@ export class SqlEngine {
     const rebuilt = rebuildsIndexes ? this.#executor.rebuildClockIndexes(write) : null;
     if (rebuilt?.ok === false) return rebuilt;
     const script = scriptOf(write, this.#rules);
-    if (script === null) return this.#executor.write(write);
+    if (script === null) {
+      const result = this.#executor.write(write);
+      if (result.ok) this.#capture.succeeded();
+      return result;
+    }
     // As when it ran speculatively, even if the node that proposed it had not learned of this version.
     if (script.precondition !== undefined) this.#connection.rules = this.#rules;
     const outcome = this.#executor.script(script, write);
+    if (outcome.status === 'done') this.#capture.succeeded();
     if (outcome.status === 'done' && script.precondition !== undefined) {
       this.#setVersion(script.precondition.id);
       this.#speculation.applied(script.precondition.id);
@@ -580,6 +592,9 @@ export class SqlEngine {
     this.#connection.run('DELETE FROM _cluster_results WHERE client_id = ?', clientId);
   }
 }
+
+const enablesWatch = (command: SingleCommand): command is Write =>
+  !('transaction' in command) && command.sql === enableWatchSql && supports(command.rules ?? 0, 'watch');
 
 /**
  * Null for any other write. A malformed script then fails as a SQL statement.

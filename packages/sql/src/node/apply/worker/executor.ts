@@ -37,6 +37,7 @@ import { withoutInternalTables } from '../../sqlite/internal-tables.ts';
 import { quotedName } from '../../sqlite/row-ids.ts';
 import { RowMeter } from '../../sqlite/row-meter.ts';
 import { bytesOf } from '../../sqlite/rows.ts';
+import type { ChangeCapture } from '../../watch/worker/change-capture.ts';
 import { guardSchemaChange } from './schema-guard.ts';
 import { sortStoredGroups } from './stored-groups.ts';
 
@@ -85,6 +86,7 @@ export class Executor {
   readonly #functions: DeterministicFunctions;
   readonly #checks: CommitChecks;
   readonly #meter: RowMeter;
+  readonly #capture: ChangeCapture | undefined;
   readonly #parsed = new Map<string, readonly Statement[]>();
   /** Whether the work of SQL strings is proportional to the data, under one schema. */
   #bounded = { epoch: 0, strings: new Map<string, boolean>() };
@@ -93,7 +95,9 @@ export class Executor {
   /** See {@link strictAlterTable}. */
   #altersStrictly = false;
 
-  constructor(connection: Connection) {
+  /** @param capture none for a dry run. */
+  constructor(connection: Connection, capture?: ChangeCapture) {
+    this.#capture = capture;
     this.connection = connection;
     this.#functions = new DeterministicFunctions(connection);
     this.#checks = new CommitChecks(connection);
@@ -389,6 +393,8 @@ export class Executor {
   ): SqlResult {
     const { connection } = this;
     if (probeName.test(statement.sql)) return { ok: false, error: reservedName };
+    const refusal = this.#capture?.beforeStatement(statement);
+    if (refusal) return refusal;
     const run = (): SqlResult => connection.execute(statement, values, resultBytesMax);
     if (statement.verb === 'analyze' && supports(connection.rules, 'freshPlans'))
       return this.#withNewSchemaVersion(run());

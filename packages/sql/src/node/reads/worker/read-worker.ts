@@ -1,7 +1,12 @@
 /** A reader thread or process. A statement sees the data that was committed when it began, whatever is written meanwhile. */
 import { statSync } from 'node:fs';
 import { ClusterError } from '@cluster/core/thread/support';
-import type { SqlValue, Statement as StatementWithValues } from '@cluster/transactions';
+import type {
+  SqlValue,
+  Statement as StatementWithValues,
+  WatchPage,
+  WatchRequest,
+} from '@cluster/transactions';
 import { mayBeLong, type SqlFailure, type SqlResult } from '../../../results.ts';
 import {
   type Counters,
@@ -26,6 +31,7 @@ import {
   blockedRename,
   forbiddenKey,
 } from '../../admission/worker/schema-simulation.ts';
+import { readWatch } from '../../watch/worker/watch-reads.ts';
 import type { WorkerPorts } from '../../worker-ports.ts';
 import { systemWorkerPorts } from '../../threads/worker/system-worker-ports.ts';
 
@@ -160,6 +166,10 @@ export class Reader implements ReaderCalls {
     const queries = queriesOf(step.sql, step.params);
     if ('error' in queries) return queries;
     return this.#readMetered(queries, step.params, resultBytesMax, visitsMax.inTransaction);
+  }
+
+  watch(request: WatchRequest): WatchPage {
+    return this.#inSnapshot(() => readWatch(this.#connection, request));
   }
 
   checkStructure(): void {
