@@ -236,6 +236,7 @@ export class Replica {
       withCommand(source, (command) => this.proposer.proposeAs(command, session, deadline));
     if (shard === undefined) return proposeNow();
     const propose = (): Promise<Committed> => shard.gate.pass(deadline, proposeNow);
+    if (shard.watch.holderId === null && !this.#isOutOfUse) return propose();
     const { leftMs } = deadline;
     const timesOut = isRetried && isOfNode !== true;
     const waitMs = isShortened === true ? leftMs / 2 : timesOut ? leftMs : lockWaitMs(leftMs);

@@ -216,6 +216,17 @@ export class Proposer {
     }
   }
 
+  /** Whether `authorize` would succeed immediately, for the session that a process has bound to itself. */
+  isAuthorized({ clientId, owner }: BoundMark, actor: string): boolean {
+    return (
+      owner !== undefined &&
+      owner !== actor &&
+      !this.#authorizing.has(clientId) &&
+      this.#options.log.sessionOwner(clientId) === owner &&
+      identityIn(owner) === actor
+    );
+  }
+
   /** Lets only the owner of a client session, according to the Raft log, use it. @param actors one of them must be the owner. */
   authorize(mark: BoundMark, actors: string | readonly string[], deadline: Deadline): Promise<void> {
     const { clientId } = mark;

@@ -118,8 +118,9 @@ export class WritePipeline {
           : encodeIdempotent(write, idempotencyKey, deadline);
       const first = encode();
       source = this.#encodedAfterWaits(first instanceof Promise ? await first : first, encode);
-      const actors = write.node === undefined ? [actor] : [actor, write.node];
-      if (session !== undefined) await replica.proposer.authorize(session, actors, deadline);
+      const { node } = write;
+      if (session !== undefined && !replica.proposer.isAuthorized(session, node ?? actor))
+        await replica.proposer.authorize(session, node === undefined ? actor : [actor, node], deadline);
     } catch (error) {
       // The check of a replica that goes out of use is cancelled, or fails with its database.
       const isOver = deadline.leftMs <= 0 || deadline.signal?.aborted === true;
@@ -128,7 +129,7 @@ export class WritePipeline {
     }
     metrics.add('writes_proposed');
     this.#shardWrites?.add();
-    return this.#propose(replica, write, source, deadline);
+    return await this.#propose(replica, write, source, deadline);
   }
 
   stop(): void {
@@ -213,7 +214,7 @@ export class WritePipeline {
     const { nodeId } = this.#options;
     const decode = ({ index, result }: Committed): QueryResult => {
       try {
-        return Object.assign({}, database.decodeResult(result), { nodeId, index });
+        return { ...database.decodeResult(result), nodeId, index };
       } catch (error) {
         throw rejectedAt(error, index);
       }
