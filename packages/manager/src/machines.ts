@@ -29,5 +29,6 @@ export { generationMachine } from './recovery/shard-recovery/generation.machine.
 export { shardRecoveryMachine } from './recovery/shard-recovery/shard-recovery.machine.ts';
 export { lifecycleMachine } from './operations/lifecycle/lifecycle.machine.ts';
 export { rollingRestartMachine } from './operations/restart/rolling-restart.machine.ts';
+export { watchMachine } from './data/watch/watch.machine.ts';
 export { slotMachine } from '@cluster/sessions/machines';
 export { participantMachine, coordinatorMachine } from '@cluster/transactions/machines';

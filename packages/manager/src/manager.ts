@@ -15,10 +15,13 @@ import {
   type ShardSelector,
   type SqlValue,
   Transactions,
+  type WatchedRow,
+  type WatchItem,
 } from '@cluster/transactions';
 import { hasShardKey, withCapturedParams, withNumbers, withRowsAs } from '@cluster/transactions/support';
 import { calls, certificateName } from './network/arguments.ts';
 import type { AllMetrics } from './base/metrics.ts';
+import { checkWatchOptions, type EnableWatchOptions, type WatchOptions } from './data/watch/watches.ts';
 import type { LogEntriesOptions } from './data/log-entries/log-feed.ts';
 import { isWildcard, splitAddress } from './base/config.ts';
 import { queryDeadline } from './base/context.ts';
@@ -537,6 +540,27 @@ export class PortableManager implements AsyncDisposable {
     return this.#runtime.inFlight.during(() =>
       this.#shards.inGroup('barrier', options, ({ group = mainGroup }) => queries.barrier(group, deadline)),
     );
+  }
+
+  /**
+   * Sets the tables of one database whose changes `watch()` reports. It is a replicated write, so call it once, on any node.
+   * @throws ClusterError `MANAGER_WATCH_UNSUPPORTED`, or as `query()`.
+   */
+  async enableWatch(options: EnableWatchOptions): Promise<void> {
+    checkWatchOptions('enableWatch', options);
+    const { watches } = this.#runtime.running('enableWatch');
+    await watches.reader.enable(options, this.#shards, (sql, call) => this.query(sql, call));
+  }
+
+  /**
+   * Yields the committed row changes of one database, one transaction per item and in commit order, after a copy of the existing rows.
+   * Store an item's cursor with its effects, and pass it as `from` to resume on any node or client. A gap yields a `reset` and a new copy.
+   * It waits through outages, and ends when the signal aborts or this node stops. Watchers share items, so these are frozen.
+   * @throws ClusterError `MANAGER_WATCH_NOT_ENABLED`, `MANAGER_WATCH_UNSUPPORTED` or `MANAGER_WATCH_FAILED` during iteration.
+   */
+  watch<Row = WatchedRow>(options: WatchOptions = {}): AsyncIterableIterator<WatchItem<Row>> {
+    checkWatchOptions('watch', options);
+    return this.#runtime.running('watch').watches.reader.watch(options, this.#shards);
   }
 
   /**

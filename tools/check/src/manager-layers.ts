@@ -16,6 +16,7 @@ const layers: readonly (readonly string[])[] = [
   ['topology/placement/', 'topology/reconfiguration/', 'topology/voters/'],
   ['data/log-entries/'],
   ['data/queries/'],
+  ['data/watch/'],
   ['data/transactions/'],
   ['data/sessions/'],
   ['operations/restart/'],

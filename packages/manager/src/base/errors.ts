@@ -173,6 +173,26 @@ export const managerErrors = {
       'The entries were removed by log compaction or a restore. Increase raft.logTailEntries to retain more of them. To keep a copy of tables, use watch(), which recovers by itself.',
     retry: 'useless',
   },
+  MANAGER_WATCH_NOT_ENABLED: {
+    fault: 'caller',
+    advice: 'Call enableWatch() with all tables to watch, for the same shard.',
+    retry: 'useless',
+  },
+  MANAGER_WATCH_UNSUPPORTED: {
+    fault: 'caller',
+    advice: 'Upgrade all nodes. The database must be sqlite(), or an engine that reports its changes.',
+    retry: 'useless',
+  },
+  MANAGER_WATCH_REFUSED: {
+    fault: 'caller',
+    advice: "Watch in the node's own program, or replace its `Query` handler by `clients`.",
+    retry: 'useless',
+  },
+  MANAGER_WATCH_FAILED: {
+    fault: 'environment',
+    advice: 'No replica could read the changes. Fix the cause, and resume from your last cursor.',
+    retry: 'safe',
+  },
   MANAGER_CHANGE_UNFINISHED: {
     fault: 'environment',
     advice:

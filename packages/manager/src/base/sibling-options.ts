@@ -15,7 +15,9 @@ type Call =
   | 'query'
   | 'read'
   | 'routeQuery'
-  | 'rows';
+  | 'rows'
+  | 'enableWatch'
+  | 'watch';
 
 interface Given {
   readonly group?: unknown;

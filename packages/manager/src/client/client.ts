@@ -14,6 +14,8 @@ import type {
   ShardOptions,
   ShardSelector,
   SqlValue,
+  WatchedRow,
+  WatchItem,
 } from '@cluster/transactions';
 import {
   hasShardKey,
@@ -24,6 +26,12 @@ import {
 } from '@cluster/transactions/support';
 import { calls } from '../network/arguments.ts';
 import { type LogEntriesOptions, followLog } from '../data/log-entries/log-feed.ts';
+import {
+  checkWatchOptions,
+  type EnableWatchOptions,
+  type Watches,
+  type WatchOptions,
+} from '../data/watch/watches.ts';
 import { patienceMs } from '../data/log-entries/log-source.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
 import { type Deadline, renewableDeadline } from '../base/deadline.ts';
@@ -49,6 +57,7 @@ import { ClientDatabase } from './client-database.ts';
 import { ClientQuorums } from './client-quorums.ts';
 import { ClientReads, type ClientRouting } from './client-reads.ts';
 import { ClientSender } from './client-sender.ts';
+import { clientWatches } from './client-watches.ts';
 
 const releaseOnStopMs = 1000;
 
@@ -90,6 +99,7 @@ export class PortableClient implements AsyncDisposable {
   #straySelector: 'group' | 'participant' | null = null;
   readonly #sleepers = new CallbackList();
   readonly #clock: Clock;
+  #watches: Watches | null = null;
   #closed = false;
   #released: Promise<unknown> | null = null;
 
@@ -412,6 +422,24 @@ export class PortableClient implements AsyncDisposable {
   }
 
   /**
+   * Sets the tables whose changes `watch()` reports, like `manager.enableWatch()`. It needs write permission.
+   * @throws ClusterError `MANAGER_RIGHT_MISSING`, `MANAGER_WATCH_REFUSED` if a node has a `Query` handler, or as on a node.
+   */
+  async enableWatch(options: EnableWatchOptions): Promise<void> {
+    checkWatchOptions('enableWatch', options);
+    await this.#openWatches(options).enable(options, this.#shards, (sql, call) => this.query(sql, call));
+  }
+
+  /**
+   * Yields committed row changes, like `manager.watch()`. It needs the permission `clients: { name: { changes: true } }`.
+   * @throws ClusterError `MANAGER_RIGHT_MISSING`, `MANAGER_WATCH_REFUSED` if a node has a `Query` handler, or as on a node.
+   */
+  watch<Row = WatchedRow>(options: WatchOptions = {}): AsyncIterableIterator<WatchItem<Row>> {
+    checkWatchOptions('watch', options);
+    return this.#openWatches(options).watch(options, this.#shards);
+  }
+
+  /**
    * Yields the commands of the Raft log once and in order, like `manager.logEntries()`. It needs the permission `clients: { name:
    * { changes: true } }`.
    * @throws ClusterError `MANAGER_LOG_ENTRIES_GONE`, `MANAGER_RIGHT_MISSING`
@@ -455,6 +483,7 @@ export class PortableClient implements AsyncDisposable {
   /** Closes the connections; idempotent. It first takes up to a second to release large results that the nodes cache for retries. */
   async stop(): Promise<void> {
     this.#closed = true;
+    this.#watches?.stop();
     this.#quorums.stop();
     await (this.#released ??= Promise.all(
       [...this.#databases.values()].map(({ remote }) => remote.release(releaseOnStopMs)),
@@ -504,6 +533,13 @@ export class PortableClient implements AsyncDisposable {
       this.#databases.set(group, database);
     }
     return database;
+  }
+
+  #openWatches({ group, shardKey }: ShardOptions): Watches {
+    this.assertOpen();
+    if (group === undefined && shardKey === undefined) this.#database(undefined);
+    const hostsOf = (shard: number): readonly string[] | null => this.#database(shard).route.hosts();
+    return (this.#watches ??= clientWatches(this.#parts, this.#clock, this.#reads, hostsOf));
   }
 
   #deadline(options: CallOptions): Deadline {

@@ -110,6 +110,20 @@ const recovering = {
   empty: rules.flag,
   overwrite: rules.flag,
 };
+const tablesMax = 1000;
+export const tableNames: ValueRule = {
+  accepts: (value) =>
+    Array.isArray(value) && value.length <= tablesMax && Array.from(value).every(shortText.accepts),
+  expected: `an array of up to ${tablesMax} table names`,
+};
+const someTableNames: ValueRule = {
+  accepts: (value) => tableNames.accepts(value) && (value as readonly string[]).length > 0,
+  expected: `an array of 1 to ${tablesMax} table names, or omitted for all watched tables`,
+};
+const watchStart: ValueRule = {
+  accepts: (value) => rules.name.accepts(value) && (value as string).length <= 2 * 1024 * 1024,
+  expected: '"snapshot", "now" or the cursor of an item',
+};
 const strategy = rules.oneOf(routingStrategies);
 
 export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
@@ -171,6 +185,8 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
     recoverShard: recovering,
     dumpTrace: { values: rules.flag },
     logEntries: { signal: rules.signal, ...shard, fromIndex: rules.whole(1) },
+    watch: { signal: rules.signal, ...shard, from: watchStart, tables: someTableNames },
+    enableWatch: { ...waitRules, ...shard, tables: tableNames, historyBytes: rules.whole(1024, 2 ** 40) },
     read: {
       ...streaming,
       consistency: rules.oneOf(['linearizable', 'lease', 'stale']),

@@ -60,9 +60,13 @@ export type {
   TransactionOutcome,
   Transactions,
   Vote,
+  RowChange,
+  WatchedRow,
+  WatchItem,
   WriteSharing,
 } from '@cluster/transactions';
 export type { LogEntriesOptions } from '../data/log-entries/log-feed.ts';
+export type { EnableWatchOptions, WatchOptions } from '../data/watch/watches.ts';
 export type { ClientQueryOptions } from '../client/client.ts';
 export type { QuorumView } from '../replication/quorum/ports.ts';
 export type { Route } from '../data/queries/ports.ts';

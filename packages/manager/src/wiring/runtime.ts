@@ -32,6 +32,7 @@ import { InFlightCalls } from '../network/messaging/in-flight-calls.ts';
 import { openShardWatch } from '../operations/health/open-shard-watch.ts';
 import { Deletions } from '../topology/placement/deletion/deletions.ts';
 import { openPlacement, type Placement } from '../topology/placement/planner/open-placement.ts';
+import { NodeWatches } from '../data/watch/node-watches.ts';
 import { ClientGuard } from '../data/queries/client-permissions.ts';
 import { NodeQueries } from '../data/queries/node-queries.ts';
 import { OwnWritesByGroup } from '../data/queries/own-writes.ts';
@@ -84,6 +85,7 @@ export interface RunningNode {
   readonly placement: Placement;
   readonly reconfiguration: Reconfiguration;
   readonly logEntries: NodeLogEntries;
+  readonly watches: NodeWatches;
   readonly queries: NodeQueries;
   /** Null if `coordination` is false. */
   readonly transactions: NodeTransactions | null;
@@ -405,6 +407,9 @@ export class Runtime {
       new ShardRecovery({ ...components, context, databases, members, reports, onBug }),
     );
     const logEntries = this.#own(new NodeLogEntries({ context, dispatcher, own, replicas, isOpen }));
+    const watches = this.#own(
+      new NodeWatches({ context, catalogue, dispatcher, guard, messenger, replicas, isOpen }),
+    );
     this.sqlStreams.attach(messenger);
     this.gatewayChannels.open({ nodeId: context.nodeId, messenger, replicas });
     if (coordinationSettings(context.config.coordination)?.nodeLeases === 'always')
@@ -610,6 +615,7 @@ export class Runtime {
       ...monitored,
       groupHealth,
       logEntries,
+      watches,
       discovery,
       backups,
       queries,

@@ -12,13 +12,13 @@ export const calledMethods: readonly string[] = [
     'manager',
     'start joinCluster leave stop addNode removeNode rollingRestart backup revoke readmit revoked',
   ),
-  of('manager', 'query read rows propose barrier openSession changes'),
+  of('manager', 'query read rows propose barrier openSession logEntries'),
   of('manager', 'healthCheck status survives getAliveMembers onEvent leadership.status'),
   of('manager.locks', 'acquire tryAcquire holder watch once singleton'),
   of('manager.metadata', 'set delete get entries'),
   of('manager.sessions', 'serve call listen end get list migrate'),
   of('manager.transactions', 'begin run inDoubt'),
-  of('client', 'query rows openSession changes stop sessions.call sessions.listen sessions.end'),
+  of('client', 'query rows openSession logEntries stop sessions.call sessions.listen sessions.end'),
 ].flat();
 
 /** The other methods, by the reason. */
@@ -54,6 +54,10 @@ export const uncalledMethods: Readonly<Record<string, readonly string[]>> = {
     'manager',
     'planShardRecovery recoverShard retryShard',
   ),
+  'The `placement` world covers it, with moves and restores.': [
+    ...of('manager', 'enableWatch watch'),
+    ...of('client', 'enableWatch watch'),
+  ],
   'It only reads the catalogue of shards, which the `catalogue` world covers.': [
     ...of('manager', 'shards shardOf'),
     ...of('client', 'shards shardOf'),

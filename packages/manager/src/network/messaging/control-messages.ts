@@ -681,6 +681,35 @@ export const controlMessages = {
     request: json('part number', index),
     response: responsePart,
   },
+  /**
+   * A long poll for the row changes after `from`: `data/watch/`. Without `from`, it only checks whether `enableWatch()` is allowed.
+   * `group`: null is the client's default database. `isForClient`: a node forwards it.
+   */
+  watch: {
+    id: extended(166),
+    since: '0.11',
+    from: all,
+    request: json(
+      'watch request',
+      z.object({
+        group: index.nullable(),
+        tables: z.array(z.string()).nullable(),
+        from: z.string().nullable(),
+        isForClient: z.boolean(),
+      }),
+      // The cursor of a copy contains a key.
+      16 * kibi * kibi,
+    ),
+    response: result(responsePart),
+  },
+  /** The next part of a response to `watch`. */
+  watchPart: {
+    id: extended(167),
+    since: '0.11',
+    from: all,
+    request: json('part number', index),
+    response: responsePart,
+  },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 
 /** The ID of each control message. */

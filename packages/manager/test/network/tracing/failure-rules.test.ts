@@ -68,6 +68,8 @@ const routine: Readonly<Record<string, string>> = {
   // PROMISE_REFUSED: contention during an ordinary start.
   'manager.bootstrap':
     'SURVEYED, PEER_REPORTED, after discoveryTimeout, PROMISE_REQUESTED, after settleTime, PROMISE_REFUSED, PROMISES_GRANTED, LOG_REPLACED, after pollInterval, after announcementTime, after gracePeriod',
+  // SOURCE_UNSUPPORTED: a node of the previous release is skipped.
+  'manager.watch': 'SOURCES_LISTED, PAGE_READ, SOURCE_UNSUPPORTED, ABANDONED, after backoff',
   'manager.tombstones': 'OUTDATED, ACKNOWLEDGED, after backoff',
   'manager.autopilot': 'OBSERVED, CHANGE_COMMITTED, after backoff',
   'manager.growth': 'OBSERVED, VERIFIED, SUCCEEDED, after backoff',

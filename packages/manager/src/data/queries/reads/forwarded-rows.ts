@@ -2,12 +2,11 @@
  * The streams that a node without the replica reads from a host, for its application or a client. Unlike the `rows` message,
  * `forwardedRows` names that client, and sends a page in parts, so that a row may be larger than a message.
  */
-import type { ClusterError, TimerHandle } from '@cluster/core';
-import { CancellableClock } from '@cluster/core/support';
+import type { ClusterError } from '@cluster/core';
 import type { SqlValue } from '@cluster/transactions';
 import type { NodeContext } from '../../../base/context.ts';
 import type { Deadline } from '../../../base/deadline.ts';
-import { asClusterError, managerError } from '../../../base/errors.ts';
+import { asClusterError } from '../../../base/errors.ts';
 import { isCancelled } from '../../../network/messaging/cancellation.ts';
 import { handleControl } from '../../../network/messaging/control.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
@@ -21,17 +20,11 @@ import {
   type RowsRequest,
   wideCodec,
 } from '../../../network/messaging/query-wire.ts';
+import { joinParts, ResponseParts } from '../../../network/messaging/response-parts.ts';
 import type { Silence } from '../../../network/messaging/silence.ts';
 import { identityOf } from '../../../network/messaging/writer-wire.ts';
 import { mainGroup } from '../../../replication/durable-state.ts';
 import { type AskPage, idleMs, pagesOf, rowsOf, type RowStreams, type StreamedQuery } from './row-streams.ts';
-
-const partBytesMax = 1024 * 1024;
-
-interface Part {
-  readonly rest: number | null;
-  readonly payload: Uint8Array;
-}
 
 export interface Forwarder {
   readonly messenger: Pick<MessengerComponent, 'request'>;
@@ -83,13 +76,13 @@ function pagesOfHost(
   ): Promise<RowsPage> => {
     const payload = wideCodec.encode({ kind: 'Query', ...request });
     const body = { group, client, snapshotTimeoutMs: deadline && Math.max(0, deadline.leftMs), payload };
-    let part = unlessTooLarge(await tryControl(messenger, to, controlMessages.forwardedRows, body, call));
+    const part = unlessTooLarge(await tryControl(messenger, to, controlMessages.forwardedRows, body, call));
     isPlain = part === null;
     if (part === null) return plain(request, call.timeoutMs);
-    const parts = [part.payload];
-    for (; part.rest !== null; parts.push(part.payload))
-      part = orThrow(await tryControl(messenger, to, controlMessages.forwardedRowsPart, part.rest, call));
-    return wideCodec.decode('QueryResult', joined(parts));
+    const bytes = await joinParts(part, async (rest) =>
+      orThrow(await tryControl(messenger, to, controlMessages.forwardedRowsPart, rest, call)),
+    );
+    return wideCodec.decode('QueryResult', bytes);
   };
   return async (request, timeoutMs) => {
     if (isPlain) return plain(request, timeoutMs);
@@ -107,17 +100,6 @@ function pagesOfHost(
   };
 }
 
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  if (parts.length === 1) return parts[0] as Uint8Array;
-  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
-}
-
 /**
  * Serves `forwardedRows`. The sender has checked the permissions of its client, and only nodes can send it.
  * @returns a function that drops the unsent parts.
@@ -128,16 +110,7 @@ export function serveForwardedRows(
   streams: RowStreams,
   refusalOf: (peer: PeerContext, group: number) => ClusterError | null,
 ): () => void {
-  const timers = new CancellableClock(clock);
-  const unsent = new Map<string, { readonly bytes: Uint8Array; readonly timer: TimerHandle }>();
-  let last = 0;
-  const firstPart = (bytes: Uint8Array, to: string): Part => {
-    if (bytes.length <= partBytesMax) return { rest: null, payload: bytes };
-    const name = `${to} ${++last}`;
-    const timer = timers.setTimer(idleMs, () => void unsent.delete(name));
-    unsent.set(name, { bytes: bytes.subarray(partBytesMax), timer });
-    return { rest: last, payload: bytes.subarray(0, partBytesMax) };
-  };
+  const parts = new ResponseParts(clock, idleMs);
   handleControl(
     messenger,
     controlMessages.forwardedRows,
@@ -152,20 +125,11 @@ export function serveForwardedRows(
         isCancelled: () => isCancelled(peer),
       };
       const page = await streams.answer(wideCodec.decode('Query', payload), reader, refusalOf(peer, group));
-      return firstPart(encoded(page, client), peer.from);
+      return parts.first(peer.from, encoded(page, client));
     },
   );
-  handleControl(messenger, controlMessages.forwardedRowsPart, (number, { from }) => {
-    const found = unsent.get(`${from} ${number}`);
-    if (found === undefined) throw managerError('MANAGER_QUERY_FAILED', 'The rest of the page has expired.');
-    found.timer.cancel();
-    unsent.delete(`${from} ${number}`);
-    return firstPart(found.bytes, from);
-  });
-  return () => {
-    timers.stop();
-    unsent.clear();
-  };
+  handleControl(messenger, controlMessages.forwardedRowsPart, (rest, { from }) => parts.next(from, rest));
+  return () => parts.stop();
 }
 
 function encoded(page: RowsPage, client: string | null): Uint8Array {

@@ -1,0 +1,80 @@
+/** Sends a response that may be larger than a message in parts, which its receiver requests one after the other. */
+import type { Clock, TimerHandle } from '@cluster/core';
+import { managerError } from '../../base/errors.ts';
+
+const partBytesMax = 1024 * 1024;
+
+export interface ResponsePart {
+  /** Names the next part; null in the last. */
+  readonly rest: number | null;
+  readonly payload: Uint8Array;
+}
+
+export class ResponseParts {
+  readonly #clock: Clock;
+  readonly #idleMs: number;
+  readonly #bytesMax: number;
+  /** By receiver and part number, oldest first. */
+  readonly #unsent = new Map<string, { readonly bytes: Uint8Array; readonly timer: TimerHandle }>();
+  #bytes = 0;
+  #last = 0;
+
+  /**
+   * @param idleMs how long a part waits to be requested.
+   * @param bytesMax above it, the oldest responses expire early. The newest one is always kept.
+   */
+  constructor(clock: Clock, idleMs: number, bytesMax = Infinity) {
+    this.#clock = clock;
+    this.#idleMs = idleMs;
+    this.#bytesMax = bytesMax;
+  }
+
+  first(to: string, bytes: Uint8Array): ResponsePart {
+    if (bytes.length <= partBytesMax) return { rest: null, payload: bytes };
+    this.#bytes += bytes.buffer.byteLength;
+    for (const name of this.#unsent.keys()) {
+      if (this.#bytes <= this.#bytesMax) break;
+      this.#take(name);
+    }
+    const name = `${to} ${++this.#last}`;
+    const timer = this.#clock.setTimer(this.#idleMs, () => void this.#take(name));
+    this.#unsent.set(name, { bytes: bytes.subarray(partBytesMax), timer });
+    return { rest: this.#last, payload: bytes.subarray(0, partBytesMax) };
+  }
+
+  /** @throws ClusterError `MANAGER_QUERY_FAILED` */
+  next(to: string, rest: number): ResponsePart {
+    const bytes = this.#take(`${to} ${rest}`);
+    if (bytes === undefined) throw managerError('MANAGER_QUERY_FAILED', 'The rest of the page has expired.');
+    return this.first(to, bytes);
+  }
+
+  stop(): void {
+    for (const name of this.#unsent.keys()) this.#take(name);
+  }
+
+  #take(name: string): Uint8Array | undefined {
+    const found = this.#unsent.get(name);
+    found?.timer.cancel();
+    this.#unsent.delete(name);
+    this.#bytes -= found?.bytes.buffer.byteLength ?? 0;
+    return found?.bytes;
+  }
+}
+
+/** Requests the remaining parts, and resolves to the whole response. */
+export async function joinParts(
+  first: ResponsePart,
+  request: (rest: number) => Promise<ResponsePart>,
+): Promise<Uint8Array> {
+  if (first.rest === null) return first.payload;
+  const parts = [first.payload];
+  for (let part = first; part.rest !== null; parts.push(part.payload)) part = await request(part.rest);
+  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    bytes.set(part, at);
+    at += part.length;
+  }
+  return bytes;
+}
