@@ -21,6 +21,7 @@ import { shardsCommand } from './commands/shards.ts';
 import { sqlCommand } from './commands/sql.ts';
 import { traceCommand } from './commands/trace.ts';
 import { walCommand } from './commands/wal.ts';
+import { watchCommand } from './commands/watch.ts';
 import type { Context, MakeCommand } from './context.ts';
 import { runCommands } from './run-commands.ts';
 
@@ -30,6 +31,7 @@ export const operatorCommands = (nodeDefaults: { readonly database: boolean }): 
   statusCommand,
   shardsCommand,
   sqlCommand,
+  watchCommand,
   importCommand,
   exportCommand,
   addCommand,

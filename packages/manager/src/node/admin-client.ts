@@ -5,13 +5,14 @@ import { text as textOf } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { type CallOptions, ClusterError } from '@cluster/core';
 import { describeError, failureSchema, formatDuration } from '@cluster/core/support';
-import type { QueryResult, SqlValue } from '@cluster/transactions';
+import type { QueryResult, SqlValue, WatchItem } from '@cluster/transactions';
 import type { QueryOptions } from '../data/queries/options.ts';
+import type { WatchOptions } from '../data/watch/watches.ts';
 import { managerError } from '../base/errors.ts';
 import type { ClusterStatus } from '../operations/health/cluster-status.ts';
 import type { RestartProgress } from '../base/types.ts';
 import { adminSocketName } from './admin.ts';
-import { valueFromJson, valueToJson } from './admin-commands.ts';
+import { valueFromJson, valueToJson, withValues } from './admin-commands.ts';
 import { noNodeAdvice, socketOfRunning, whyUnreachable } from './data-socket.ts';
 
 /** The lines that the node writes, and a way to respond. */
@@ -34,6 +35,10 @@ export async function askRunning(
   { timeoutMs }: Pick<CallOptions, 'timeoutMs'> = {},
 ): Promise<string> {
   const { response } = await open(dataDir, path, { body: body && JSON.stringify(body), timeoutMs });
+  return textOrFailure(dataDir, path, response);
+}
+
+async function textOrFailure(dataDir: string, path: string, response: IncomingMessage): Promise<string> {
   const text = await textOf(response);
   if (response.statusCode === 404 && response.headers['content-type']?.includes('json') !== true)
     throw managerError(
@@ -173,6 +178,39 @@ export async function queryRunning(
       lastInsertRowid: valueFromJson(lastInsertRowid) as number | bigint,
     }),
   };
+}
+
+/** Runs `manager.watch()` on the node that is running on a local data directory. @throws ClusterError `MANAGER_CONNECT_FAILED` when it stops. */
+export async function* watchRunning(
+  dataDir: string,
+  options: Pick<WatchOptions, 'from' | 'group' | 'tables'>,
+): AsyncGenerator<WatchItem> {
+  const { response, call } = await open(dataDir, '/watch', { body: JSON.stringify(options) });
+  let cause: unknown;
+  try {
+    if (response.statusCode !== 200) await textOrFailure(dataDir, '/watch', response);
+    // Unlike `readline`, this reads no further than the consumer, and drops a line that was cut off.
+    let rest = '';
+    for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
+      const lines = chunk.split('\n');
+      lines[0] = rest + lines[0];
+      rest = lines.pop() ?? '';
+      for (const line of lines) {
+        const said = JSON.parse(line) as WatchItem | { readonly failure: unknown };
+        if ('failure' in said) throw errorOf(said.failure);
+        yield withValues(said, (value) => (typeof value === 'object' ? valueFromJson(value) : value));
+      }
+    }
+  } catch (error) {
+    if (ClusterError.is(error)) throw error;
+    cause = error;
+  } finally {
+    call.destroy();
+  }
+  throw managerError('MANAGER_CONNECT_FAILED', `The node on ${dataDir} closed the connection.`, {
+    cause,
+    advice: 'Resume from the last cursor, on any node.',
+  });
 }
 
 /** How `restartRunning()` restarts each node. */

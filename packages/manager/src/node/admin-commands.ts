@@ -1,10 +1,11 @@
 /** The commands that a running node accepts on its admin socket, each a POST with a JSON body. */
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createInterface } from 'node:readline';
 import { describeError, failureOf } from '@cluster/core/support';
-import type { Database, SqlValue } from '@cluster/transactions';
+import type { Database, RowChange, SqlValue, WatchedRow, WatchItem } from '@cluster/transactions';
 import * as z from 'zod';
 import { asClusterError, managerError } from '../base/errors.ts';
 import type { PortableManager } from '../manager.ts';
@@ -59,6 +60,8 @@ const bodies = {
     skipEntry: z.int().min(1).optional(),
     confirm: z.string().optional(),
   }),
+  watch: z.strictObject({ group, from: z.string().optional(), tables: z.array(z.string()).optional() }),
+  enableWatch: z.strictObject({ group, tables: z.array(z.string()), timeoutMs }),
   retry: z.strictObject({ group: group.unwrap() }),
   trace: z.strictObject({
     nodeId: z.string().min(1).max(128),
@@ -118,6 +121,10 @@ export function adminCommands(manager: PortableManager): Readonly<Record<string,
       return { ...(recovered ? await manager.recoverShard(plan, options) : plan), code, recovered };
     }),
     '/retry-shard': call(bodies.retry, async (shard) => ({ retried: await manager.retryShard(shard.group) })),
+    '/enable-watch': call(bodies.enableWatch, ({ tables, ...options }) =>
+      manager.enableWatch({ tables, ...given(options) }),
+    ),
+    '/watch': (request, response) => watch(manager, request, response),
     '/restart': (request, response) => restart(manager, request, response),
   };
 }
@@ -182,6 +189,41 @@ async function bodyOf(request: IncomingMessage): Promise<string> {
     pieces.push(piece);
   }
   return Buffer.concat(pieces).toString('utf8');
+}
+
+/** Streams an item per line, until the caller disconnects or the node stops. After an error, the last line is `{"failure": error}`. */
+async function watch(
+  manager: PortableManager,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const gone = new AbortController();
+  const { signal } = gone;
+  response.on('close', () => gone.abort());
+  response.writeHead(200, { 'content-type': 'application/x-ndjson' });
+  try {
+    const options = parsed(bodies.watch, await bodyOf(request));
+    for await (const item of manager.watch({ ...given(options), signal }))
+      if (!response.write(`${JSON.stringify(withValues(item, valueToJson))}\n`))
+        await once(response, 'drain', { signal });
+    response.end();
+  } catch (error) {
+    response.end(`${JSON.stringify({ failure: failureOf(asClusterError(error)) })}\n`);
+  }
+}
+
+/** An item with each value of its rows converted. */
+export function withValues(item: WatchItem, convert: (value: SqlValue) => unknown): WatchItem {
+  const converted = (row: WatchedRow | null): object | null =>
+    row && Object.fromEntries(Object.entries(row).map(([name, value]) => [name, convert(value)]));
+  const changes = item.changes.map(({ table, op, key, before, after }) => ({
+    table,
+    op,
+    key: converted(key),
+    before: converted(before),
+    after: converted(after),
+  }));
+  return { ...item, changes: changes as RowChange[] };
 }
 
 /**

@@ -119,21 +119,31 @@ async function ranAsQuery(
 }
 
 /** A reader that closes the pipe early (`| head`) is not an error. */
-function unlessPipeClosed(error: unknown): void {
+export function unlessPipeClosed(error: unknown): void {
   if ((error as NodeJS.ErrnoException | null)?.code !== 'EPIPE') throw error;
+}
+
+/** Connects to the remote nodes that the flags name. Null: they mean the local node. */
+export async function remoteClient(
+  { nodes, cluster, ca, cert, key }: ClusterOptions,
+  command: string,
+): Promise<ClusterClient | null> {
+  if (nodes === undefined)
+    return cluster !== undefined && isConnectionFile(cluster) ? connectByFile(cluster) : null;
+  if (ca === undefined || cert === undefined || key === undefined)
+    throw usageError('--nodes requires --ca, --cert and --key', command);
+  return connect(nodes, { cluster: cluster ?? 'cluster', ca, cert, key });
 }
 
 /** Runs the work with a way to query the cluster. */
 export async function withCluster<T>(
-  { data, nodes, cluster, ca, cert, key, shard, timeout, consistency }: ClusterOptions,
+  options: ClusterOptions,
   work: (cluster: Querying & ShellCluster) => Promise<T>,
 ): Promise<T> {
+  const { data, shard, timeout, consistency } = options;
   const limit = timeout === undefined ? {} : { timeoutMs: 1000 * timeout };
-  if (nodes === undefined && cluster !== undefined && isConnectionFile(cluster)) {
-    await using client = await connectByFile(cluster);
-    return await work(await throughClient(client, shard, limit, consistency));
-  }
-  if (nodes === undefined) {
+  await using client = await remoteClient(options, 'sql');
+  if (client === null) {
     const { askRunning } = await import('@cluster/manager/node');
     const { queryRunning } = await import('@cluster/manager/node/support');
     // The node enforces its own `queryTimeoutMs`, unless it is frozen.
@@ -156,9 +166,6 @@ export async function withCluster<T>(
       },
     });
   }
-  if (ca === undefined || cert === undefined || key === undefined)
-    throw usageError('--nodes requires --ca, --cert and --key', 'sql');
-  await using client = await connect(nodes, { cluster: cluster ?? 'cluster', ca, cert, key });
   return await work(await throughClient(client, shard, limit, consistency));
 }
 
