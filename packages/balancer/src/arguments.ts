@@ -23,6 +23,7 @@ export const calls = new CallChecks('BALANCER_ARGUMENT_INVALID', {
       signal: rules.signal,
       stuckMs: rules.timeoutMs,
       lazySignals: rules.flag,
+      onStuck: rules.callable,
     },
     run: {
       attempts: rules.whole(1),

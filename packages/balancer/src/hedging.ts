@@ -36,6 +36,8 @@ export interface HedgeOptions {
   readonly stuckMs?: number | undefined;
   /** The requests get a `LazySignal`. @internal */
   readonly lazySignals?: boolean | undefined;
+  /** Subscribes to the caller's own failure detector, which hedges as `stuckMs` does. @returns a function that unsubscribes. @internal */
+  readonly onStuck?: ((hedgeNow: () => void) => () => void) | undefined;
 }
 
 /** The burst of hedged requests that is allowed after a quiet period. */
@@ -144,6 +146,7 @@ class HedgedRequest<T> {
   #hedged: Controller | null = null;
   #timer: TimerHandle | null = null;
   #removeListener: (() => void) | null = null;
+  #unsubscribe: (() => void) | undefined;
   #firstError: unknown;
 
   constructor(
@@ -173,6 +176,7 @@ class HedgedRequest<T> {
     void this.#send(ask, (this.#original = this.#controller()), this.#beganMs);
     // A request that throws synchronously has ended already.
     if (this.#original === null) return;
+    this.#unsubscribe = this.#options.onStuck?.(() => this.#stuck());
     if (delayMs === null) this.#hedgeIfStuck(0);
     else this.#timer = this.#clock.setTimer(delayMs, () => this.#late(delayMs));
   }
@@ -188,6 +192,13 @@ class HedgedRequest<T> {
     const { stuckMs } = this.#options;
     if (stuckMs === undefined) return;
     this.#timer = this.#clock.setTimer(Math.max(0, stuckMs - afterMs), () => this.#hedge(this.#askAnother()));
+  }
+
+  #stuck(): void {
+    if (this.#original === null || this.#hedged !== null) return;
+    const another = this.#askAnother();
+    if (another !== null) this.#timer?.cancel();
+    this.#hedge(another);
   }
 
   #hedge(another: Ask<T> | null): void {
@@ -235,6 +246,7 @@ class HedgedRequest<T> {
     this.#original = this.#hedged = null;
     this.#timer?.cancel();
     this.#removeListener?.();
+    this.#unsubscribe?.();
     original?.abort();
     hedged?.abort();
   }
