@@ -19,7 +19,7 @@ export { RollingRestart, type RollingRestartParts } from './operations/restart/r
 export type { NodeReport } from './network/messaging/control-schemas.ts';
 export { NodeReplacement } from './data/sessions/node-replacement.ts';
 export { LeaderContact } from './replication/leader-contact.ts';
-export { MessageCodec } from './network/messaging/codec.ts';
+export { MessageCodec, messageCodecHash } from './network/messaging/codec.ts';
 export { SimulatedStreams } from './network/messaging/simulated-streams.ts';
 export { withNumbers } from '@cluster/transactions/support';
 export type { LogClaim } from './topology/bootstrap/log-claim.ts';

@@ -337,7 +337,7 @@ describe('disruption', () => {
     expect(['a', 'b'].map((name) => cluster.node(name).core.role)).toEqual(roles);
   });
 
-  it('9.6: a pre-candidate yields to a more up-to-date log, and to any node shortly afterwards', () => {
+  it('9.6: a pre-candidate yields to a more up-to-date log, and to an earlier node', () => {
     const grants = (
       nodeId: string,
       from: string,
@@ -355,7 +355,26 @@ describe('disruption', () => {
     expect(grants('b', 'a', 2, 0)).toBe(true);
     expect(grants('b', 'a', 2, 0, { b: 1 })).toBe(false);
     expect(grants('a', 'b', 3, 0)).toBe(true);
-    expect(grants('a', 'b', 2, 50)).toBe(true);
+    expect(grants('a', 'b', 2, 200)).toBe(false);
+  });
+
+  it('9.6: a pre-candidate that cannot win stops rejecting a later node once that has responded', () => {
+    const node = new Bench({ voters: ['a', 'b', 'c', 'd', 'e'] }, { entries: log(1, 1) });
+    node.passElectionTimeout();
+    node.receive('b', { type: 'voteResponse', term: 2, pre: true, granted: true });
+    node.pass(50);
+    node.receive('b', preRequest(2, 2, 1));
+    expect(node.sent('voteResponse', 'b')).toMatchObject([{ granted: true }]);
+  });
+
+  it('9.6: a pre-candidate that has yielded does not campaign, although the earlier node grants its pre-vote, as 0.10 does', () => {
+    const node = new Bench({ nodeId: 'b' }, { entries: log(1, 1) });
+    node.passElectionTimeout();
+    node.pass(200);
+    node.receive('a', preRequest(2, 2, 1));
+    node.receive('a', { type: 'voteResponse', term: 2, pre: true, granted: true });
+    expect(node.core.role).toBe('follower');
+    expect(node.sent('voteRequest').filter(({ pre }) => !pre)).toEqual([]);
   });
 
   it('9.6: a node with a higher term rejoins: its rejection makes the old leader step down', () => {

@@ -15,6 +15,13 @@ export interface ElectionCheckpoint {
   readonly announcedVoters: number;
 }
 
+/**
+ * - `voted`: a vote was granted, which restarts the election timeout.
+ * - `yielded`: this pre-candidate has granted a pre-vote to a better one, and ends its own round. Other voters may grant both, and so
+ *   may a better one of 0.10.
+ */
+export type Answered = 'voted' | 'yielded' | null;
+
 export class Election {
   readonly #shared: Shared;
   #votes = new Map<string, boolean>();
@@ -120,8 +127,13 @@ export class Election {
     return this.#result() === 'won';
   }
 
-  /** @returns whether a vote was granted. The caller then restarts the election timeout. */
-  answer(from: string, request: VoteRequest, label: Label | undefined, nowMs: number, out: RaftOut): boolean {
+  answer(
+    from: string,
+    request: VoteRequest,
+    label: Label | undefined,
+    nowMs: number,
+    out: RaftOut,
+  ): Answered {
     const { identity, membership } = this.#shared;
     if (identity.restrictsVotes && membership.electorate.includes(from))
       this.#reports.set(from, reportOf(request));
@@ -154,7 +166,13 @@ export class Election {
 
   // A granted pre-vote promises nothing and restarts no timeout, so this node may grant it to several candidates
   // (thesis 9.6).
-  #answerPreVote(from: string, request: VoteRequest, mayVote: boolean, nowMs: number, out: RaftOut): false {
+  #answerPreVote(
+    from: string,
+    request: VoteRequest,
+    mayVote: boolean,
+    nowMs: number,
+    out: RaftOut,
+  ): Answered {
     const shared = this.#shared;
     const granted =
       mayVote &&
@@ -164,26 +182,30 @@ export class Election {
       !this.#comesBefore(from, request, nowMs);
     const term = granted ? request.term : shared.term;
     shared.sendWhenTermIsDurable(out, from, { type: 'voteResponse', term, pre: true, granted });
-    return false;
+    return granted && shared.role === 'preCandidate' && !this.#winsTie(from, request) ? 'yielded' : null;
   }
 
   /**
    * Whether this node precedes the other in the candidate order, and so rejects its pre-vote.
    *
    * If two nodes requested pre-votes from each other concurrently and both granted them, both would campaign, split the vote and
-   * wait for another election timeout. So if their logs are equal, the later one in the candidate order yields. It does so for one
-   * heartbeat and one round trip, in which the other can be expected to campaign.
+   * wait for another election timeout. So if their logs are equal, the earlier one in the candidate order rejects the other: until the
+   * other has responded, however late, and for one heartbeat and one round trip, in which it can expect to campaign.
    */
-  #comesBefore(from: string, { lastIndex, lastTerm }: VoteRequest, nowMs: number): boolean {
-    const { role, config, log, candidateOrder, links } = this.#shared;
-    const hasJustAsked =
-      role === 'preCandidate' &&
-      nowMs - this.#preVoteRequestedMs < config.heartbeatMs + links.roundTripMs(from);
-    const isEqual = lastIndex === log.lastIndex && lastTerm === log.lastTerm;
-    return hasJustAsked && isEqual && candidateOrder.compare(config.nodeId, from) < 0;
+  #comesBefore(from: string, request: VoteRequest, nowMs: number): boolean {
+    const { role, config, links, membership } = this.#shared;
+    const hasJustAsked = nowMs - this.#preVoteRequestedMs < config.heartbeatMs + links.roundTripMs(from);
+    const awaitsResponse = !this.#votes.has(from) && membership.electorate.includes(from);
+    return role === 'preCandidate' && (hasJustAsked || awaitsResponse) && this.#winsTie(from, request);
   }
 
-  #answerVote(from: string, request: VoteRequest, mayVote: boolean, nowMs: number, out: RaftOut): boolean {
+  #winsTie(from: string, { lastIndex, lastTerm }: VoteRequest): boolean {
+    const { config, log, candidateOrder } = this.#shared;
+    const isEqual = lastIndex === log.lastIndex && lastTerm === log.lastTerm;
+    return isEqual && candidateOrder.compare(config.nodeId, from) < 0;
+  }
+
+  #answerVote(from: string, request: VoteRequest, mayVote: boolean, nowMs: number, out: RaftOut): Answered {
     const shared = this.#shared;
     // A leader with a lease was promised that no other node is elected, even if this node has heard of a later term
     // since (thesis 6.4.1).
@@ -197,7 +219,7 @@ export class Election {
         (shared.vote === null && shared.leaderId === null && shared.isUpToDate(request)));
     if (granted && shared.vote === null) shared.setHardState(shared.term, from);
     shared.sendWhenDurable(out, from, { type: 'voteResponse', term: shared.term, pre: false, granted });
-    return granted;
+    return granted ? 'voted' : null;
   }
 
   /** Counts a response to this node's request. @returns the result of the election so far. */

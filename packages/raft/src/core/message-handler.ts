@@ -201,9 +201,12 @@ export class MessageHandler {
       this.#parts;
     const isOld = message.term < shared.term;
     switch (message.type) {
-      case 'voteRequest':
-        if (election.answer(from, message, label, nowMs, out)) this.#timerBaseMs = nowMs;
+      case 'voteRequest': {
+        const answered = election.answer(from, message, label, nowMs, out);
+        if (answered === 'voted') this.#timerBaseMs = nowMs;
+        if (answered === 'yielded') this.#raise({ type: 'PRE_VOTE_LOST' }, nowMs, out);
         return null;
+      }
       case 'voteResponse':
         return isOld ? null : this.#countVote(from, message, nowMs, out);
       case 'append':

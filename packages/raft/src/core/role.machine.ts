@@ -36,6 +36,7 @@ export type RoleEvent =
   /** The connection to the leader broke, or no other node can lead. `rank` voters campaign before this one. */
   | { readonly type: 'LEADER_LOST'; readonly rank: number }
   | { readonly type: 'PRE_VOTE_WON' }
+  /** A majority has rejected the pre-vote, or this node yields to a better pre-candidate. */
   | { readonly type: 'PRE_VOTE_LOST' }
   | { readonly type: 'VOTE_WON' }
   | { readonly type: 'VOTE_LOST' }
