@@ -2,11 +2,11 @@
 import { join, resolve } from 'node:path';
 import { ClusterError } from '@cluster/core';
 import { describeError, printable, printableText } from '@cluster/core/support';
-import { interruptedCode, type RunContext, withRunContext } from '@cluster/programs';
+import { historyHas, interruptedCode, type RunContext, withRunContext } from '@cluster/programs';
 import { type HistoryReport, objectionsTo } from './history/report.ts';
 import { whyNoNamespaces } from './namespaces.ts';
 import { sweepNetworks } from './network.ts';
-import { bundlePrograms } from './programs.ts';
+import { bundlePrograms, lastRelease } from './programs.ts';
 import { runCheck } from './run-check.ts';
 import { runScenario, type ScenarioResult } from './run-scenario.ts';
 import { chooseKilling, chooseScenarios, type Scenario } from './scenario.ts';
@@ -55,7 +55,7 @@ async function run(
     const programs = await bundlePrograms(join(folder, 'programs'));
     if (options.check !== undefined)
       return await checkFiles(programs.checkHistory, options.check, json, write, signal);
-    const { possible, skipped } = sort(chosen);
+    const { possible, skipped } = await sort(chosen);
     const out = resolve(options.out ?? join('.cluster', 'nemesis'));
     const results: ScenarioResult[] = [];
     for (const scenario of possible) {
@@ -91,20 +91,20 @@ async function run(
   }
 }
 
-function sort(chosen: readonly Scenario[]): {
+async function sort(chosen: readonly Scenario[]): Promise<{
   readonly possible: readonly Scenario[];
   readonly skipped: readonly Skipped[];
-} {
-  if (!chosen.some(({ fault }) => fault.needsNetwork)) return { possible: chosen, skipped: [] };
-  const reason = whyNoNamespaces();
-  if (reason === null) {
-    sweepNetworks();
-    return { possible: chosen, skipped: [] };
-  }
-  return {
-    possible: chosen.filter(({ fault }) => !fault.needsNetwork),
-    skipped: chosen.filter(({ fault }) => fault.needsNetwork).map(({ name }) => ({ name, reason })),
-  };
+}> {
+  const needsNetwork = chosen.some(({ fault }) => fault.needsNetwork);
+  const noNetwork = needsNetwork ? whyNoNamespaces() : null;
+  if (needsNetwork && noNetwork === null) sweepNetworks();
+  const noRelease = (await historyHas(lastRelease)) ? null : 'the git history lacks the last release';
+  const skipped = chosen.flatMap(({ fault, name }) => {
+    const needsRelease = fault.kind === 'sql' && fault.isHalfUpgraded === true;
+    const reason = (fault.needsNetwork ? noNetwork : null) ?? (needsRelease ? noRelease : null);
+    return reason === null ? [] : [{ name, reason }];
+  });
+  return { possible: chosen.filter(({ name }) => !skipped.some((one) => one.name === name)), skipped };
 }
 
 async function checkFiles(

@@ -13,7 +13,7 @@ import type { GreedReport } from './managers/protocol.ts';
 import { type HistoryReport, objectionsTo } from './history/report.ts';
 import { makeNetwork, type Network } from './network.ts';
 import type { PlantedBug } from './programs/protocol.ts';
-import type { Programs } from './programs.ts';
+import { bundleReleasedNode, type Programs } from './programs.ts';
 import { runCheck } from './run-check.ts';
 import type { Scenario } from './scenario.ts';
 import { SqlCluster } from './sql/sql-cluster.ts';
@@ -135,11 +135,14 @@ export async function runScenario(
         new ManagerCluster({ ...surroundings, nodeIds, evidence, relay: fault.relays ?? false, greedy }),
         (context) => fault.round(context),
       );
-    else if (fault.kind === 'sql')
-      await play(new SqlCluster({ ...surroundings, nodeIds, readsStale: bug === 'stale-reads' }), (context) =>
-        fault.round(context),
+    else if (fault.kind === 'sql') {
+      const releasedNode =
+        fault.isHalfUpgraded === true ? await bundleReleasedNode(join(folder, 'release')) : null;
+      await play(
+        new SqlCluster({ ...surroundings, nodeIds, releasedNode, readsStale: bug === 'stale-reads' }),
+        (context) => fault.round(context),
       );
-    else
+    } else
       await play(
         new Cluster({ ...surroundings, nodeIds, leaseReads: fault.leaseReads ?? false, bug }),
         (context) => fault.round(context),

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Supervisor } from '@cluster/programs';
+import { historyHas, Supervisor } from '@cluster/programs';
 import { whyNoNamespaces } from '../src/namespaces.ts';
 import { makeNetwork } from '../src/network.ts';
-import { bundlePrograms } from '../src/programs.ts';
+import { bundlePrograms, lastRelease } from '../src/programs.ts';
 import type { PlantedBug } from '../src/programs/protocol.ts';
 import { runScenario, type ScenarioOptions, type ScenarioResult } from '../src/run-scenario.ts';
 import { chooseScenarios } from '../src/scenario.ts';
@@ -220,6 +220,17 @@ describe('the nemesis', () => {
         kills: 1,
       });
       expect(result.acknowledgedWrites).toBeGreaterThan(0);
+    },
+  );
+
+  it(
+    'kills and pauses nodes of a half-upgraded cluster; batches of queries are strictly serializable',
+    { tags: 'night' },
+    async ({ skip }) => {
+      skip(!process.env['CI'] && !(await historyHas(lastRelease)), 'the git history lacks the last release');
+      const programs = await bundlePrograms(join(temporary, 'programs'));
+      const result = await judge('sql-half-upgraded-3', { programs, until: { kills: 2 } });
+      expect(result).toMatchObject({ ok: true, failures: [], linearizable: true, replicasAgree: true });
     },
   );
 

@@ -1,42 +1,23 @@
-/** The list-append workload: clients that run random transactions of reads and appends through the libSQL API. */
-import { appendFileSync } from 'node:fs';
+/** The list-append workload: clients that run random transactions of reads and appends through the libSQL API, and batches of `query()`. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { LibsqlClient, LibsqlInStatement, LibsqlResultSet } from '@cluster/sql';
-import { formatTransaction, type Step, type Transaction } from '../history/transaction.ts';
+import type { LibsqlClient, LibsqlInStatement } from '@cluster/sql';
+import type { Step, Transaction } from '../history/transaction.ts';
+import { below, completed, drawStep, nextId, nowNs, pick, record, statementOf } from './list-steps.ts';
+import { type QueryApi, sendBatch } from './query-batches.ts';
 
 export type SqlClient = Pick<LibsqlClient, 'batch' | 'transaction' | 'close'>;
-
-export const schema = 'CREATE TABLE IF NOT EXISTS lists (key INTEGER PRIMARY KEY, elements TEXT NOT NULL)';
-const append = `INSERT INTO lists VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET elements = elements || ',' || excluded.elements`;
 
 const kinds = (['batch', 'interactive'] as const).flatMap((api) =>
   (['write', 'deferred', 'read'] as const).map((mode) => ({ api, mode })),
 );
 type Kind = (typeof kinds)[number];
 
-/** All processes use the same few keys, which move on with the clock, so that lists stay short. */
-const activeKeys = 6;
-const keyEveryNs = 150e6;
 const stepsMax = 5;
 const pauseMsMax = 20;
 const backoffMs = 200;
 const rollbackRate = 0.1;
 /** After these errors nothing was written. */
 const definiteFailures: ReadonlySet<unknown> = new Set(['SQLITE_BUSY']);
-
-const below = (count: number): number => Math.floor(Math.random() * count);
-export const pick = <T>(items: readonly T[]): T => items[below(items.length)] as T;
-/** The monotonic clock of the machine, which all processes share. */
-export const nowNs = (): number => Number(process.hrtime.bigint());
-export const listOf = (elements: unknown): string[] =>
-  typeof elements === 'string' ? elements.split(',') : [];
-
-let lastId = 0;
-export const nextId = (): string => `${process.pid.toString(36)}.${(++lastId).toString(36)}`;
-
-/** Synchronous, because the process may be killed at any moment. */
-export const record = (history: string, transaction: Transaction): void =>
-  appendFileSync(history, formatTransaction(transaction));
 
 export class ListClients {
   /** Acknowledged transactions with an append. */
@@ -46,10 +27,20 @@ export class ListClients {
   readonly #running: readonly Promise<void>[];
   #isClosing = false;
 
-  /** @param connectors by the name of the way to the database. Each gets one client, which connects for each transaction. */
-  constructor(history: string, connectors: Readonly<Record<string, () => SqlClient>>) {
+  /**
+   * @param connectors by the name of the way to the database. Each gets one client, which connects for each transaction.
+   * @param apis the same for `query()`.
+   */
+  constructor(
+    history: string,
+    connectors: Readonly<Record<string, () => SqlClient>>,
+    apis: Readonly<Record<string, QueryApi>>,
+  ) {
     this.#history = history;
-    this.#running = Object.entries(connectors).map(([name, connect]) => this.#work(name, connect));
+    this.#running = [
+      ...Object.entries(connectors).map(([name, connect]) => this.#work(name, connect)),
+      ...Object.entries(apis).map(([name, api]) => this.#sendBatches(`${name} query`, api)),
+    ];
   }
 
   /** The combinations of connector, API and mode that have not committed a transaction yet. */
@@ -62,13 +53,22 @@ export class ListClients {
     await Promise.all(this.#running);
   }
 
+  async #sendBatches(via: string, api: QueryApi): Promise<void> {
+    this.#unusedPaths.add(via);
+    while (!this.#isClosing) {
+      const appends = await sendBatch(this.#history, via, api);
+      this.writes += appends;
+      if (appends > 1) this.#unusedPaths.delete(via);
+    }
+  }
+
   async #work(name: string, connect: () => SqlClient): Promise<void> {
     const viaOf = ({ api, mode }: Kind): string => `${name} ${api} ${mode}`;
     for (const kind of kinds) this.#unusedPaths.add(viaOf(kind));
     while (!this.#isClosing) {
       const untried = kinds.filter((one) => this.#unusedPaths.has(viaOf(one)));
       const kind = pick(untried.length > 0 && Math.random() < 0.8 ? untried : kinds);
-      const steps = drawSteps(kind);
+      const steps = Array.from({ length: 1 + below(stepsMax) }, () => drawStep(kind.mode !== 'read'));
       const begun = { id: nextId(), via: viaOf(kind), steps, call: nowNs() };
       record(this.#history, { ...begun, return: null, status: 'info' });
       const client = connect();
@@ -82,22 +82,6 @@ export class ListClients {
   }
 }
 
-function drawSteps({ mode }: Kind): Step[] {
-  const firstKey = Math.floor(nowNs() / keyEveryNs);
-  return Array.from({ length: 1 + below(stepsMax) }, (): Step => {
-    const key = firstKey + below(activeKeys);
-    return mode !== 'read' && below(2) === 0 ? ['append', key, nextId()] : ['read', key, null];
-  });
-}
-
-const statementOf = (step: Step): LibsqlInStatement =>
-  step[0] === 'append'
-    ? { sql: append, args: [step[1], step[2]] }
-    : { sql: 'SELECT elements FROM lists WHERE key = ?', args: [step[1]] };
-
-const completed = (step: Step, result: LibsqlResultSet | undefined): Step =>
-  step[0] === 'read' ? ['read', step[1], listOf(result?.rows[0]?.[0])] : step;
-
 async function run(
   client: SqlClient,
   { api, mode }: Kind,
@@ -107,13 +91,13 @@ async function run(
   try {
     if (api === 'batch') {
       const results = await client.batch(steps.map(statementOf), mode);
-      return { status: 'ok', steps: steps.map((step, at) => completed(step, results[at])) };
+      return { status: 'ok', steps: steps.map((step, at) => completed(step, results[at]?.rows)) };
     }
     const transaction = await client.transaction(mode);
     try {
       const done: Step[] = [];
       for (const step of steps)
-        done.push(completed(step, await transaction.execute(statementFor(step, done))));
+        done.push(completed(step, (await transaction.execute(statementFor(step, done))).rows));
       if (Math.random() < rollbackRate) {
         await transaction.rollback();
         return { status: 'fail', steps };

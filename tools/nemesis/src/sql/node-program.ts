@@ -1,4 +1,4 @@
-/** One SQL node as a process. It also runs list-append clients: in process, and over HTTP at any node. */
+/** One SQL node as a process. It also runs list-append clients: in process, and over HTTP or with a `ClusterClient` at any node. */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
@@ -6,14 +6,15 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '@cluster/core';
-import { ClusterNetworkManager } from '@cluster/manager/node';
+import { ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
 import { attachToParent, serveNode, startAndJoin, tellParent } from '@cluster/programs/child';
-import type { NodeConfig } from '@cluster/programs/cluster';
+import type { ClientAccess, NodeConfig } from '@cluster/programs/cluster';
 import { libsqlClient, sqlite } from '@cluster/sql';
 import { serveSql } from '@cluster/sql/server';
 import { createClient } from '@libsql/client/http';
 import type { Step } from '../history/transaction.ts';
-import { ListClients, listOf, nextId, nowNs, pick, record, schema, type SqlClient } from './list-clients.ts';
+import { ListClients, type SqlClient } from './list-clients.ts';
+import { listOf, nextId, nowNs, pick, record, schema } from './list-steps.ts';
 import {
   coldText,
   type FromSqlNode,
@@ -57,14 +58,17 @@ async function main(): Promise<void> {
   const url = await expose(server.url, own.bind.host);
   let urls: readonly string[] = [];
   let clients: Promise<ListClients> | null = null;
+  let client: ClusterClient | null = null;
   let started: ListClients | null = null;
-  const startClients = async (history: string): Promise<ListClients> => {
+  const startClients = async (history: string, access: ClientAccess): Promise<ListClients> => {
     await createTables(manager);
-    return (started = new ListClients(history, {
+    client = await ClusterClient.connect({ ...access, connectTimeoutMs: 10 * patienceMs });
+    const connectors = {
       process: () => libsqlClient(manager, options),
       http: () => overHttp([pick(urls)]),
       balanced: () => overHttp(urls),
-    }));
+    };
+    return (started = new ListClients(history, connectors, { process: manager, client }));
   };
   const status = async (): Promise<SqlNodeStatus> => {
     const { checks, reasons } = await manager.healthCheck();
@@ -86,10 +90,11 @@ async function main(): Promise<void> {
     switch (message.kind) {
       case 'open':
         ({ urls } = message);
-        await (clients ??= startClients(message.history));
+        await (clients ??= startClients(message.history, message.access));
         return;
       case 'close':
         await (await clients)?.close();
+        await client?.stop();
         return tell({ kind: 'closed' });
       case 'scan':
         return tell({ kind: 'scanned', digest: await scan(manager, message.history) });

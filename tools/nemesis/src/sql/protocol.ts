@@ -1,5 +1,6 @@
 /** The messages between the nemesis and the processes of a SQL cluster. */
 import type { NodeMessage } from '@cluster/programs/child';
+import type { ClientAccess } from '@cluster/programs/cluster';
 import type { LeaderStatus } from '../faulty-cluster.ts';
 
 /** The text in a table that no client uses. Only the final scan reads it. */
@@ -23,7 +24,12 @@ export interface SqlNodeStatus extends LeaderStatus {
 
 export type ToSqlNode =
   /** Starts the clients, or tells them new addresses. */
-  | { readonly kind: 'open'; readonly history: string; readonly urls: readonly string[] }
+  | {
+      readonly kind: 'open';
+      readonly history: string;
+      readonly urls: readonly string[];
+      readonly access: ClientAccess;
+    }
   | { readonly kind: 'close' }
   /** Reads all lists from this node's own replica, and records that in the history. */
   | { readonly kind: 'scan'; readonly history: string };

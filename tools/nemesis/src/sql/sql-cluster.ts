@@ -1,15 +1,20 @@
 /** A cluster of SQL nodes as real processes, under the list-append workload. */
+import type { ClientAccess } from '@cluster/programs/cluster';
 import { boundsMs, FaultyCluster, type FaultyClusterOptions } from '../faulty-cluster.ts';
 import type { FromSqlNode, SqlNodeSettings, SqlNodeStatus, ToSqlNode } from './protocol.ts';
 
-export interface SqlClusterOptions extends FaultyClusterOptions, SqlNodeSettings {}
+export interface SqlClusterOptions extends FaultyClusterOptions, SqlNodeSettings {
+  /** The node program of the last release. The first node always runs it, and the last one at every other start. */
+  readonly releasedNode: string | null;
+}
 
 export class SqlCluster extends FaultyCluster<ToSqlNode, FromSqlNode, SqlNodeStatus> {
   readonly #options: SqlClusterOptions;
   readonly #closed = new Set<string>();
   readonly #digests = new Map<string, string>();
   readonly #corrupt = new Set<string>();
-  #history: string | null = null;
+  #load: { readonly history: string; readonly access: ClientAccess } | null = null;
+  #lastNodeStarts = 0;
   #writes = 0;
   #unusedPaths: readonly string[] | null = null;
 
@@ -20,7 +25,7 @@ export class SqlCluster extends FaultyCluster<ToSqlNode, FromSqlNode, SqlNodeSta
 
   /** Starts the clients; done when an interactive transaction has committed. */
   async startLoad({ history }: { readonly history: string }): Promise<void> {
-    this.#history = history;
+    this.#load = { history, access: await this.clientAccess('lists') };
     this.#open();
     const hasCommitted = (): boolean => this.#unusedPaths?.includes('process interactive write') === false;
     await this.until('an interactive transaction has committed', hasCommitted, boundsMs.finish);
@@ -63,7 +68,7 @@ export class SqlCluster extends FaultyCluster<ToSqlNode, FromSqlNode, SqlNodeSta
 
   /** Each node reads all lists from its own replica, and records that in the history. */
   async replicasAgree(): Promise<boolean> {
-    const history = this.#history ?? '';
+    const history = this.#load?.history ?? '';
     this.send({ kind: 'scan', history });
     await this.until(
       'every node has read all lists',
@@ -73,9 +78,12 @@ export class SqlCluster extends FaultyCluster<ToSqlNode, FromSqlNode, SqlNodeSta
     return new Set(this.#digests.values()).size === 1;
   }
 
-  protected programOf(): { readonly program: string; readonly settings: SqlNodeSettings } {
-    const { programs, readsStale } = this.#options;
-    return { program: programs.sqlNode, settings: { readsStale } };
+  protected programOf(nodeId: string): { readonly program: string; readonly settings: SqlNodeSettings } {
+    const { programs, readsStale, releasedNode } = this.#options;
+    const isOlder =
+      nodeId === this.nodeIds.at(-1) ? this.#lastNodeStarts++ % 2 === 1 : nodeId === this.nodeIds[0];
+    if (releasedNode !== null) this.say(`${nodeId} runs the ${isOlder ? 'last release' : 'current sources'}`);
+    return { program: (isOlder ? releasedNode : null) ?? programs.sqlNode, settings: { readsStale } };
   }
 
   protected heard(nodeId: string, message: FromSqlNode, before: SqlNodeStatus | null): void {
@@ -100,10 +108,10 @@ export class SqlCluster extends FaultyCluster<ToSqlNode, FromSqlNode, SqlNodeSta
     ` They say: ${JSON.stringify(this.#statuses.map((status) => status?.problems ?? null))}`;
 
   #open(): void {
-    const history = this.#history;
-    if (history === null) return;
+    const load = this.#load;
+    if (load === null) return;
     const urls = this.#statuses.flatMap((status) => status?.url ?? []);
     for (const { process, status } of this.nodes.values())
-      if (process.running && status !== null) process.send({ kind: 'open', history, urls });
+      if (process.running && status !== null) process.send({ kind: 'open', ...load, urls });
   }
 }
