@@ -1,0 +1,179 @@
+import { expect, it } from 'vitest';
+import { KvDatabase } from '@cluster/transactions/testing';
+import { SimulatedCluster } from '../../simulated-cluster.ts';
+import { consume, Stage } from './stage.ts';
+
+it('copies and then follows, and every cursor resumes on a voter, a gateway and a client', async () => {
+  const stage = await Stage.start(['n1', 'gateway']);
+  await stage.write('n1', 'SET a 1', 'SET b 1', 'SET c 1');
+  const first = consume(stage.at('n1').watch());
+  await stage.world.pass(100);
+  await stage.write('n1', 'ADD a 1', 'SET d 1');
+  await stage.world.pass(100);
+  expect(first.seen).toEqual(['reset', 'copy a=1', 'copy b=1', 'copy c=1', 'update a=2', 'insert d=1']);
+  for (const caller of [stage.at('n1'), stage.at('gateway'), await stage.client(['gateway'])]) {
+    await stage.world.pass(3000);
+    const resumed = first.cursors.map((from) => consume(caller.watch({ from })));
+    await stage.world.pass(500);
+    expect(resumed.map(({ seen }) => seen.join())).toEqual([
+      'copy a=2,copy b=1,copy c=1,copy d=1',
+      'update a=2,copy c=1,copy d=1',
+      'update a=2,insert d=1',
+      'insert d=1',
+      '',
+    ]);
+  }
+});
+
+it("'now' starts at the call, and never copies", async () => {
+  const stage = await Stage.start(['n1']);
+  await stage.write('n1', 'SET a 1');
+  const items = stage.at('n1').watch({ from: 'now' });
+  await stage.world.pass(100);
+  await stage.write('n1', 'SET b 1');
+  const { seen, cursors } = consume(items);
+  await stage.world.pass(100);
+  expect([seen, cursors.length]).toEqual([['insert b=1'], 2]);
+});
+
+it('a thousand watchers, of the node and of a client, share one read per write', async () => {
+  const stage = await Stage.start(['n1']);
+  let requests = 0;
+  const client = await stage.client(['n1'], (messenger) => ({
+    ...messenger,
+    request: (...request) => (requests++, messenger.request(...request)),
+  }));
+  const { value } = await stage.world.settle(client.watch({ from: 'now' }).next());
+  const from = (value as { readonly cursor: string }).cursor;
+  const consumers = Array.from({ length: 1000 }, (_, at) =>
+    consume((at % 2 ? client : stage.at('n1')).watch({ from })),
+  );
+  await stage.world.pass(100);
+  const before = { reads: stage.reads, requests };
+  for (let left = 10; left > 0; left--) {
+    await stage.write('n1', 'ADD a 1');
+    await stage.world.pass(50);
+  }
+  expect(new Set(consumers.map(({ seen }) => seen.length))).toEqual(new Set([10]));
+  expect(stage.reads - before.reads).toBeLessThanOrEqual(11);
+  expect(requests - before.requests).toBe(10);
+});
+
+it('a stalled consumer causes no reads, and gets a reset once its cursor has expired', async () => {
+  const stage = await Stage.start(['n1']);
+  for (const database of stage.databases.values()) database.retained = 3;
+  const items = stage.at('n1').watch();
+  for (let isSynced = false; !isSynced;) isSynced = (await stage.world.settle(items.next())).value.synced;
+  const { reads } = stage;
+  await stage.write('n1', ...Array.from({ length: 5 }, () => 'ADD a 1'));
+  await stage.world.pass(20_000);
+  expect(stage.reads).toBe(reads);
+  const { seen } = consume(items);
+  await stage.world.pass(100);
+  expect(seen).toEqual(['reset', 'copy a=5']);
+});
+
+it('ends cleanly at an abort, a return and a stop, also while no replica responds', async () => {
+  const stage = await Stage.start(['n1', 'gateway']);
+  const client = await stage.client(['n1']);
+  for (const caller of [client, stage.at('gateway')]) {
+    const abort = new AbortController();
+    const returned = caller.watch();
+    const consumers = [caller.watch({ signal: abort.signal }), returned, caller.watch()].map(consume);
+    await stage.world.pass(1000);
+    const ends = async (): Promise<unknown> => (await stage.world.pass(1), consumers.map(({ end }) => end));
+    abort.abort();
+    expect(await ends()).toEqual(['done', null, null]);
+    void returned.return?.();
+    expect(await ends()).toEqual(['done', 'done', null]);
+    const stopped = caller.stop();
+    await stage.world.settle(stopped);
+    expect(await ends()).toEqual(['done', 'done', 'done']);
+    if (stage.world.isUp('n1')) stage.world.crash('n1');
+  }
+});
+
+it('a node stops without waiting for the long polls that it serves or forwards', async () => {
+  const stage = await Stage.start(['n1', 'gateway']);
+  consume((await stage.client(['gateway'])).watch());
+  consume(stage.at('gateway').watch());
+  await stage.world.pass(500);
+  for (const name of ['gateway', 'n1'])
+    expect((await stage.outcome(stage.at(name).stop())).tookMs).toBeLessThan(1000);
+});
+
+it('carries every kind of value through a gateway, in a row that is larger than a message', async () => {
+  const stage = await Stage.start(['n1', 'gateway']);
+  const columns = Object.fromEntries<bigint | number | string | Uint8Array | null>([
+    ['__proto__', 'a column like any other'],
+    ['big', 2n ** 63n - 1n],
+    ['real', -Infinity],
+    ['none', null],
+    ['blob', Uint8Array.of(0, 255)],
+    ['text', 'x'.repeat(17 * 1024 * 1024)],
+  ]);
+  for (const database of stage.databases.values()) database.columns = columns;
+  await stage.write('n1', 'SET a 1');
+  const items = (await stage.client(['gateway'])).watch();
+  await stage.world.settle(items.next());
+  const [{ after }] = (await stage.world.settle(items.next())).value.changes;
+  expect(Object.entries(after)).toEqual([['key', 'a'], ['value', 1], ...Object.entries(columns)]);
+  expect(Object.isFrozen(after)).toBe(true);
+});
+
+it('fails for a table that is not enabled, an unknown shard and a database that cannot read its changes', async () => {
+  const stage = await Stage.start(['n1', 'gateway']);
+  const callers = [stage.at('n1'), stage.at('gateway'), await stage.client(['gateway'])];
+  const endsOf = async (options: object): Promise<unknown> => {
+    const consumers = callers.map((caller) => consume(caller.watch(options)));
+    await stage.world.pass(1000);
+    return new Set(consumers.map(({ end }) => end));
+  };
+  expect(await endsOf({ tables: ['kv', 'other'] })).toEqual(new Set(['MANAGER_WATCH_NOT_ENABLED']));
+  expect(await endsOf({ group: 3 })).toEqual(new Set(['MANAGER_WATCH_NOT_ENABLED']));
+  expect(await endsOf({ group: 9 })).toEqual(new Set(['MANAGER_SHARD_UNKNOWN']));
+  expect(await endsOf({ shardKey: 'a' })).toEqual(new Set(['MANAGER_ARGUMENT_INVALID']));
+  const open = consume(stage.at('gateway').watch());
+  await stage.world.pass(100);
+  await stage.world.settle(stage.at('gateway').enableWatch({ tables: [] }));
+  await stage.world.pass(100);
+  expect(open.end).toBe('MANAGER_WATCH_NOT_ENABLED');
+  for (const database of stage.databases.values()) database.failure = new Error('scan failed');
+  expect(await endsOf({})).toEqual(new Set(['MANAGER_WATCH_FAILED']));
+});
+
+it.each([true, false])(
+  'refuses both calls without watch support, and writes nothing (a database: %s)',
+  async (hasDatabase) => {
+    const cluster = new SimulatedCluster('n1');
+    const database = new KvDatabase();
+    Object.assign(cluster, { hasDatabase, createDatabase: () => database });
+    await cluster.start('n1', { voters: ['n1'] });
+    const node = cluster.at('n1');
+    for (const call of [node.watch().next(), node.enableWatch({ tables: ['kv'] })].map((one) =>
+      one.catch((error: unknown) => error),
+    ))
+      expect(await cluster.world.settle(call)).toMatchObject({ code: 'MANAGER_WATCH_UNSUPPORTED' });
+    expect(database.applied).toEqual([]);
+  },
+);
+
+it('rejects invalid options at the call', async () => {
+  const node = (await Stage.start(['n1'])).at('n1');
+  const invalid = { code: 'MANAGER_ARGUMENT_INVALID' };
+  for (const options of [
+    { from: 5 },
+    { from: null },
+    { tables: 'kv' },
+    { tables: [] },
+    { table: 'kv' },
+    { cursor: 'c' },
+    { fromIndex: 1 },
+    { shardKey: undefined },
+  ])
+    expect(() => node.watch(options as never), JSON.stringify(options)).toThrow(
+      expect.objectContaining(invalid),
+    );
+  for (const options of [undefined, {}, { tables: [''] }, { tables: ['kv'], historyBytes: 1 }])
+    await expect(node.enableWatch(options as never)).rejects.toMatchObject(invalid);
+});
