@@ -5,6 +5,7 @@ import {
   applyTransactionEntry,
   type Database,
   type DatabaseTransactions,
+  type DatabaseWatch,
   type Holder,
   type QueryRows,
   type SessionRecord,
@@ -14,6 +15,8 @@ import {
   transactionsError,
 } from '@cluster/transactions';
 import { lockOutcomeOf } from '@cluster/transactions/database';
+import { enableWatchSql } from '@cluster/transactions/support';
+import { commitHistory, enableHistory, type ListHistory, readHistory } from './list-history.ts';
 import { invariants } from './invariants.ts';
 
 /** The only statements that it knows. SQLite runs them too. */
@@ -30,6 +33,7 @@ export interface Contents {
   readonly group: number;
   lists: Lists;
   holder: Holder | null;
+  readonly history: ListHistory;
 }
 
 /** Each result is one byte, stored after its sequence number. */
@@ -57,10 +61,11 @@ const encode = (value: Contents): Uint8Array => Buffer.from(JSON.stringify(value
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 export const decodeContents = (bytes: Uint8Array): Contents => JSON.parse(textOf(bytes)) as Contents;
 
-function execute(lists: Lists, sql: string): StatementResult {
+function execute(lists: Lists, sql: string, history?: ListHistory): StatementResult {
   const [key, element] = [/\d+/.exec(sql)?.[0] ?? '', elementIn(sql)];
   const list = lists[key] ?? [];
   if (element !== undefined) lists[key] = [...list, element];
+  if (element !== undefined) history?.rows.push([Number(key), element]);
   const rows = element === undefined ? list.map((one) => [one]) : [];
   return { columns: ['element'], rows, rowsAffected: Number(element !== undefined), lastInsertRowid: null };
 }
@@ -76,6 +81,7 @@ export class ListDatabase implements Database {
     holder: () => this.#state.holder,
     lockOutcomes: () => this.#lockOutcomes,
   };
+  readonly watch: DatabaseWatch = { read: async (request) => readHistory(this.#state.history, request) };
   readonly #options: ListDatabaseOptions;
   #phase: 'new' | 'open' | 'released' = 'new';
   #state: State;
@@ -84,7 +90,14 @@ export class ListDatabase implements Database {
 
   constructor(options: ListDatabaseOptions) {
     this.#options = options;
-    this.#state = { group: options.group, lists: {}, holder: null, appliedIndex: 0, sessions: {} };
+    this.#state = {
+      group: options.group,
+      lists: {},
+      holder: null,
+      history: { rows: [], marks: [] },
+      appliedIndex: 0,
+      sessions: {},
+    };
     const flush = (done: Done<void>): void => done({ ok: true, value: this.#store() });
     this.stateMachine = {
       restore: this.#restore,
@@ -107,7 +120,8 @@ export class ListDatabase implements Database {
   }
 
   encodeWrite(sql: string): Uint8Array {
-    return new Uint8Array(Buffer.from(sql));
+    const seed = sql === enableWatchSql ? ` ${this.#options.world.steps}` : '';
+    return new Uint8Array(Buffer.from(sql + seed));
   }
 
   decodeResult([result]: Uint8Array): StatementResult {
@@ -143,6 +157,7 @@ export class ListDatabase implements Database {
     this.#lockOutcomes = [];
     const value = batch.entries.map(({ command, index, session }) => {
       const result = this.#run(command);
+      commitHistory(this.#state.history);
       const stored = session && sessions[session.clientId];
       if (session && stored) {
         stored.results.push([session.sequence, result]);
@@ -158,8 +173,8 @@ export class ListDatabase implements Database {
   };
 
   readonly #take = (done: Done<ByteSource>): void => {
-    const { group, holder, lists } = this.#state;
-    const chunks = [encode({ group, holder, lists })];
+    const { group, history, holder, lists } = this.#state;
+    const chunks = [encode({ group, history, holder, lists })];
     const next: ByteSource['next'] = (read) => read({ ok: true, value: chunks.shift() ?? null });
     done({ ok: true, value: { next, close: () => undefined } });
   };
@@ -194,12 +209,13 @@ export class ListDatabase implements Database {
         {
           holder: () => state.holder,
           setHolder: (holder) => void (state.holder = holder),
-          execute: ({ sql }) => void execute(state.lists, sql),
+          execute: ({ sql }) => void execute(state.lists, sql, state.history),
         },
         entry,
       );
-    else if (state.holder === null) execute(state.lists, text);
-    else return held;
+    else if (state.holder !== null) return held;
+    else if (text.startsWith(enableWatchSql)) enableHistory(state.history, text);
+    else execute(state.lists, text, state.history);
     return applied;
   }
 

@@ -4,6 +4,9 @@ import { invariants as common } from '../cluster/invariants.ts';
 export const invariants = {
   appliedOnce: 'every acknowledged write is applied exactly once',
   serializable: common.serializable,
+  watchFolds: "folding a watch's items gives the table at every cursor",
+  resetsHaveCause: 'a watch is reset only if its cursor has expired, or its transaction was lost',
+  watchContinues: 'no fault ends a watch',
   replicasEqual: 'the replicas of a shard are equal',
   ownDirectory: common.ownDirectory,
   voterKept: 'no deleted replica is a voter',

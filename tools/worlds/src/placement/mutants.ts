@@ -9,7 +9,7 @@ export type PlacementMutant = Mutant<Plan>;
 const patch = (file: string, find: Patch['find'], replace: string): Patch[] => [{ file, find, replace }];
 
 const during = (action: ActionName, more: Partial<Plan> = {}): Partial<Plan> =>
-  planOf(action, { racks: 1, database: 'lists', workloads: [], ...more });
+  planOf(action, { racks: 1, database: 'lists', workloads: [], hasWatchers: false, ...more });
 
 export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
   directoryShared: {
@@ -17,6 +17,24 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     patches: patch('replication/databases.ts', 'directoryOf(shard.name)', "directoryOf('shard-3')"),
     breaks: [invariants.ownDirectory],
     plan: during('grow'),
+  },
+  laggingReplicaResets: {
+    name: 'watch: a replica resets a cursor that it lacks, without a read barrier',
+    patches: patch('watch/replica-pages.ts', /await deadline\.limit\(replica\.barrier.*/g, ''),
+    breaks: [invariants.resetsHaveCause, invariants.watchContinues],
+    plan: { ...during('grow', { hasWatchers: true }), rounds: [{ actions: ['grow'], faults: 'nemesis' }] },
+  },
+  cursorSkipsItem: {
+    name: "watch: a page from the cache omits the item after the watcher's cursor",
+    patches: patch('watch/shared-pages.ts', 'items.push(next.item);', 'if (bytes > 0) $&'),
+    breaks: [invariants.watchFolds],
+    plan: during('grow', { hasWatchers: true }),
+  },
+  lostCursorResumes: {
+    name: 'watch: a cursor of a lost history resumes after a restore',
+    patches: patch('watch/pages.ts', 'mark?.hash === cursor.hash', 'mark !== undefined'),
+    breaks: [invariants.watchFolds],
+    plan: during('restore', { hasWatchers: true }),
   },
   removedBeforeReplaced: {
     name: 'removal: a voter is removed before its replacement votes',

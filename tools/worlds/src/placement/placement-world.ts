@@ -25,6 +25,7 @@ const mustHappen = [
     'smallDisk',
     'addShards',
   ],
+  ['watch.copy', 'watch.insert', 'watch.expired'],
   ['cluster backup', 'loseShard'],
   ['opened', 'founded', 'staged', 'promoted', 'removed', 'closed', 'tombstone', 'filesRemoved'].flatMap(
     (step) => [`replica.${step}`, `faultAt.${step}`],

@@ -26,6 +26,7 @@ export interface Round {
 export interface Plan extends Mix {
   /** Whether the cluster forms without shards, and gets them from a rollout. */
   readonly addsShards: boolean;
+  readonly hasWatchers: boolean;
   readonly foundingFaults: Faults;
   readonly rounds: readonly Round[];
 }
@@ -127,7 +128,14 @@ function drawPlanWithoutSizes(seed: number): Plan {
   if (mix.replicas === 'all' && prng.chance(0.4))
     rounds[0] = { actions: ['setNumber'], faults: drawFaults() };
   const addsShards = Prng.fromSeed(seed, 'add shards').chance(0.1);
-  const plan = { ...mix, addsShards, foundingFaults: prng.chance(0.25) ? drawFaults() : 'none', rounds };
+  const hasWatchers = Prng.fromSeed(seed, 'watchers').chance(0.5);
+  const plan = {
+    ...mix,
+    addsShards,
+    hasWatchers,
+    foundingFaults: prng.chance(0.25) ? drawFaults() : 'none',
+    rounds,
+  };
   // Its own generator keeps the plans of the other seeds as they are.
   const bad = Prng.fromSeed(seed, 'bad entry');
   if (mix.replicas !== 'all' && bad.chance(0.14)) {

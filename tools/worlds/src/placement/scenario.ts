@@ -13,6 +13,7 @@ import { operations, provide } from './operations.ts';
 import { orchestrations } from './orchestrator.ts';
 import type { Faults, Plan } from './plan.ts';
 import { reverts } from './reverts.ts';
+import { Watchers } from './watchers.ts';
 import { Workload } from './workload.ts';
 
 const actions = { ...operations, ...badEntries, ...disasters, ...elections, ...orchestrations, ...reverts };
@@ -55,6 +56,8 @@ export async function runScenario(fleet: Fleet, plan: Plan): Promise<void> {
   fleet.gateway = plan.hasGateway ? fleet.add({}) : null;
   fleet.gateway?.start();
   await world.wait(1000);
+  const watchers = plan.hasWatchers ? new Watchers(fleet, workload) : null;
+  await watchers?.start();
   for (const round of plan.rounds)
     await runRound(
       round.faults,
@@ -66,5 +69,7 @@ export async function runScenario(fleet: Fleet, plan: Plan): Promise<void> {
         }
       },
     );
-  if (observer.history !== 'forked') await finish(fleet, workload);
+  if (observer.history === 'forked') return;
+  await finish(fleet, workload);
+  await watchers?.finish();
 }

@@ -40,6 +40,7 @@ export class Workload {
   readonly #inFlight = new Set<{ readonly process: Process<ClientApi> }>();
   /** The operations that write, with their shards and times. A transaction may be refused because of one that overlaps it. */
   readonly #writes: { readonly groups: readonly number[]; endedMs: number }[] = [];
+  readonly #abandoned = new Set<number>();
   #operations = 0;
 
   constructor(fleet: Fleet) {
@@ -64,13 +65,26 @@ export class Workload {
     return this.#keys.get(group) as number;
   }
 
+  /** All lists that a shard has used. */
+  keysOf(group: number): number[] {
+    return [...this.#acknowledged.keys()].filter((key) => key % 100 === group);
+  }
+
+  /** Whether a restore, a recovery or a reverted disk may have cost the shard some writes. */
+  mayHaveLost(group: number): boolean {
+    return this.#abandoned.has(group);
+  }
+
   acknowledgedIn(group: number): string[] {
     return [...(this.#acknowledged.get(this.keyOf(group)) ?? [])];
   }
 
   /** Stops using these shards. The outcomes of their operations in flight stay unknown. */
   abandon(...groups: readonly number[]): void {
-    for (const group of groups) this.#keys.delete(group);
+    for (const group of groups) {
+      this.#keys.delete(group);
+      this.#abandoned.add(group);
+    }
   }
 
   resume(...groups: readonly number[]): void {

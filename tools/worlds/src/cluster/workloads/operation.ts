@@ -7,7 +7,7 @@ import type { Manager } from '../node-process.ts';
 import type { Process } from '../process.ts';
 
 /** What both a manager and a `ClusterClient` offer. */
-export type ClientApi = Pick<Manager, 'query' | 'rows' | 'logEntries'> &
+export type ClientApi = Pick<Manager, 'query' | 'rows' | 'logEntries' | 'watch' | 'enableWatch'> &
   Pick<ClusterClient, 'openSession' | 'sessions'>;
 
 export interface Operation<Api = ClientApi> {
