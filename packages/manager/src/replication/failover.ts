@@ -194,7 +194,7 @@ class RunningCall<T> {
     const hedgeAtMs = isHedged ? sent.atMs + attemptTimeoutMs : Infinity;
     let ended: Ended<T> | undefined;
     const kind: CallKind = this.#call.isWrite === true ? 'write' : 'read';
-    const unwatch = this.#watch?.add(to, kind, (confirmed) => this.#lost(sent, confirmed));
+    const unwatch = this.#watch?.add(to, kind, (confirmed) => this.#lost(sent, confirmed), to === leader);
     try {
       do {
         await this.#attempts.wait(Math.ceil(hedgeAtMs - clock.nowMs()));

@@ -60,6 +60,8 @@ export type CallKind = 'read' | 'write';
 interface Waiter {
   readonly kind: CallKind;
   readonly sinceMs: number;
+  /** Whether it was sent to its node because that was the leader. The cache may have changed since. */
+  readonly isAtLeader: boolean;
   readonly onLost: (confirmed: Confirmed) => void;
 }
 
@@ -119,8 +121,13 @@ export class LeaderWatch {
    * Watches an attempt that has just been sent. `onLost` is called at most once, in the order of the attempts.
    * @returns a function to call when the attempt has ended.
    */
-  add(nodeId: string, kind: CallKind, onLost: Waiter['onLost']): (hasSucceeded: boolean) => void {
-    const waiter = { kind, sinceMs: this.#clock.nowMs(), onLost };
+  add(
+    nodeId: string,
+    kind: CallKind,
+    onLost: Waiter['onLost'],
+    isAtLeader = false,
+  ): (hasSucceeded: boolean) => void {
+    const waiter = { kind, sinceMs: this.#clock.nowMs(), isAtLeader, onLost };
     const suspect = this.#suspects.getOrInsertComputed(nodeId, newSuspect);
     suspect.waiters.add(waiter);
     this.#checkAt(suspect, this.#lateAtMs(waiter));
@@ -169,7 +176,7 @@ export class LeaderWatch {
     if (lateForMs >= 0) {
       suspect.isChecking = true;
       suspect.nextRoundMs = nowMs + Math.min(Math.max(roundPauseMs.min, lateForMs / 4), roundPauseMs.max);
-      const confirmed = await this.#round(nodeId, () => waiters.size > 0);
+      const confirmed = await this.#round(suspect);
       suspect.isChecking = false;
       if (confirmed !== null) {
         this.#witnesses.replace(nodeId, confirmed);
@@ -183,14 +190,14 @@ export class LeaderWatch {
   }
 
   /** Null: the calls stay at the suspect. */
-  async #round(suspect: string, isWaited: () => boolean): Promise<Confirmed | null> {
+  async #round({ nodeId: suspect, waiters }: Suspect): Promise<Confirmed | null> {
     const witnesses = this.#witnesses;
     if (witnesses.nodes().every((id) => id === suspect)) return null;
-    const wasLeader = witnesses.leader() === suspect;
+    const wasLeader = witnesses.leader() === suspect || waiters.values().some(({ isAtLeader }) => isAtLeader);
     const latencyMs = Math.max(this.#latencyMs('read'), this.#latencyMs('write'));
     const silentAtMs = this.#clock.nowMs() + silenceMs + 2 * latencyMs;
     const own = checkLeader(witnesses, suspect, suspect).then(stateOf);
-    if ((await this.#within(headStartMs, own)) === 'serving' || !isWaited()) return null;
+    if ((await this.#within(headStartMs, own)) === 'serving' || waiters.size === 0) return null;
     const confirmed = await confirmLeader(witnesses, suspect);
     if (confirmed === null) return null;
     const isReplaced = confirmed.leaderId !== suspect;
