@@ -5,6 +5,7 @@ import { ClassicLevel } from 'classic-level';
 type Data = string | Uint8Array;
 // No UTF-8 string contains the byte 0xff, so the metadata sorts after all data.
 const meta = (key = '') => Buffer.from(`\xff${key}`, 'latin1');
+const row = (value?: Data | null) => (value == null ? null : { value: String(value) });
 
 export async function open(path: string): Promise<QueryEngine<[Data, Data]>> {
   const db = new ClassicLevel<Data, Data>(path, { keyEncoding: 'buffer', valueEncoding: 'buffer' });
@@ -15,10 +16,12 @@ export async function open(path: string): Promise<QueryEngine<[Data, Data]>> {
       const changed = new Map<string, string | null>(); // a command must see the earlier ones of its batch
       const results = batch.entries.map(({ command: { statement, params } }) => {
         const [key = '', value = ''] = params.map(String);
-        const before = statement !== 'APPEND' ? '' : changed.has(key) ? changed.get(key) : db.getSync(key);
-        const after = statement === 'DEL' ? null : String(before ?? '') + value;
+        const stored = () => (changed.has(key) ? changed.get(key) : db.getSync(key));
+        const after = statement === 'DEL' ? null : String((statement === 'APPEND' && stored()) || '') + value;
+        const isWatched = batch.watchedTables.has('kv');
+        const changes = isWatched ? [{ table: 'kv', key, before: row(stored()), after: row(after) }] : [];
         changed.set(key, after);
-        return { columns: ['length'], rows: [[after?.length ?? 0]] };
+        return { columns: ['length'], rows: [[after?.length ?? 0]], changes };
       });
       const write = db.batch();
       for (const [key, value] of changed)
@@ -33,7 +36,12 @@ export async function open(path: string): Promise<QueryEngine<[Data, Data]>> {
       const key = String(params[0]);
       const found = statement === 'GET' ? [[key, db.getSync(key)]] : scan({ gt: key, limit: 1000 }).all();
       const rows = (await found).filter(([, value]) => value !== undefined);
-      return { columns: ['key', 'value'], rows: rows.map((row) => row.map(String)) };
+      return { columns: ['key', 'value'], rows: rows.map((pair) => pair.map(String)) };
+    },
+    async *scan(table, after, limit) {
+      if (table !== 'kv') throw new Error(`Unknown table ${table}.`);
+      for await (const [key, value] of scan({ ...(after !== null && { gt: after }), limit }))
+        yield [String(key), { value: String(value) }];
     },
     metadata: () => db.values<Data, Uint8Array>({ gte: meta() }),
     snapshot: () => scan(), // an iterator is a point-in-time view

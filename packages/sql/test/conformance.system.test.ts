@@ -6,6 +6,7 @@ test('sqlite() passes the conformance suite in real nodes', async () => {
   const checked = checkConformance({
     open: (dir) => ({ database: sqlite({ dir }), read: 'SELECT * FROM t ORDER BY id' }),
     setUp: ['CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT, token INTEGER, at TEXT)'],
+    watch: ['t'],
     write: (n) =>
       n % 5 === 4
         ? 'DELETE FROM t WHERE id = (SELECT min(id) FROM t)'

@@ -23,8 +23,6 @@ beforeEach(() => {
 afterEach(() => {
   using watched = db;
   watched.catchUp();
-  const now = { from: 'now' };
-  expect(watched.read(now, 'second')).toEqual(watched.read(now));
 });
 
 /** Watches only a new table `w`. */

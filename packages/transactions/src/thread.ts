@@ -7,6 +7,7 @@ export {
   type HistoryMark,
   historyOrigin,
   type HistoryView,
+  isSameRow,
   isSameValue,
   nextMark,
   type RecordedChanges,

@@ -11,6 +11,7 @@ import { isSqlValue } from '@cluster/transactions/database';
 import * as z from 'zod';
 import { RecordPacker } from '../network/messaging/record-codec.ts';
 import { databaseError } from '../data/queries/database-error.ts';
+import type { EngineChange } from './engine-watch/engine-changes.ts';
 
 /** The arguments of `query()`, in the engine's own language. Bytes are a plain `Uint8Array` on every replica. */
 export interface EngineRequest {
@@ -18,8 +19,14 @@ export interface EngineRequest {
   readonly params: readonly SqlValue[];
 }
 
-/** The result of a write; missing fields are empty. An `Error` rejects the write, and its caller gets its `code` and message. */
-export type EngineResult = Partial<StatementResult> | Error | undefined;
+/**
+ * The result of a write; missing fields are empty. An `Error` rejects the write, and its caller gets its `code` and message. `changes` has
+ * the rows that it has changed, in order, for `watch()`.
+ */
+export type EngineResult =
+  | (Partial<StatementResult> & { readonly changes?: readonly EngineChange[] | undefined })
+  | Error
+  | undefined;
 
 const values = z.array(
   z.custom<SqlValue>(isSqlValue, 'must be a string, number, bigint, boolean, Uint8Array or null'),
@@ -29,6 +36,7 @@ const resultSchema = z.strictObject({
   rows: z.array(values).default([]),
   rowsAffected: z.int().min(0).default(0),
   lastInsertRowid: z.union([z.number(), z.bigint(), z.null()]).default(null),
+  changes: z.unknown().optional(),
 });
 type StoredResult = [string[], SqlValue[][], number, StatementResult['lastInsertRowid']] | [string, string];
 
@@ -62,6 +70,9 @@ export function completeResult(result: unknown): StatementResult {
 /** It is stored, and tells such an error from a rejected write. */
 const noResult = 'The write was applied, but has no result.';
 
+/** Takes the place of the result of a write that was applied. */
+export const invalidResult = (problem: string): Error => new Error(`${noResult} ${problem}`);
+
 export class EngineCodec {
   // Raft applies its own limit to a command.
   readonly #packer = new RecordPacker({ structures: [], bytesMax: 256 * 1024 * 1024, copyBytes: true });
@@ -90,7 +101,7 @@ export class EngineCodec {
       const { columns, rows, rowsAffected, lastInsertRowid } = completeResult(result);
       return this.#packer.pack([columns, rows, rowsAffected, lastInsertRowid], false);
     } catch (error) {
-      return this.encodeResult(new Error(`${noResult} ${describeError(error)}`));
+      return this.encodeResult(invalidResult(describeError(error)));
     }
   }
 

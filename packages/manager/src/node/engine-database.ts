@@ -1,5 +1,6 @@
 /** Turns a storage engine that serves reads into a `Database`. `EngineStateMachine` replicates it, and this file translates requests. */
-import { argumentError, CallChecks, rules, signalFor } from '@cluster/core/support';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { argumentError, CallChecks, rules } from '@cluster/core/support';
 import {
   type EngineBatch,
   type EngineOptions,
@@ -8,7 +9,9 @@ import {
   type StorageEngine,
 } from '@cluster/raft/node';
 import { packResults } from '@cluster/raft/node/support';
-import type { Database, DatabaseRules, QueryRows } from '@cluster/transactions';
+import type { Database, DatabaseRules, SqlValue } from '@cluster/transactions';
+import { enableWatchSql } from '@cluster/transactions/support';
+import { managerError } from '../base/errors.ts';
 import { forwardingSignal, takesSignal } from '../base/takes-signal.ts';
 import type { Classifier } from '../data/queries/statement.ts';
 import {
@@ -18,16 +21,8 @@ import {
   type EngineResult,
   requestOf,
 } from './engine-codec.ts';
-
-/** A storage engine whose commands are the writes of `query()`, and which serves its reads. */
-export interface QueryEngine<Record extends SnapshotRecord = SnapshotRecord> extends StorageEngine<
-  Record,
-  EngineRequest,
-  EngineResult
-> {
-  /** Reads committed data. An error reaches the caller with its `code`. @param signal aborts when the caller has cancelled. */
-  read(request: EngineRequest, signal: AbortSignal): QueryRows | PromiseLike<QueryRows>;
-}
+import { WatchedEngine, withHistorySeed } from './engine-watch/watched-engine.ts';
+import type { QueryEngine } from './query-engine.ts';
 
 /** The options of {@link engineDatabase}. */
 export interface EngineDatabaseOptions<Record extends SnapshotRecord = SnapshotRecord> extends EngineOptions<
@@ -74,23 +69,42 @@ export function engineDatabase<Record extends SnapshotRecord>(
     );
     return { columns, rows };
   };
+  const versions = versionsOf(stateMachine);
+  const admitWatch = async (params: readonly SqlValue[]): Promise<void> => {
+    await stateMachine.read((engine) => engine.watched.admit(params));
+    await versions.agreed();
+  };
   return {
     stateMachine,
     logDir: stateMachine.logDir,
-    rules: versionsOf(stateMachine),
+    rules: versions,
+    watch: { read: (request) => stateMachine.read((engine) => engine.watched.read(request)) },
     released: () => stateMachine.close(),
     ...classifierOf(classify),
     // oxlint-disable-next-line typescript/unbound-method -- it is inspected, not called
     read: forwardingSignal(read, () => typeof opened?.read !== 'function' || takesSignal(opened.read, 2)),
-    encodeWrite: (statement, params) => codec.encodeCommand(statement, params),
+    admitWrite: (statement, params) => (statement === enableWatchSql ? admitWatch(params) : undefined),
+    encodeWrite: (statement, params) => {
+      if (statement !== enableWatchSql) return codec.encodeCommand(statement, params);
+      if (versions.current() >= 1) return codec.encodeCommand(statement, withHistorySeed(params));
+      throw managerError('MANAGER_WATCH_UNSUPPORTED', 'enableWatch() needs 0.11 on every replica.');
+    },
     decodeResult: (bytes) => codec.decodeResult(bytes),
   };
 }
 
-/** Version 1 (0.11) packs results. It changes no command, so each start can begin at 0. */
-function versionsOf(stateMachine: EngineStateMachine): DatabaseRules {
+/** The members of a new cluster report their versions within this time. */
+const agreement = { polls: 100, pollMs: 20 } as const;
+
+/** Version 1 (0.11) packs results, and adds `enableWatch`. It changes no other command, so each start can begin at 0. */
+function versionsOf(stateMachine: EngineStateMachine): DatabaseRules & { agreed(): Promise<void> } {
   let current = 0;
+  let isPending = (): boolean => false;
   return {
+    watchAgreement: (given) => void (isPending = given),
+    agreed: async () => {
+      for (let polls = 0; polls < agreement.polls && isPending(); polls++) await sleep(agreement.pollMs);
+    },
     newest: 1,
     current: () => current,
     raise: (version) => {
@@ -103,7 +117,7 @@ function versionsOf(stateMachine: EngineStateMachine): DatabaseRules {
 /** Adapts an engine's `classify` to that of a `Database`. */
 export const classifierOf = (classify: EngineDatabaseOptions['classify']): Classifier => ({
   classify: (statement, params) => {
-    const kind: unknown = classify(requestOf(statement, params));
+    const kind: unknown = statement === enableWatchSql ? 'write' : classify(requestOf(statement, params));
     if (kind === 'read' || kind === 'write') return { readOnly: kind === 'read' };
     throw argumentError(
       'MANAGER_ARGUMENT_INVALID',
@@ -116,19 +130,21 @@ export const classifierOf = (classify: EngineDatabaseOptions['classify']): Class
 async function withEncodedCommands(
   engine: QueryEngine,
   codec: EngineCodec,
-): Promise<StorageEngine & Pick<QueryEngine, 'read'>> {
+): Promise<StorageEngine & Pick<QueryEngine, 'read'> & { readonly watched: WatchedEngine }> {
   try {
     calls.check('open', { result: engine });
   } catch (error) {
     await engine?.close?.();
     throw error;
   }
+  const watched = new WatchedEngine(engine);
   return {
-    apply: (batch) => engine.apply(decodeBatch(batch, codec)),
+    watched,
+    apply: (batch) => watched.apply(decodeBatch(batch, codec)),
     read: (request, signal) => engine.read(request, signal),
-    metadata: () => engine.metadata(),
-    snapshot: (signal) => engine.snapshot(signalFor(engine, 'snapshot', 1, signal)),
-    install: (batches, signal) => engine.install(batches, signalFor(engine, 'install', 2, signal)),
+    metadata: () => watched.metadata(),
+    snapshot: (signal) => watched.snapshot(signal),
+    install: (batches, signal) => watched.install(batches, signal),
     flush: () => engine.flush(),
     close: () => engine.close(),
   };

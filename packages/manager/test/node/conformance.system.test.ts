@@ -1,8 +1,20 @@
 import { existsSync } from 'node:fs';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { describe, expect, test } from 'vitest';
+import { engineDatabase } from '../../src/node.ts';
 import { checkConformance, type ConformanceFixture } from '../../src/node/conformance/index.ts';
 import { type Bug, engineFixture, portFixture, simpleFixture } from './conformance-fixtures.ts';
+import { type WatchedStore, watchedStore } from './watched-store.ts';
+
+function watchedFixture(create: () => WatchedStore): ConformanceFixture {
+  const engines = new Map<string, WatchedStore>();
+  const open = (path: string) => engines.getOrInsertComputed(path, create);
+  return {
+    open: (dir) => ({ database: engineDatabase({ dir, open, classify: () => 'write' }), read: 'ALL' }),
+    write: (n) => ({ statement: 'PUT', params: [`größe-${n % 50}`, n % 7 === 6 ? null : n] }),
+    watch: ['kv'],
+  };
+}
 
 const broken = (rule: string) => `Rule "${rule}" is broken`;
 
@@ -20,6 +32,7 @@ describe('the conformance suite', () => {
     ['a simple state machine', simpleFixture()],
     ['a durable state machine', portFixture()],
     ['an engine with defaults in the positions of the signals', engineFixture()],
+    ['an engine that reports its changes', watchedFixture(() => watchedStore())],
     [
       'a database without snapshots',
       {
@@ -53,6 +66,12 @@ describe('the conformance suite', () => {
     ['install', 'install-replaces'],
   ] as const)('fails an engine whose %s mistakes the signal for its own parameter', async (method, rule) => {
     await expect(checkConformance(engineFixture(method))).rejects.toThrow(broken(rule));
+  });
+
+  test('fails an engine that does not report its deletes', async () => {
+    const create = () =>
+      watchedStore((changes) => changes.filter((change) => 'after' in change && change.after !== null));
+    await expect(checkConformance(watchedFixture(create))).rejects.toThrow(broken('watch-changes'));
   });
 
   test('fails a fixture whose read() sees nothing, and removes its files', async () => {

@@ -1,4 +1,5 @@
 /** Two replicas of a watched database, and a consumer that folds their items. */
+import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +13,6 @@ import type {
   WatchRequest,
 } from '@cluster/transactions';
 import { enableWatchSql } from '@cluster/transactions/support';
-import { expect } from 'vitest';
 import { newestRules } from '../../src/command-version.ts';
 import type { SingleCommand } from '../../src/commands.ts';
 import { Reader } from '../../src/node/reads/worker/read-worker.ts';
@@ -50,7 +50,7 @@ export class Watched implements Disposable {
   }
 
   write(sql: string, params: readonly SqlValue[] = []): void {
-    expect(this.try(sql, params)).toEqual(expect.objectContaining({ ok: true }));
+    assert.partialDeepStrictEqual(this.try(sql, params), { ok: true });
   }
 
   enable(...params: SqlValue[]): void {
@@ -67,12 +67,14 @@ export class Watched implements Disposable {
     return result.ok ? readOutcome(result).status : result.error;
   }
 
-  /** The second replica must get the same results. */
+  /** The second replica must get the same results, and the same history. */
   catchUp(): void {
     const backlog = this.#backlog.splice(0);
-    expect(this.second.results(backlog.map(({ logged }) => logged))).toEqual(
+    assert.deepEqual(
+      this.second.results(backlog.map(({ logged }) => logged)),
       backlog.map(({ result }) => result),
     );
+    assert.deepEqual(this.read({ from: 'now' }, 'second'), this.read({ from: 'now' }));
     this.second.restart();
   }
 
@@ -152,8 +154,8 @@ export class Consumer {
     }
     const rows = this.#tables.getOrInsertComputed(table, () => new Map());
     const id = stringifyPlain(key);
-    expect(rows.get(id) ?? null, `the row ${id} of ${table} before its ${op}`).toEqual(before);
-    expect(after).not.toEqual(before);
+    assert.deepEqual(before, rows.get(id) ?? null);
+    assert.notDeepEqual(after, before);
     if (after === null) rows.delete(id);
     else rows.set(id, after);
   }

@@ -9,8 +9,7 @@ import type { WatchedRow } from '../ports/database-watch.ts';
 /** A transaction that touches more is recorded as a reset. Replicas must agree on these, so changing one needs a new command version. */
 export const transactionLimits = { rows: 10_000, bytes: 4 * 1024 * 1024 } as const;
 
-/** The range of `historyBytes`. */
-const historyBytesRange = { min: 1024, max: 2 ** 40 } as const;
+const historyBytesMin = 1024;
 /** What a transaction counts besides its body. */
 const overheadBytes = 32;
 
@@ -56,16 +55,19 @@ export interface WatchSettings {
 }
 
 /** @returns a message if the parameters are invalid. */
-export function watchSettingsOf(params: readonly unknown[], defaultBytes: number): WatchSettings | string {
+export function watchSettingsOf(
+  params: readonly unknown[],
+  defaultBytes: number,
+  max: number = 2 ** 40,
+): WatchSettings | string {
   const last = params.at(-1);
   const [names, historyBytes] =
     typeof last === 'number' ? [params.slice(0, -1), last] : [params, defaultBytes];
   const isName = (name: unknown): name is string =>
     typeof name === 'string' && name !== '' && name.isWellFormed() && !name.includes('\0');
   if (!names.every(isName)) return 'tables must be an array of table names';
-  const { min, max } = historyBytesRange;
-  if (!Number.isInteger(historyBytes) || historyBytes < min || historyBytes > max)
-    return `historyBytes must be an integer from ${min} to ${max}, but is ${historyBytes}`;
+  if (!Number.isInteger(historyBytes) || historyBytes < historyBytesMin || historyBytes > max)
+    return `historyBytes must be an integer from ${historyBytesMin} to ${max}, but is ${historyBytes}`;
   return { tables: [...new Set(names)].toSorted(), historyBytes };
 }
 

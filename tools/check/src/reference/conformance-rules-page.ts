@@ -44,6 +44,14 @@ const blocks: readonly string[] = [
       ['`install-replaces`', 'The install merges the snapshot into the existing data.'],
       ['`install-sessions`', '`install` does not replace the stored client sessions with `meta.sessions`.'],
       [
+        '`watch-changes`',
+        'A result omits a change or has a wrong `before`, or `scan` skips rows or has other values.',
+      ],
+      [
+        '`watch-history`',
+        'The changes differ between replicas, or the history is not stored with the data and its snapshots.',
+      ],
+      [
         '`backup`, `recovery`',
         'The state depends on something outside the snapshot, or on consecutive log indexes.',
       ],

@@ -10,6 +10,7 @@ import { checkDeterminism, checkRollback, checkSnapshots, type History, type Pha
 import { violation } from './rules.ts';
 import { Run } from './run.ts';
 import { resultsPerSession } from './storage-model.ts';
+import { WatchCheck } from './watch-check.ts';
 import { type Acknowledged, Workload } from './workload.ts';
 
 /** The later clusters compact their logs during writes. The first one does so only for a backup. */
@@ -27,6 +28,7 @@ export async function checkConformance(fixture: ConformanceFixture): Promise<voi
   const timeoutMs = fixture.stepTimeoutMs ?? 60_000;
   checkFixture({ 'fixture.setUp': fixture.setUp ?? [], 'fixture.stepTimeoutMs': timeoutMs });
   if (fixture.rejectedWrite !== undefined) checkFixture({ 'fixture.rejectedWrite': fixture.rejectedWrite });
+  if (fixture.watch !== undefined) checkFixture({ 'fixture.watch': fixture.watch });
   const run = new Run(fixture, await mkdtemp(join(tmpdir(), 'cluster-conformance-')), timeoutMs);
   try {
     await new Scenario(run).play();
@@ -39,6 +41,7 @@ export async function checkConformance(fixture: ConformanceFixture): Promise<voi
 class Scenario {
   readonly #run: Run;
   readonly #workload: Workload;
+  readonly #watch: WatchCheck | undefined;
   readonly #backupFile: string;
   #cluster: LocalCluster;
   /** The latest writes, and the state after them. */
@@ -48,6 +51,7 @@ class Scenario {
   constructor(run: Run) {
     this.#run = run;
     this.#workload = new Workload(run);
+    this.#watch = run.fixture.watch && new WatchCheck(run.fixture.watch);
     this.#backupFile = join(run.dir, 'backup');
     this.#cluster = new LocalCluster(run, 'original');
   }
@@ -92,9 +96,13 @@ class Scenario {
         await cluster.member('n1').replica.read();
       });
       this.#state = await run.step('determinism', 'comparing the replicas', () => cluster.compare());
+      await this.#checkWatch();
       return { state: this.#state, batches: cluster.member('n1').replica.batches.splice(0) };
     };
-    const setUp = await phase(() => workload.setUp(cluster));
+    const setUp = await phase(async () => {
+      await workload.setUp(cluster);
+      await this.#watch?.enable(cluster);
+    });
     const early = await phase(async () => {
       for (let count = 0; count < sessionsMax; count++) await workload.writeAt(cluster, 'n1', 2);
       await workload.writeAt(cluster, 'n2', resultsPerSession + 5);
@@ -102,6 +110,7 @@ class Scenario {
     const late = await phase(async () => (this.#writes = await workload.write(cluster)));
     if (isDeepStrictEqual(setUp.state, early.state) || isDeepStrictEqual(early.state, late.state))
       throw violation('writes', 'read() returns the same data before and after a series of writes');
+    this.#watch?.expectRows();
     return { setUp, early, late };
   }
 
@@ -126,10 +135,17 @@ class Scenario {
     this.#state = await this.#cluster.compare();
   }
 
-  #retry(): Promise<void> {
-    return this.#run.step('exactly-once', 'retrying writes', () =>
+  async #retry(): Promise<void> {
+    await this.#run.step('exactly-once', 'retrying writes', () =>
       this.#workload.retry(this.#cluster, this.#writes),
     );
+    await this.#checkWatch();
+  }
+
+  async #checkWatch(): Promise<void> {
+    const watch = this.#watch;
+    if (watch !== undefined)
+      await this.#run.step('watch-changes', 'watching', () => watch.check(this.#cluster));
   }
 
   async #start(nodeIds: readonly string[]): Promise<void> {

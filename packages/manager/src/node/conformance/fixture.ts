@@ -36,6 +36,8 @@ export interface ConformanceFixture {
    * suite mixes these with the other writes, and checks that each rolls back its own changes and no others.
    */
   readonly rejectedWrite?: (n: number) => ConformanceWrite;
+  /** Tables of a `database` to watch after `setUp`. The suite checks their changes and copies. */
+  readonly watch?: readonly string[];
   /** How long one step of the suite may take. Default: 60,000. */
   readonly stepTimeoutMs?: number;
 }
@@ -69,6 +71,11 @@ const parts = {
   'fixture.setUp': {
     accepts: (value: unknown) => Array.isArray(value) && value.every(isWrite),
     expected: 'an array of writes',
+  },
+  'fixture.watch': {
+    accepts: (value: unknown) =>
+      Array.isArray(value) && value.length > 0 && value.every((one) => typeof one === 'string'),
+    expected: 'a non-empty array of table names',
   },
   'fixture.stepTimeoutMs': rules.whole(1, 3_600_000),
   'fixture.rejectedWrite': rules.callable,

@@ -20,6 +20,8 @@ export const conformanceRules = {
   'snapshot-isolation': 'a snapshot is a point-in-time view, which later writes do not change',
   'install-replaces': 'installing a snapshot removes all earlier data',
   'install-sessions': 'installing a snapshot replaces the stored client sessions',
+  'watch-changes': 'the changes of the writes lead from one copy of a watched table to the next',
+  'watch-history': 'a cursor resumes on every replica, also after a restart, a snapshot or a restore',
   backup: 'a cluster that is restored from a backup has its data, and accepts writes',
   recovery: 'a cluster that is recovered from one node has its data, and accepts writes',
 } as const;
