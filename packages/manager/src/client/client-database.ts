@@ -2,7 +2,7 @@
 import type { Clock } from '@cluster/core';
 import { requestControl } from '../network/messaging/control.ts';
 import { controlMessages } from '../network/messaging/control-messages.ts';
-import { inGroup, requestQuery } from '../network/messaging/group-calls.ts';
+import { inGroup } from '../network/messaging/group-calls.ts';
 import { tryControl } from '../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
 import type { OwnWrites, OwnWritesByGroup, ReadNeeds } from '../data/queries/own-writes.ts';
@@ -37,24 +37,29 @@ export class ClientDatabase {
     this.#options = options;
     const { attemptTimeoutMs, clock, group, nodes, reads } = options;
     this.#isDefault = group === undefined ? true : null;
-    const messenger =
-      group === undefined
-        ? options.messenger
-        : inGroup(options.messenger, group, (isDefault) => (this.#isDefault = isDefault));
+    const onResponse = (isDefault: boolean): void => void (this.#isDefault = isDefault);
+    const messenger = group === undefined ? options.messenger : inGroup(options.messenger, group, onResponse);
     const port: RemotePort = {
-      query: (to, message, call) => requestQuery(messenger, to, message, call),
+      query: reads.sender.to(group ?? null, onResponse),
       openBound: (to, _owner, call) =>
         requestControl(messenger, to, controlMessages.openBoundSession, null, { ...call, failFast: true }),
       openWriter: (to, _owner, call) =>
         requestControl(messenger, to, controlMessages.openSession, null, { ...call, failFast: true }),
     };
-    const shard = group ? { group, messenger: options.messenger, view: reads.view } : undefined;
+    const shard = { group, messenger: options.messenger, view: reads.view };
     this.route = new ClientTargets(clock, messenger, nodes, shard);
     const failover = new Failover({ clock, attemptTimeoutMs, targets: this.route });
     this.messenger = messenger;
     const release = remoteRelease(options.messenger, failover, group ?? null);
-    this.remote = new RemoteQueries({ clock, port, failover, release, staysAtNode: true });
-    this.readPath = reads.pathFor((...query) => port.query(...query), group !== undefined, this.route);
+    this.remote = new RemoteQueries({
+      clock,
+      port,
+      failover,
+      release,
+      staysAtNode: true,
+      scheduling: reads.scheduling,
+    });
+    this.readPath = reads.pathFor(port.query, group !== undefined, this.route);
   }
 
   /** Asks the nodes whether the group is the default database. False if none responds. */

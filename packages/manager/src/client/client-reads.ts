@@ -6,9 +6,11 @@ import { type Permits, SharedSemaphore } from '../base/semaphore.ts';
 import type { Deadline } from '../base/deadline.ts';
 import { type BalancerSettings, clientBalancer } from '../data/queries/balancer-adapter.ts';
 import { databaseError } from '../data/queries/database-error.ts';
-import type { BalancerPort } from '../data/queries/ports.ts';
-import { type ReadRequest, ReadRouter } from '../data/queries/reads/read-router.ts';
-import type { RemotePort } from '../data/queries/writes/remote.ts';
+import type { BalancerPort, SendQueries } from '../data/queries/ports.ts';
+import type { Scheduling } from '../data/queries/batcher.ts';
+import { QuerySender } from '../data/queries/query-sender.ts';
+import type { ReadRequest } from '../data/queries/reads/read-batch.ts';
+import { ReadRouter } from '../data/queries/reads/read-router.ts';
 import { ReplicaChoice, type RouteRequest } from '../data/queries/reads/replica-choice.ts';
 import { RetryBudget } from '../data/queries/reads/retry-budget.ts';
 import { type Classifier, classifyStatement } from '../data/queries/statement.ts';
@@ -32,6 +34,7 @@ export interface ClientRouting {
   readonly metrics?: MetricsRegistry | undefined;
   /** Classifies statements as the nodes do. */
   readonly classifier?: Classifier | undefined;
+  readonly scheduling?: Scheduling | undefined;
 }
 
 export interface ClientReadsOptions extends Omit<ClusterViewOptions, 'balancer'>, ClientRouting {
@@ -49,6 +52,8 @@ export interface ReadPath {
 export class ClientReads {
   readonly balancer: BalancerPort;
   readonly view: ClusterView;
+  readonly sender: QuerySender;
+  readonly scheduling: Scheduling | undefined;
   readonly registry: MetricsRegistry;
   readonly counters: ManagerMetrics;
   readonly #options: ClientReadsOptions;
@@ -62,6 +67,8 @@ export class ClientReads {
     const { clock, logger, metrics = new MetricsRegistry(), seed, settings } = options;
     const balancer = clientBalancer(settings, { clock, seed, logger, metrics });
     this.balancer = balancer;
+    this.sender = new QuerySender({ clock, messenger: options.messenger, role: 'client' });
+    this.scheduling = options.scheduling;
     this.registry = metrics;
     this.counters = new ManagerMetrics(metrics);
     this.view = new ClusterView({ ...options, balancer });
@@ -70,11 +77,11 @@ export class ClientReads {
   }
 
   /**
-   * @param send sends a query to one database.
+   * @param send sends queries to one database.
    * @param triesAll it is selected by its group. Some nodes may never serve it, so a read also tries replicas that are not yet known to be reachable.
    */
-  pathFor(send: RemotePort['query'], triesAll: boolean, shard: ReadPath['shard']): ReadPath {
-    const { attemptTimeoutMs, clock, messenger } = this.#options;
+  pathFor(send: SendQueries, triesAll: boolean, shard: ReadPath['shard']): ReadPath {
+    const { attemptTimeoutMs, clock, messenger, scheduling } = this.#options;
     const { balancer } = this;
     const choice = new ReplicaChoice({
       nodeId: '',
@@ -90,6 +97,11 @@ export class ClientReads {
       attemptTimeoutMs,
       balancer,
       send,
+      scheduling,
+      // Only the nodes have the map from keys to replicas.
+      isFinalHop: (nodeId, { key, only }) =>
+        only !== undefined ||
+        (key === undefined && (this.view.isReplica(nodeId) || shard.hosts()?.includes(nodeId) === true)),
       budget: triesAll ? this.#budget.forShard(clock.nowMs()) : this.#budget,
       metrics: this.counters,
       choice,
@@ -113,8 +125,8 @@ export class ClientReads {
    * @returns null if a node has rejected the statement as a write.
    */
   async read(
-    { inFlight, router, shard }: ReadPath,
-    request: Omit<ReadRequest, 'caller' | 'isFinalHop' | 'only'>,
+    { inFlight, router }: ReadPath,
+    request: Omit<ReadRequest, 'caller' | 'only'>,
     isLocal: boolean,
     deadline: Deadline,
   ): Promise<QueryResult | null> {
@@ -123,10 +135,6 @@ export class ClientReads {
     const ofRead = deadline.ofRead();
     const permits = priority === 'High' || priority === 'Critical' ? null : inFlight;
     if (permits?.takeNow() === null) await permits.wait(ofRead, 'MANAGER_QUERY_TIMEOUT');
-    // Only the nodes have the map from keys to replicas.
-    const isFinalHop = (nodeId: string): boolean =>
-      isLocal ||
-      (key === undefined && (this.view.isReplica(nodeId) || shard.hosts()?.includes(nodeId) === true));
     try {
       const only = isLocal ? this.view.inOrder() : undefined;
       const read = {
@@ -139,7 +147,6 @@ export class ClientReads {
         sessionId,
         own,
         caller: undefined,
-        isFinalHop,
         only,
       };
       return await router.read(read, ofRead);

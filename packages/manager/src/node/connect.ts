@@ -18,6 +18,7 @@ import { Deadline } from '../base/deadline.ts';
 import { asClusterError, managerError } from '../base/errors.ts';
 import type { BalancerSettings } from '../data/queries/balancer-adapter.ts';
 import type { RoutingStrategy } from '../base/types.ts';
+import { afterCallback, afterTurn } from './event-loop-turns.ts';
 import { discoverNodes } from './discover.ts';
 import { classifierOf, type EngineDatabaseOptions } from './engine-database.ts';
 import { checkParts } from './given-parts.ts';
@@ -206,6 +207,7 @@ export class ClusterClient extends PortableClient {
         logger,
         metrics: registry,
         classifier: options.classify && classifierOf(options.classify),
+        scheduling: { afterCallback, afterTurn },
       },
     });
     client.#renewal = renewal;

@@ -35,6 +35,7 @@ import type { ManagerConfigInput } from '../generated/options.ts';
 import { PortableManager } from '../manager.ts';
 import type { Tracing } from '../network/tracing/tracing.ts';
 import type { ReplicaMap } from '../base/types.ts';
+import { afterCallback, afterTurn } from './event-loop-turns.ts';
 import { AdminServer } from './admin.ts';
 import { writeBackupFile } from './backup-file.ts';
 import { checkDurability, folderBesideDatabases } from './data-folder.ts';
@@ -260,9 +261,8 @@ export class ClusterNetworkManager extends PortableManager {
       recording,
       admin,
       utilization: eventLoopUtilization(),
-      afterTurn: (run) => void setImmediate(run),
-      // A tick that is scheduled from a microtask runs only once the microtask queue is empty.
-      afterCallback: (run) => void Promise.resolve().then(() => process.nextTick(run)),
+      afterTurn,
+      afterCallback,
       asyncContext: <V>() => Object.assign(new AsyncLocalStorage<V>(), { detach: withoutAsyncContext }),
       markShared,
       knownSessions: knownSessionsFile(config, logger),

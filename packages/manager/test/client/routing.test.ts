@@ -3,9 +3,10 @@ import { failureOf } from '@cluster/core/support';
 import { ManualClock, rejection } from '@cluster/sim/testing';
 import { describe, expect, it } from 'vitest';
 import { PortableClient } from '../../src/client/client.ts';
-import { MessageCodec } from '../../src/network/messaging/codec.ts';
 import { controlMessages, controlTypeIds } from '../../src/network/messaging/control-messages.ts';
-import { messageTypeIds, type MessageOf } from '../../src/network/messaging/messages.ts';
+import type { MessageOf } from '../../src/network/messaging/messages.ts';
+import { decodeStep, encodeResponse, type QueryRequest } from '../../src/network/messaging/query-request.ts';
+import { toQuery } from '../../src/data/queries/query-translation.ts';
 import type { SendOptions } from '../../src/network/messaging/ports.ts';
 import { clientId } from '../../src/network/messaging/writer-wire.ts';
 import type { BalancerSettings } from '../../src/data/queries/balancer-adapter.ts';
@@ -27,7 +28,6 @@ async function setUp({
   classifier,
 }: { settings?: BalancerSettings; hasTopology?: boolean; classifier?: Classifier } = {}) {
   const clock = new ManualClock();
-  const codec = new MessageCodec();
   const node = (datacenter: string): Node => ({ roundTripMs: 1, queryMs: 1, isFrozen: false, datacenter });
   const nodes = { a: node('east'), b: node('west'), c: node('asia'), gateway: node('east') };
   const queries: (MessageOf<'Query'> & { to: string })[] = [];
@@ -47,18 +47,31 @@ async function setUp({
         return ms > timeoutMs ? reject(lost('TRANSPORT_TIMEOUT')) : resolve();
       });
     });
-  const execute = async (to: string, query: MessageOf<'Query'>, options: SendOptions) => {
-    queries.push({ ...query, to });
+  const execute = async (to: string, batch: QueryRequest, options: SendOptions) => {
+    queries.push(...batch.calls.map((call) => ({ ...toQuery(batch, call), to })));
     const { error, queryMs } = nodes[to as 'a'];
     await wait(to, queryMs, options);
-    const isRejected = query.sql.includes('INSERT') && query.session === null;
-    const thrown = isRejected ? { code: 'MANAGER_SESSION_REQUIRED' } : error;
-    const failure = thrown === undefined ? null : failureOf(databaseError(thrown));
-    const bytes = codec.encode({ kind: 'QueryResult', nodeId: to, failure });
-    return Uint8Array.of(messageTypeIds.QueryResult, ...bytes);
+    const finished = batch.calls.map(({ sql }, at) => {
+      const isRejected = sql.includes('INSERT') && batch.kind === 'read';
+      const thrown = isRejected ? { code: 'MANAGER_SESSION_REQUIRED' } : error;
+      const outcome =
+        thrown === undefined
+          ? { columns: [], rows: [], rowsAffected: 0, lastInsertRowid: null }
+          : { failure: failureOf(databaseError(thrown)) };
+      return { at, outcome: { ...outcome, nodeId: to, index: null } };
+    });
+    return encodeResponse({
+      nodeId: to,
+      isDefault: true,
+      load: null,
+      waitedMs: 0,
+      tookMs: queryMs,
+      finished,
+    });
   };
   const request = async (to: string, typeId: number, bytes: Uint8Array, options: SendOptions) => {
-    if (typeId === messageTypeIds.Query) return execute(to, codec.decode('Query', bytes), options);
+    const message = typeId === controlTypeIds.queries ? decodeStep(bytes) : null;
+    if (message?.step === 'start') return execute(to, message.request, options);
     await wait(to, 0, options);
     if (typeId === controlTypeIds.openBoundSession)
       return controlMessages.openBoundSession.response.encode({ clientId: 7, owner: 'client/web#1' });

@@ -5,7 +5,7 @@ import type { StateMachine, StatementResult } from '@cluster/transactions';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { describe, expect, it } from 'vitest';
 import { controlMessages } from '../../src/network/messaging/control-messages.ts';
-import { messageTypeIds } from '../../src/network/messaging/messages.ts';
+import { controlTypeIds } from '../../src/network/messaging/control-messages.ts';
 import { tryControl } from '../../src/network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../src/network/messaging/ports.ts';
 import { simulatedClient } from '../simulated-client.ts';
@@ -135,7 +135,7 @@ describe('cached results', () => {
       voters,
       requesting((request) => async (to, type, bytes, options) => {
         const copy = bytes.slice();
-        const isFirst = type === messageTypeIds.Query && Buffer.from(bytes).includes('ADD a 100');
+        const isFirst = type === controlTypeIds.queries && Buffer.from(bytes).includes('ADD a 100');
         const response = await request(to, type, bytes, options);
         if (!isFirst || !isLosing || Buffer.from(response).includes('SESSION_REQUIRED')) return response;
         replay = () => request(to, type, copy, options);
@@ -226,7 +226,7 @@ describe('the error of an applied write says stateChanged', () => {
       requesting((request) => async (to, type, bytes, options) => {
         const response = await request(to, type, bytes, options);
         if (
-          type !== messageTypeIds.Query ||
+          type !== controlTypeIds.queries ||
           afterLoss === null ||
           Buffer.from(response).includes('SESSION_REQUIRED')
         )

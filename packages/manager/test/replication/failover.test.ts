@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { Deadline, renewableDeadline } from '../../src/base/deadline.ts';
 import { managerError } from '../../src/base/errors.ts';
 import { RemoteQueries } from '../../src/data/queries/writes/remote.ts';
+import { callByCall } from '../data/queries/single-calls.ts';
 import { afterDoubt } from '../../src/replication/proposals/write-outcome.ts';
 import { Failover } from '../../src/replication/failover.ts';
 
@@ -96,7 +97,7 @@ async function writeTo(nodes: readonly string[], respond: Respond, timeoutMs?: n
     failover: new Failover({ clock, targets, attemptTimeoutMs: 2000 }),
     port: {
       openWriter: async () => ++sessions,
-      query: async (to, _message, call) => {
+      query: callByCall(async (to, _message, call) => {
         sent.push(`${to}@${world.nowMs / 1000}`);
         const [delayMs, failure = null] = respond(to, world.nowMs);
         open.add(call);
@@ -104,7 +105,7 @@ async function writeTo(nodes: readonly string[], respond: Respond, timeoutMs?: n
         open.delete(call);
         if (delayMs > call.timeoutMs) throw managerError('MANAGER_QUERY_TIMEOUT', 'No response.');
         return { failure, nodeId: to, index: null } as never;
-      },
+      }),
     },
   });
   const query = {

@@ -1,11 +1,11 @@
 /** Enforces the permissions in the setting `clients`. Each node checks the clients that are connected to it. */
 import type { Clients, ClusterError } from '@cluster/core';
 import { type ClientWish, refusalFor, usualDatabase } from '@cluster/core/support';
-import type { Database } from '@cluster/transactions';
+import type { Database, Statement } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/support';
 import { managerError } from '../../base/errors.ts';
 import type { PeerContext } from '../../network/messaging/ports.ts';
-import type { ClusterMessage, MessageOf } from '../../network/messaging/messages.ts';
+import type { ClusterMessage } from '../../network/messaging/messages.ts';
 import { identityOf } from '../../network/messaging/writer-wire.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import { isWrite } from './statement.ts';
@@ -67,7 +67,7 @@ export class ClientGuard {
   }
 
   /** Checks a read or a write, whichever the statement is. @param database default: that of the sender. */
-  refusalOfStatement(context: Sender, message: MessageOf<'Query'>, database?: string): ClusterError | null {
+  refusalOfStatement(context: Sender, message: Statement, database?: string): ClusterError | null {
     if (this.#clients === undefined || context.role === 'node') return null;
     const name = database ?? this.databaseOf(identityOf(context.role, context.from));
     const named = this.#databaseNamed(name);

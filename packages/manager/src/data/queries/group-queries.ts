@@ -16,7 +16,8 @@ import type { OwnWrites, ReadNeeds } from './own-writes.ts';
 import { PendingQueries, type PendingQuery } from './pending-queries.ts';
 import type { Route } from './ports.ts';
 import { LocalReads, type LocalReadsOptions } from './reads/local-reads.ts';
-import { type ReadRequest, ReadRouter, type ReadRouterOptions } from './reads/read-router.ts';
+import type { ReadRequest } from './reads/read-batch.ts';
+import { ReadRouter, type ReadRouterOptions, seekQuickest } from './reads/read-router.ts';
 import { ReplicaChoice, type ReplicaChoiceOptions, type RouteRequest } from './reads/replica-choice.ts';
 import { classifyStatement, type Statement } from './statement.ts';
 import {
@@ -30,7 +31,7 @@ export interface GroupQueriesOptions
   extends
     WritePipelineOptions,
     LocalReadsOptions,
-    Pick<ReadRouterOptions, 'budget' | 'isStopped' | 'ping' | 'send' | 'waitsForReplica'>,
+    Pick<ReadRouterOptions, 'budget' | 'isStopped' | 'ping' | 'scheduling' | 'send' | 'waitsForReplica'>,
     Pick<ReplicaChoiceOptions, 'leader' | 'replicasOf'> {
   readonly group: number;
   readonly queryTimeoutMs: number;
@@ -56,9 +57,6 @@ interface Origin extends Pick<RouteRequest, 'ownerId'> {
 }
 
 type Options = { readonly [Name in keyof QueryOptions]?: QueryOptions[Name] | undefined };
-
-/** The other strategies spread queries over the replicas, whatever that costs. */
-const seekQuickest: ReadonlySet<unknown> = new Set(['adaptive', 'locality-aware']);
 
 export class GroupQueries {
   readonly options: GroupQueriesOptions;
@@ -90,7 +88,7 @@ export class GroupQueries {
         this.pick({ readOnly: true, sql, key, sessionId, ownerId, minIndex, exclude, priority }),
       local: {
         nodeId,
-        read: (request, deadline) => this.local.read(request, deadline),
+        read: (request, deadline, onWaited) => this.local.read(request, deadline, onWaited),
         load: () => load.report(),
       },
     });

@@ -9,7 +9,6 @@ import type { Callers } from '../../network/messaging/callers.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import type { SendMessageOptions } from '../../network/messaging/dispatcher.ts';
-import type { InFlightCalls } from '../../network/messaging/in-flight-calls.ts';
 import type { ClusterMessage, ClusterMessageInput } from '../../network/messaging/messages.ts';
 import { markFields } from '../../network/messaging/session-owner.ts';
 import { identityOf } from '../../network/messaging/writer-wire.ts';
@@ -26,7 +25,6 @@ import { LogWrites } from './writes/log-writes.ts';
 
 export interface NodeQueriesOptions extends Omit<QueryServerOptions, 'paths' | 'reads'> {
   readonly callers: Callers;
-  readonly inFlight: InFlightCalls;
   readonly groupHealth: Pick<GroupHealthWatch, 'lossOf'>;
   /** Calls wait until bootstrap has decided which Raft log the node uses. */
   readonly bootstrap: { readonly isDecided: boolean; decided(deadline: Deadline): Promise<void> };
@@ -44,7 +42,7 @@ export class NodeQueries {
   constructor(options: NodeQueriesOptions) {
     this.#options = options;
     this.#paths = new QueryPaths(options);
-    this.reads = new ReplicaReads(options);
+    this.reads = new ReplicaReads({ ...options, sender: this.#paths.sender });
     this.writes = new LogWrites({
       ...options,
       afterBootstrap: (call, what) => this.#afterBootstrap(call, what),

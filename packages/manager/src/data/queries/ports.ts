@@ -1,6 +1,9 @@
-/** The load balancer port, which `balancer-adapter.ts` implements with `@cluster/balancer`. */
+/** The ports of the query path: the load balancer, which `balancer-adapter.ts` implements, and the two ends of a request. */
 import type { ClusterError } from '@cluster/core';
+import type { Ticket } from '@cluster/core/support';
 import type { LoadReport, Priority, RoutingChange, RoutingStrategy } from '../../base/types.ts';
+import type { PeerContext, SendOptions } from '../../network/messaging/ports.ts';
+import type { CallOutcome, QueryRequest, ServerReport } from '../../network/messaging/query-request.ts';
 
 /** The node that was chosen for a query. */
 export interface Route extends Disposable {
@@ -102,4 +105,57 @@ export interface PathQuality {
   readonly averageMs: number | null;
   readonly score: number | null;
   readonly work?: 'working' | 'doubted' | 'failing';
+}
+
+/** The response of a node to one call, or the error that has prevented it. */
+export type Received = Exclude<CallOutcome, { thrown: unknown }> | { readonly error: unknown };
+
+/** Takes the outcomes of a request's calls. */
+export interface Receiver {
+  /** Called at most once for each position. It must not throw. */
+  received(at: number, outcome: Received, report: ServerReport): void;
+  /** Set by the sender while it can cancel single calls. */
+  onCancel: ((at: number) => void) | null;
+}
+
+/** Sends calls to the database of one Raft group. If it rejects, that is the error of each call that has no outcome yet. */
+export type SendQueries = (
+  to: string,
+  request: Omit<QueryRequest, 'group' | 'logId'>,
+  options: SendOptions,
+  receiver: Receiver,
+) => Promise<void>;
+
+/** One request to one node. */
+export interface Exchange {
+  readonly to: string;
+  readonly request: QueryRequest;
+  readonly options: SendOptions;
+  readonly receiver: Receiver;
+  readonly onResponse: ((isDefault: boolean) => void) | undefined;
+}
+
+/** The calls of a request that this node serves. */
+export interface ServedCalls {
+  /** By position. A ticket aborts when the sender cancels its call. */
+  readonly tickets: readonly Ticket[];
+  /** As in `ServerReport`. */
+  waitedMs: number;
+  /** The load that a `Query` handler or another node has reported. Undefined: that of this node counts. */
+  load: LoadReport | null | undefined;
+  /** To be called once for each position. */
+  finish(at: number, outcome: CallOutcome): void;
+}
+
+/** Serves requests, whichever form they have come in. */
+export interface RequestServer {
+  /** Why no call of the request may run here; null: they may. */
+  refusalOf(request: Pick<QueryRequest, 'group' | 'kind' | 'logId'>, peer: PeerContext): ClusterError | null;
+  /** The identity within whose fair share the calls count. */
+  callerOf(request: QueryRequest, peer: PeerContext): string;
+  /** Whether the request is for the default database of its sender. */
+  isDefault(request: QueryRequest, peer: PeerContext): boolean;
+  /** It never throws. */
+  serve(request: QueryRequest, peer: PeerContext, calls: ServedCalls): void;
+  load(): LoadReport;
 }

@@ -6,14 +6,13 @@ import type { ClusterError } from '@cluster/core';
 import { rateLimitedLogger } from '@cluster/core/support';
 import type { ManagerMetrics } from '../../base/metrics.ts';
 import type { NodeContext } from '../../base/context.ts';
-import { logMissing, managerError } from '../../base/errors.ts';
+import { asClusterError, logMissing, managerError } from '../../base/errors.ts';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import type { MembershipPort } from '../../network/membership/ports.ts';
-import type { Dispatcher } from '../../network/messaging/dispatcher.ts';
+import { type Dispatcher, isNoFaultOf } from '../../network/messaging/dispatcher.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import { requestControl } from '../../network/messaging/control.ts';
-import { forwardQuery } from '../../network/messaging/forwarded-calls.ts';
-import { inGroup, requestQuery } from '../../network/messaging/group-calls.ts';
+import { inGroup } from '../../network/messaging/group-calls.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import { serveSupportProbes } from '../../network/messaging/support-probes.ts';
 import { growthRefusal, hasSpaceElsewhere } from '../../replication/disk-space.ts';
@@ -21,12 +20,14 @@ import { mainGroup } from '../../replication/durable-state.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import { GroupQueries } from './group-queries.ts';
 import type { OwnWritesByGroup } from './own-writes.ts';
-import type { BalancerPort } from './ports.ts';
+import type { BalancerPort, Receiver, SendQueries } from './ports.ts';
+import { QuerySender } from './query-sender.ts';
+import { sendAsRequest } from './query-translation.ts';
 import { Heartbeats } from './reads/heartbeats.ts';
 import { LoadMeter } from './reads/load.ts';
 import { RetryBudget } from './reads/retry-budget.ts';
 import { SentQueries } from './sent-queries.ts';
-import { type RemotePort, RemoteQueries } from './writes/remote.ts';
+import { RemoteQueries } from './writes/remote.ts';
 
 export interface QueryPathsOptions {
   readonly context: NodeContext;
@@ -48,9 +49,40 @@ interface QueryPath {
   readonly sent: SentQueries;
 }
 
+/** Records whether each request has succeeded, which is part of the health of the path to its node. */
+const withPathHealth =
+  (send: SendQueries, dispatcher: Pick<Dispatcher, 'beginCall'>): SendQueries =>
+  async (to, request, options, receiver) => {
+    const end = dispatcher.beginCall(to);
+    let isOk: boolean | null = true;
+    const failed = (error: unknown): void => {
+      if (isOk !== false) isOk = asClusterError(error).fault === 'caller' ? null : false;
+    };
+    const watching: Receiver = {
+      received: (at, outcome, report) => {
+        if ('error' in outcome) failed(outcome.error);
+        else if ('failure' in outcome && !isNoFaultOf(outcome.failure)) isOk = false;
+        receiver.received(at, outcome, report);
+      },
+      onCancel: null,
+    };
+    receiver.onCancel = (at) => watching.onCancel?.(at);
+    try {
+      await send(to, request, options, watching);
+    } catch (error) {
+      failed(error);
+      throw error;
+    } finally {
+      end?.(isOk);
+    }
+  };
+
 export class QueryPaths {
   readonly load: LoadMeter;
   readonly heartbeats: Heartbeats;
+  readonly sender: QuerySender;
+  /** Sends queries without a group, so they run on the default database of their actor. */
+  readonly send: SendQueries;
   readonly #options: QueryPathsOptions;
   readonly #budget: RetryBudget;
   /** By group. Each is created on first use. */
@@ -61,6 +93,8 @@ export class QueryPaths {
     const { balancer, context, knownVoters, messenger } = options;
     const { clock, config, database, nodeId } = context;
     serveSupportProbes(messenger);
+    this.sender = new QuerySender({ clock, messenger, role: 'node', logId: () => knownVoters.logId });
+    this.send = withPathHealth(this.sender.to(null), options.dispatcher);
     this.load = new LoadMeter(
       database,
       context.utilization,
@@ -110,26 +144,6 @@ export class QueryPaths {
     return this.of(group).remote;
   }
 
-  /** Sends a query without a group, so it runs on the default database of its actor. */
-  readonly send: RemotePort['query'] = (to, message, call) =>
-    forwardQuery(this.#options.messenger, mainGroup, to, message, call, this.#options.knownVoters.logId, () =>
-      this.#dispatch(to, message, call),
-    );
-
-  readonly #dispatch: RemotePort['query'] = async (to, message, { priority, signal, timeoutMs }) => {
-    const response = await this.#options.dispatcher.send(to, message, {
-      failFast: true,
-      priority,
-      signal,
-      timeoutMs,
-    });
-    if (response?.kind === 'QueryResult') return response;
-    throw managerError(
-      'MANAGER_MESSAGE_REFUSED',
-      `${to} responded to a query with ${response?.kind ?? 'no message'} instead of QueryResult.`,
-    );
-  };
-
   stop(): void {
     this.heartbeats.stop();
     this.#discard();
@@ -150,18 +164,16 @@ export class QueryPaths {
       replicas.databaseOf(group),
     ];
     const requester = isMain ? messenger : inGroup(messenger, group);
-    const send: RemotePort['query'] = isMain
-      ? this.send
-      : (to, message, call) =>
-          forwardQuery(messenger, group, to, message, call, knownVoters.logId, () =>
-            requestQuery(requester, to, message, call),
-          );
+    const send = isMain ? this.send : this.sender.to(group);
+    const { afterCallback, afterTurn } = context;
+    const scheduling = { afterCallback, afterTurn, traceparent: messenger.traceparent };
     const hosts = (): readonly string[] => (isMain ? knownVoters.hosts() : replicas.hostsOf(group));
     const standsInForHost = (): boolean => replicas.route(group, 'addressed').mayForward;
     const remote = new RemoteQueries({
       clock,
       failover: replicas.remote(group).failover,
       release: replicas.remote(group).release,
+      scheduling,
       port: {
         query: send,
         openBound: (to, owner, call) =>
@@ -176,7 +188,11 @@ export class QueryPaths {
       send: (to, message, call) =>
         isMain
           ? dispatcher.send(to, message, call)
-          : requestQuery(requester, to, message, { failFast: false, ...call }),
+          : sendAsRequest(send, to, message, {
+              failFast: false,
+              ...call,
+              traceparent: messenger.traceparent?.(),
+            }),
       holdsData: (id) => hosts().includes(id),
       withMark: (deadline, work) => (replicas.serving(group)?.proposer ?? remote).withMark(deadline, work),
     });
@@ -192,6 +208,7 @@ export class QueryPaths {
       balancer,
       metrics,
       send,
+      scheduling,
       ping: (to, call) => messenger.ping(to, call),
       budget: isMain ? this.#budget : this.#budget.forShard(clock.nowMs()),
       load: this.load,

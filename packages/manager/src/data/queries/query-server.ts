@@ -1,177 +1,62 @@
 /**
- * Serves the queries that clients and other nodes send: picks the Raft group, classifies the statement, and checks the client session.
+ * Serves the requests that clients and other nodes send: checks their permissions, and picks the Raft group or the application's handler.
  *
- * Any node accepts a query and routes it. A query that another node has already routed here is never forwarded again, so it cannot loop.
- * The exception is a sender that takes every voter for a host of a placed shard: its query gets one more hop, which names the group.
- * Every response carries the load of the serving node, since load reports by gossip would be a second old.
+ * A sender may take every voter for a host of a placed shard. Its query then gets one more hop, which names the group.
  */
 import { ClusterError } from '@cluster/core';
-import { failureOf, TokenBuckets } from '@cluster/core/support';
-import type { QueryResult, SqlValue } from '@cluster/transactions';
-import { mainParticipant, withNumbers } from '@cluster/transactions/support';
+import { describeError, onAbort, type Ticket, TokenBuckets } from '@cluster/core/support';
+import type { SqlValue } from '@cluster/transactions';
+import { mainParticipant } from '@cluster/transactions/support';
 import { Deadline } from '../../base/deadline.ts';
-import { asClusterError, askAnother, managerError, resultUndeliverable } from '../../base/errors.ts';
+import { asClusterError, askAnother, managerError } from '../../base/errors.ts';
+import type { LoadReport } from '../../base/types.ts';
 import { toNodeInfo } from '../../network/membership/node-info.ts';
-import { isCancelled, ticketFor } from '../../network/messaging/cancellation.ts';
-import { errorForSender, handleControl } from '../../network/messaging/control.ts';
+import { contextFor, isCancelled } from '../../network/messaging/cancellation.ts';
+import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
-import {
-  type ClusterMessageInput,
-  type MessageOf,
-  messageTypeIds,
-} from '../../network/messaging/messages.ts';
+import type { InFlightCalls } from '../../network/messaging/in-flight-calls.ts';
 import type { PeerContext } from '../../network/messaging/ports.ts';
 import { queryResultOf } from '../../network/messaging/group-calls.ts';
+import type { CallOutcome, QueryCall, QueryRequest } from '../../network/messaging/query-request.ts';
 import { type RowsRequest, wideCodec } from '../../network/messaging/query-wire.ts';
-import {
-  actorOf,
-  boundOwner,
-  type BoundSession,
-  forwarderOf,
-  markOf,
-} from '../../network/messaging/session-owner.ts';
+import { actorOf, boundOwner, type BoundSession, ownerOf } from '../../network/messaging/session-owner.ts';
 import { identityOf } from '../../network/messaging/writer-wire.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
-import { withWeakerLevels } from '../../replication/quorum-loss.ts';
 import type { Replica } from '../../replication/replica.ts';
 import { serveReleases } from '../../replication/proposals/result-release.ts';
-import { rejectionIndex } from '../../replication/proposals/write-outcome.ts';
 import { openTimeoutMs } from '../../replication/proposals/writer.ts';
 import type { ClientGuard } from './client-permissions.ts';
-import { databaseError, requireDatabase, rowsToSend } from './database-error.ts';
+import { requireDatabase } from './database-error.ts';
 import { GroupCallServer } from './group-call-server.ts';
-import type { GroupQueries } from './group-queries.ts';
-import type { Endpoint } from './ports.ts';
+import type { Endpoint, Receiver, RequestServer, ServedCalls } from './ports.ts';
+import { executeRequest, failedAt } from './query-execution.ts';
 import type { QueryPaths, QueryPathsOptions } from './query-paths.ts';
+import { assertClientLimits, serveQueryMessages, toOutcome, toQuery } from './query-translation.ts';
 import { serveForwardedRows } from './reads/forwarded-rows.ts';
 import type { ReplicaReads } from './reads/replica-reads.ts';
 import type { OnColumns } from './reads/row-iterator.ts';
 import { type Reader, RowStreams } from './reads/row-streams.ts';
+import { ServedBatches } from './served-batches.ts';
 import { isWrite } from './statement.ts';
-import { isClient, type Writing } from './writes/write-pipeline.ts';
-
-type Query = MessageOf<'Query'>;
-type Response = ClusterMessageInput | Promise<ClusterMessageInput>;
+import { isClient } from './writes/write-pipeline.ts';
 
 export interface QueryServerOptions extends QueryPathsOptions {
   readonly guard: ClientGuard;
+  readonly inFlight: InFlightCalls;
   readonly paths: QueryPaths;
   readonly reads: ReplicaReads;
   /** @throws ClusterError while the manager accepts no calls. */
   readonly assertOpen: (what: string) => void;
 }
 
-/** What a `forwardedQuery` adds to a `Query`. */
-interface Forwarding {
-  /** The client for which the application of the sending node writes. */
-  readonly client: string | null;
-  /** As in `Writing`. */
-  readonly isShortened: boolean;
-}
+/** As the transport limits the error of a handler. */
+const thrownLengthMax = 1024;
 
-const released: Forwarding = { client: null, isShortened: false };
-
-const rejectLinearizable = (error: unknown): never => {
-  throw withWeakerLevels(error);
-};
-
-/** Runs a query in its group. A failed statement is an ordinary response. */
-export async function serveQuery(
-  queries: GroupQueries,
-  message: Query,
-  peer: PeerContext,
-  { client, isShortened }: Forwarding = released,
-): Promise<ClusterMessageInput> {
-  const { clock, load, nodeId } = queries.options;
-  const actor = actorOf(message, peer);
-  const logId = peer.role === 'client' ? queries.options.logId?.() : undefined;
-  // A gateway retries a query for as long as its client waits. The response of another cluster must not count there.
-  const assertSameCluster = (): void => {
-    if (logId !== undefined && logId !== (queries.options.logId?.() ?? logId))
-      throw managerError(
-        'MANAGER_NO_ENDPOINT',
-        `${nodeId} has turned to a different cluster during the query.`,
-        {
-          retry: 'unsafe',
-        },
-      );
-  };
-  let isApplied = false;
-  try {
-    const ticket = ticketFor(peer, clock, client ?? actor);
-    const pending =
-      peer.role === 'client'
-        ? queries.enter(ticket, () => queries.isInTransaction(message.sql, message.params))
-        : null;
-    let result: QueryResult;
-    try {
-      result = await execute(
-        queries,
-        message,
-        actor,
-        client === null
-          ? { actor, isShortened }
-          : { actor: client, node: forwarderOf(message, peer), isShortened },
-        new Deadline(clock, message.timeoutMs, ticket),
-      );
-    } catch (error) {
-      assertSameCluster();
-      throw queries.errorOf(ticket, error);
-    } finally {
-      queries.leave(ticket, pending);
-    }
-    assertSameCluster();
-    isApplied = message.session !== null;
-    return {
-      kind: 'QueryResult',
-      columns: [...result.columns],
-      rows: rowsToSend(result),
-      rowsAffected: result.rowsAffected,
-      lastInsertRowid: result.lastInsertRowid,
-      nodeId: result.nodeId,
-      // Other nodes choose replicas by their applied index.
-      index: result.index ?? (peer.role === 'node' ? queries.local.appliedIndex : null),
-      failure: null,
-      load: load.report(),
-    };
-  } catch (error) {
-    const cause = errorForSender(nodeId, databaseError(error));
-    const failure = failureOf(isApplied ? resultUndeliverable(cause) : cause);
-    return { kind: 'QueryResult', nodeId, index: rejectionIndex(error), failure, load: load.report() };
-  }
-}
-
-function execute(
-  queries: GroupQueries,
-  message: Query,
-  actor: string,
-  writing: Writing,
-  deadline: Deadline,
-): Promise<QueryResult> {
-  const { consistency, minIndex, routed } = message;
-  const { params } = routed ? message : withNumbers(message.sql, message.params, 'query(options.params)');
-  const statement = queries.classify(message.sql, params);
-  const session = markOf(message, actor) ?? undefined;
-  const key = message.key ?? undefined;
-  // The sender retries a failed query, which is safe only with its own session mark.
-  if (session === undefined && !statement.readOnly)
-    throw managerError(
-      'MANAGER_SESSION_REQUIRED',
-      'A write must carry a client session and a sequence number.',
-    );
-  if (!routed)
-    return queries.execute(statement, { consistency, minIndex, session, key }, { actor }, deadline);
-  if (!statement.readOnly) return queries.write(statement, { session }, writing, 'routed', deadline);
-  const barrierMs = queries.options.attemptTimeoutMs;
-  const read = { sql: statement.sql, params, consistency, minIndex, key, caller: actor, barrierMs };
-  const result = queries.local.read(read, deadline.ofRead());
-  return consistency === 'stale' ? result : result.catch(rejectLinearizable);
-}
-
-export class QueryServer {
+export class QueryServer implements RequestServer {
   /** Further queries are redirected to other nodes. */
   isLeaving = false;
   readonly #options: QueryServerOptions;
+  readonly #batches: ServedBatches;
   readonly #rowStreams: RowStreams;
   readonly #dropParts: () => void;
   readonly #writerOpens: TokenBuckets;
@@ -185,10 +70,56 @@ export class QueryServer {
     this.#dropParts = serveForwardedRows(context, options.messenger, this.#rowStreams, (peer, group) =>
       this.#refusalOfGroup(peer, group),
     );
+    this.#batches = new ServedBatches({
+      ...options,
+      clock: context.clock,
+      nodeId: context.nodeId,
+      server: this,
+    });
     this.#handleMessages();
   }
 
+  refusalOf(request: Pick<QueryRequest, 'group' | 'kind' | 'logId'>, peer: PeerContext): ClusterError | null {
+    const { group, kind, logId } = request;
+    if (kind === 'replica-read' && peer.role !== 'node')
+      return managerError('MANAGER_RIGHT_MISSING', 'Only a node may read directly from a replica.');
+    const isChecked = group !== null && kind !== 'replica-read';
+    return this.#refusalOfCluster(logId) ?? (isChecked ? this.#refusalOfGroup(peer, group) : null);
+  }
+
+  callerOf(request: QueryRequest, peer: PeerContext): string {
+    return (peer.role === 'node' ? request.client : null) ?? actorOf(request, peer);
+  }
+
+  isDefault({ group }: QueryRequest, { from, role }: PeerContext): boolean {
+    return group === null || group === this.groupOf(identityOf(role, from));
+  }
+
+  load(): LoadReport {
+    return this.#options.paths.load.report();
+  }
+
+  /** The one entry for queries from other processes. `refusalOf` has accepted the request. */
+  serve(given: QueryRequest, peer: PeerContext, calls: ServedCalls): void {
+    const { context, dispatcher } = this.#options;
+    // Only a node may write for a client.
+    const request = peer.role === 'node' || given.client === null ? given : { ...given, client: null };
+    try {
+      if (peer.role === 'client') request.calls.forEach(assertClientLimits);
+      if (request.kind === 'replica-read') return this.#readReplica(request, calls);
+      const isDefault = this.isDefault(request, peer);
+      if (isDefault && (dispatcher.hasHandler('Query') || !this.#hasDatabase))
+        return this.#passToHandler(request, peer, calls);
+      if (this.isLeaving) throw askAnother(context.nodeId);
+      this.#route(request, peer, calls, isDefault ? null : request.group);
+    } catch (error) {
+      // No call has started yet.
+      for (const at of request.calls.keys()) calls.finish(at, failedAt(context.nodeId, error));
+    }
+  }
+
   stop(): void {
+    this.#batches.stop();
     this.#rowStreams.close();
     this.#dropParts();
   }
@@ -202,7 +133,7 @@ export class QueryServer {
     const {
       assertOpen,
       balancer,
-      context: { nodeId },
+      context: { clock, nodeId },
       dispatcher,
       guard,
       knownVoters,
@@ -210,8 +141,6 @@ export class QueryServer {
       paths,
       replicas,
     } = this.#options;
-    if (this.#hasDatabase)
-      dispatcher.setBuiltIn('Query', (message, _from, peer) => this.#serve(message, peer));
     dispatcher.setBuiltIn('HeartBeat', ({ load }, from) => {
       assertOpen('HeartBeat');
       if (load !== null && from !== nodeId) balancer.report(from, load);
@@ -226,37 +155,16 @@ export class QueryServer {
       defaultGroupOf: (peer) => this.groupOf(identityOf(peer.role, peer.from)),
       refusalOf: (peer, group) => this.#refusalOfGroup(peer, group),
     });
-    server.handleWrapped(messageTypeIds.Query, async (bytes, peer, group) => {
-      // The default database has one path, which leads through the application's handler.
-      const isDefault = group === this.groupOf(identityOf(peer.role, peer.from));
-      const serve = (message: Query): Response => this.#serveIn(group, message, peer);
-      return (
-        (await dispatcher.receive('Query', bytes, peer, isDefault ? undefined : serve)) ?? new Uint8Array(0)
-      );
-    });
-    handleControl(
+    const hasDatabase = this.#hasDatabase;
+    serveQueryMessages({
+      clock,
+      nodeId,
       messenger,
-      controlMessages.forwardedQuery,
-      async ({ group, logId, payload, ...forwarding }, peer) => {
-        const refusal = this.#refusalOfCluster(logId) ?? this.#refusalOfGroup(peer, group);
-        if (refusal !== null) return { failure: failureOf(refusal) };
-        const serve = (message: Query): Response =>
-          group === mainGroup
-            ? this.#serve(message, peer, forwarding)
-            : this.#serveIn(group, message, peer, forwarding);
-        // As in a plain message, a query for the main database leads through the application's handler.
-        const isBuiltIn = group !== mainGroup || (this.#hasDatabase && !dispatcher.hasHandler('Query'));
-        const response = await dispatcher.receive(
-          'Query',
-          payload,
-          peer,
-          isBuiltIn ? serve : undefined,
-          wideCodec,
-          forwarding.client ?? undefined,
-        );
-        return { value: response ?? new Uint8Array(0) };
-      },
-    );
+      dispatcher,
+      groupCalls: server,
+      server: this,
+      hasDatabase,
+    });
     server.handle(controlMessages.openSession, (owner, peer, group) => this.#openWriter(owner, peer, group));
     server.handle(controlMessages.openBoundSession, (owner, peer, group) =>
       this.#openBound(owner, peer, group),
@@ -359,9 +267,9 @@ export class QueryServer {
   }
 
   /** A gateway finds the voters by their names and by gossip, which may lead it to a restored copy of its cluster. */
-  #refusalOfCluster(meant: string | undefined): ClusterError | null {
+  #refusalOfCluster(meant: string | null): ClusterError | null {
     const { context, replicas } = this.#options;
-    const logId = meant === undefined ? null : (replicas.mainLog?.status().log ?? null);
+    const logId = meant === null ? null : (replicas.mainLog?.status().log ?? null);
     if (logId === null || logId === meant) return null;
     return managerError(
       // With this code, a read tries the other replicas until its deadline.
@@ -408,66 +316,135 @@ export class QueryServer {
       : replicas.databases.find((shard) => shard.name === name)?.group;
   }
 
-  #failed(error: ClusterError): ClusterMessageInput {
-    return { kind: 'QueryResult', nodeId: this.#options.context.nodeId, failure: failureOf(error) };
-  }
-
-  #serveIn(group: number, message: Query, peer: PeerContext, forwarding?: Forwarding): Response {
-    const { context, guard, paths } = this.#options;
-    const refusal = this.isLeaving
-      ? askAnother(context.nodeId)
-      : guard.refusalOfStatement(peer, message, this.#nameOf(group));
-    if (refusal !== null) return this.#failed(refusal);
-    const isMisrouted = peer.role === 'client' && this.#isElsewhere(group);
-    return serveQuery(
-      paths.of(group).queries,
-      isMisrouted ? { ...message, routed: false } : message,
+  /** @param named the group of a request that is not for the default database of its actor. */
+  #route(request: QueryRequest, peer: PeerContext, calls: ServedCalls, named: number | null): void {
+    const { guard, paths, replicas } = this.#options;
+    const name = named === null ? undefined : this.#nameOf(named);
+    const refusalOf = (call: QueryCall): ClusterError | null => guard.refusalOfStatement(peer, call, name);
+    const group = named ?? this.groupOf(actorOf(request, peer));
+    const isElsewhere = group !== undefined && group !== mainGroup && this.#isElsewhere(group);
+    let { routed } = request;
+    if (named !== null) routed &&= !(isElsewhere && peer.role === 'client');
+    else if (group !== mainGroup) {
+      if (group === undefined || (!isElsewhere && replicas.serving(group) === null))
+        return this.#forward(request, peer, calls, group ?? mainGroup, refusalOf);
+      routed = !isElsewhere;
+    }
+    const { queries } = paths.of(group ?? mainGroup);
+    executeRequest(
+      queries,
+      routed === request.routed ? request : { ...request, routed },
       peer,
-      forwarding,
+      calls,
+      refusalOf,
     );
   }
 
-  /** Serves a query for the default database of its actor. */
-  #serve(message: Query, peer: PeerContext, forwarding?: Forwarding): Response {
-    const { context, paths, replicas } = this.#options;
-    if (this.isLeaving) return this.#failed(askAnother(context.nodeId));
-    const group = this.groupOf(actorOf(message, peer));
-    if (group === mainGroup) return serveQuery(paths.of(group).queries, message, peer, forwarding);
-    if (group !== undefined && this.#isElsewhere(group))
-      return serveQuery(paths.of(group).queries, { ...message, routed: false }, peer);
-    if (group === undefined || replicas.serving(group) === null)
-      return this.#forward(message, peer, group ?? mainGroup);
-    return serveQuery(paths.of(group).queries, { ...message, routed: true }, peer);
+  #readReplica(request: QueryRequest, calls: ServedCalls): void {
+    const { context, reads } = this.#options;
+    for (const [at, call] of request.calls.entries())
+      reads.serve(request, call, calls.tickets[at] as Ticket).then(
+        (result) => calls.finish(at, result),
+        (error: unknown) => calls.finish(at, failedAt(context.nodeId, error)),
+      );
   }
 
-  /** Forwards a query to a replica of its actor's default database. It names no group, so every release understands it. */
-  async #forward(message: Query, peer: PeerContext, group: number): Promise<ClusterMessageInput> {
+  /** The application's handler gets each call as a `Query`, after the same checks as any other message. */
+  #passToHandler(request: QueryRequest, peer: PeerContext, calls: ServedCalls): void {
+    const { context, dispatcher } = this.#options;
+    const handle = async (call: QueryCall, ticket: Ticket): Promise<CallOutcome> => {
+      let response: Uint8Array | undefined;
+      try {
+        const query = wideCodec.encode(toQuery(request, call));
+        const client = request.client ?? undefined;
+        response = await dispatcher.receive(
+          'Query',
+          query,
+          contextFor(peer, ticket),
+          undefined,
+          wideCodec,
+          client,
+        );
+      } catch (error) {
+        const { code } = (error ?? {}) as { readonly code?: unknown };
+        const message = (ClusterError.is(error) ? error.message : describeError(error)).slice(
+          0,
+          thrownLengthMax,
+        );
+        return {
+          thrown: { code: typeof code === 'string' && code !== '' ? code : 'HANDLER_FAILED', message },
+        };
+      }
+      const result = queryResultOf(context.nodeId, response ?? new Uint8Array(0));
+      calls.load = result.load;
+      return toOutcome(result);
+    };
+    calls.load = null;
+    for (const [at, call] of request.calls.entries())
+      handle(call, calls.tickets[at] as Ticket).then(
+        (outcome) => calls.finish(at, outcome),
+        (error: unknown) => calls.finish(at, failedAt(context.nodeId, error)),
+      );
+  }
+
+  /** Forwards calls to a replica of their actor's default database. They name no group, because this node may not know it. */
+  #forward(
+    request: QueryRequest,
+    peer: PeerContext,
+    calls: ServedCalls,
+    group: number,
+    refusalOf: (call: QueryCall) => ClusterError | null,
+  ): void {
     const { context, guard, messenger, paths, replicas } = this.#options;
-    const { params, routed, sql, timeoutMs } = message;
-    const identity = actorOf(message, peer);
-    const owner = markOf(message, identity)?.owner;
-    const database = replicas.databaseOf(group) ?? replicas.databases[0]?.database;
-    // A read gets the plain identity: a downgraded node would not recognize the client in an owner, and would read the main database.
-    const actor =
-      owner !== undefined && database !== undefined && isWrite(database, sql, params) ? owner : identity;
+    const identity = actorOf(request, peer);
     const to = replicas
       .locate(group)
       .candidates()
       .find((id) => messenger.isConnected(id));
-    try {
-      if (routed || to === undefined)
-        throw managerError(
-          'MANAGER_NO_ENDPOINT',
-          `${context.nodeId} has no replica of database ${guard.databaseOf(identity)}, and is not connected to one.`,
-        );
-      return await paths.send(
-        to,
-        { ...message, actor, routed: true },
-        { timeoutMs, priority: peer.priority, signal: peer.signal },
-      );
-    } catch (error) {
-      return this.#failed(asClusterError(error));
+    const fail = (at: number, error: unknown): void =>
+      calls.finish(at, failedAt(context.nodeId, asClusterError(error)));
+    const allowed: (number | null)[] = [];
+    for (const [at, call] of request.calls.entries()) {
+      const refusal = refusalOf(call);
+      if (refusal === null && !request.routed && to !== undefined) allowed.push(at);
+      else {
+        const problem = `${context.nodeId} has no replica of database ${guard.databaseOf(identity)}, and is not connected to one.`;
+        fail(at, refusal ?? managerError('MANAGER_NO_ENDPOINT', problem));
+      }
     }
+    if (to === undefined || allowed.length === 0) return;
+    const receiver: Receiver = {
+      received: (position, outcome, { load, waitedMs }) => {
+        const at = allowed[position] ?? null;
+        if (at === null) return;
+        allowed[position] = null;
+        Object.assign(calls, { load, waitedMs });
+        if ('error' in outcome) fail(at, outcome.error);
+        else calls.finish(at, outcome);
+      },
+      onCancel: null,
+    };
+    const stop = new AbortController();
+    let wanted = allowed.length;
+    const forwarded = allowed.map((at, position) => {
+      onAbort(calls.tickets[at as number], () =>
+        --wanted === 0 ? stop.abort() : receiver.onCancel?.(position),
+      );
+      return request.calls[at as number] as QueryCall;
+    });
+    const { timeoutMs } = request;
+    const actor = ownerOf(request, identity) ?? identity;
+    const options = {
+      timeoutMs,
+      priority: peer.priority,
+      signal: stop.signal,
+      traceparent: messenger.traceparent?.(),
+    };
+    paths
+      .send(to, { ...request, actor, client: null, routed: true, calls: forwarded }, options, receiver)
+      .catch((error: unknown) => {
+        for (const at of allowed.splice(0)) if (at !== null) fail(at, error);
+      });
   }
 
   async #openWriter(named: string | null, peer: PeerContext, group?: number): Promise<number> {

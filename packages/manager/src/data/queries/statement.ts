@@ -1,7 +1,8 @@
 /**
  * The text of a query, and whether it writes.
  *
- * The `Query` message has no field for the idempotency key of a write, so the key precedes the statement as a PRAGMA.
+ * A request has a field for the idempotency key of a write, but the `Query` message has none. There the key precedes the statement as a
+ * PRAGMA, so it is also kept when a `Query` handler passes the text on to `query()`.
  */
 import type { Database, SqlValue } from '@cluster/transactions';
 

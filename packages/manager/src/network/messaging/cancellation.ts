@@ -1,6 +1,6 @@
 /** Tells a handler that the sender no longer waits, without the cost of an `AbortSignal` per request. */
 import type { Clock } from '@cluster/core';
-import { Ticket } from '@cluster/core/support';
+import { onAbort, Ticket } from '@cluster/core/support';
 import type { PeerContext } from './ports.ts';
 
 export const isCancelled = (peer: PeerContext): boolean =>
@@ -18,4 +18,23 @@ export function ticketFor(peer: PeerContext, clock: Clock, caller: string): Tick
     ticket.abort();
   };
   return ticket;
+}
+
+/** The context of one call of a peer's request, for a handler. It is cancelled with the call's ticket. */
+export function contextFor(
+  { from, priority, request: whole, role, traceparent }: PeerContext,
+  ticket: Ticket,
+): PeerContext {
+  const request = { live: true, onCancel: (): void => ticket.abort() };
+  onAbort(ticket, () => (request.live = false));
+  return {
+    from,
+    role,
+    priority,
+    traceparent,
+    request: whole ? request : null,
+    get signal() {
+      return ticket.native;
+    },
+  };
 }

@@ -72,6 +72,8 @@ export const controlMessages = {
   raft: { id: 1, from: nodes, ...binary },
   /** One-way messages of the application's own Raft groups: `replication/application-channel-adapter.ts`. */
   applicationRaft: { id: extended(28), from: nodes, ...binary },
+  /** A batch of queries: `query-request.ts`. It is outside the envelope, which would copy it and prevent its compression. */
+  queries: { since: '0.11', id: 25, from: all, ...binary },
   /** Opens a Raft client session. */
   openSession: { id: 32, from: all, request: sessionOwner, response: clientId },
   /** Forwards a Raft configuration change to the leader. */

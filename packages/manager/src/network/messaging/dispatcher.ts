@@ -78,7 +78,7 @@ export interface BroadcastOutcome {
  * Whether the node worked correctly, although the query failed. A bad statement fails on every node, and a lagging replica is right
  * to refuse.
  */
-const isNoFaultOf = (failure: MessageOf<'QueryResult'>['failure']): boolean =>
+export const isNoFaultOf = (failure: MessageOf<'QueryResult'>['failure']): boolean =>
   failure === null || failure.fault === 'caller' || failure.code === 'MANAGER_REPLICA_BEHIND';
 
 type AnyHandler = MessageHandler<MessageKind>;
@@ -219,6 +219,11 @@ export class Dispatcher {
         options,
       );
     }
+  }
+
+  /** As `BeginCall`, for a request that is not sent here. */
+  beginCall(to: string): ReturnType<BeginCall> | undefined {
+    return this.#beginCall?.(to);
   }
 
   /** From now on, no message from another process reaches a handler of the application. The built-in handlers continue. */

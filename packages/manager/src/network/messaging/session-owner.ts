@@ -43,16 +43,23 @@ export const plainMark = (mark: BoundMark): SessionMark =>
 export const markFields = (mark: BoundMark): { readonly session: SessionMark; readonly actor?: string } =>
   mark.owner === undefined ? { session: mark } : { session: plainMark(mark), actor: mark.owner };
 
+/** A `Query`, or a request. */
+type Acting = Pick<MessageOf<'Query'>, 'actor'>;
+
 /** The identity for which a query runs. Only a node may act for another. */
-export const actorOf = ({ actor }: MessageOf<'Query'>, { role, from }: PeerContext): string =>
+export const actorOf = ({ actor }: Acting, { role, from }: PeerContext): string =>
   role === 'node' && actor !== null ? identityIn(actor) : identityOf(role, from);
 
 /** The node whose application has made a forwarded write for a client. After a second hop, it is the actor. */
-export function forwarderOf(message: MessageOf<'Query'>, peer: PeerContext): string {
+export function forwarderOf(message: Acting, peer: PeerContext): string {
   const actor = actorOf(message, peer);
   return actor.startsWith('node/') ? actor : identityOf(peer.role, peer.from);
 }
 
-/** The mark of a query. An owner counts only if it has the identity for which the query runs, because it is forwarded as the actor. */
-export const markOf = ({ actor, session }: MessageOf<'Query'>, identity: string): BoundMark | null =>
-  session !== null && actor !== null && identityIn(actor) === identity ? withOwner(session, actor) : session;
+/** The owner of a query's session, if it is bound. It counts only with the identity for which the query runs, because it is forwarded as the actor. */
+export const ownerOf = ({ actor }: Acting, identity: string): string | undefined =>
+  actor?.includes('#') === true && identityIn(actor) === identity ? actor : undefined;
+
+/** The mark of a query. */
+export const markOf = (query: MessageOf<'Query'>, identity: string): BoundMark | null =>
+  query.session && withOwner(query.session, ownerOf(query, identity) ?? '');

@@ -11,7 +11,11 @@ import { withExtendedTypes } from './extended-types.ts';
 import type { Loopback } from './loopback.ts';
 
 /** Statements and rows. Not sessions or application messages: the compressed length could leak a secret in them. */
-const compressible: ReadonlySet<number> = new Set([messageTypeIds.Query, controlTypeIds.rows]);
+const compressible: ReadonlySet<number> = new Set([
+  controlTypeIds.queries,
+  messageTypeIds.Query,
+  controlTypeIds.rows,
+]);
 
 type Call = ReturnType<ReturnType<typeof engineOf>['call']>;
 

@@ -76,6 +76,7 @@ export async function* inSpan<T>(
 
 /** Only application calls are traced: gossip, Raft, heartbeats and probes are not. */
 const traced: ReadonlyMap<number, string> = new Map([
+  [controlTypeIds.queries, 'query'],
   [messageTypeIds.Query, 'query'],
   [controlTypeIds.groupCall, 'query'],
   [controlTypeIds.forwardedQuery, 'query'],
@@ -92,14 +93,15 @@ export const tracedMessenger = (messenger: MessengerComponent, tracing: Tracing)
   ...messenger,
   // It would not propagate the span.
   direct: undefined,
+  traceparent: () => tracing.current(),
   request: (to, typeId, bytes, options) =>
     messenger.request(
       to,
       typeId,
       bytes,
-      // Session calls are batched and queued, so each brings its own context.
-      traced.has(typeId) && traced.get(typeId) !== 'session'
-        ? { ...options, traceparent: tracing.current() }
+      // Queries and session calls are batched and queued, so each brings its own context.
+      traced.has(typeId) && traced.get(typeId) !== 'session' && typeId !== controlTypeIds.queries
+        ? { ...options, traceparent: options.traceparent ?? tracing.current() }
         : options,
     ),
   handle: (typeId, roles, handler, options) => {

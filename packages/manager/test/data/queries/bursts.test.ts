@@ -16,6 +16,7 @@ import { Proposer } from '../../../src/replication/proposals/proposer.ts';
 import { ClientReads } from '../../../src/client/client-reads.ts';
 import type { Priority } from '../../../src/base/types.ts';
 import { FakeLog, FakeMessenger } from '../../fakes.ts';
+import { callByCall } from './single-calls.ts';
 
 class Clock extends CountingClock {
   timersSet = 0;
@@ -148,7 +149,9 @@ it('a client allows 2,048 reads in flight, plus urgent ones', async () => {
     messenger: new FakeMessenger(),
   });
   const path = reads.pathFor(
-    (_to, { sql }) => new Promise((resolve) => asked.push({ sql, answer: () => resolve(result) })),
+    callByCall(
+      (_to, { sql }) => new Promise((resolve) => asked.push({ sql, answer: () => resolve(result) })),
+    ),
     false,
     { hosts: () => null },
   );

@@ -3,6 +3,7 @@ import { Deadline } from '../../../src/base/deadline.ts';
 import { managerError } from '../../../src/base/errors.ts';
 import { type QueryToSend, RemoteQueries } from '../../../src/data/queries/writes/remote.ts';
 import { Failover } from '../../../src/replication/failover.ts';
+import { callByCall } from './single-calls.ts';
 
 it.each([
   { retry: 'safe', outcome: { rowsAffected: 1 }, sessions: [1, 1, 2] },
@@ -19,13 +20,13 @@ it.each([
       failover: new Failover({ clock, targets, attemptTimeoutMs: 1000 }),
       port: {
         openWriter: async () => ++opened,
-        query: async (to, { session }) => {
+        query: callByCall(async (to, { session }) => {
           sent.push(session?.clientId);
           if (to === 'leaving') throw managerError('MANAGER_NO_ENDPOINT', 'The node has left.', { retry });
           const failure =
             session?.clientId === 1 ? managerError('MANAGER_SESSION_FORBIDDEN', 'Unknown owner.') : null;
           return { failure, rowsAffected: 1 } as never;
-        },
+        }),
       },
     });
     const query: QueryToSend = {

@@ -1,7 +1,6 @@
 // Calls for shards that only some nodes store: whole nodes in virtual time.
 import { describe, expect, it } from 'vitest';
 import { controlMessages } from '../../../src/network/messaging/control-messages.ts';
-import { messageTypeIds } from '../../../src/network/messaging/messages.ts';
 import { PlacedCluster } from '../../placed-cluster.ts';
 import { simulatedClient } from '../../simulated-client.ts';
 
@@ -27,8 +26,7 @@ describe('a client', () => {
     const client = await simulatedClient(cluster, 'web', nodes, (messenger) => ({
       ...messenger,
       request: (to, type, bytes, call) => {
-        const { id, request } = controlMessages.groupCall;
-        if (type === id && request.decode(bytes).type === messageTypeIds.Query) asked.add(to);
+        if (type === controlMessages.queries.id) asked.add(to);
         return messenger.request(to, type, bytes, call);
       },
     }));

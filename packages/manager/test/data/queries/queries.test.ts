@@ -21,9 +21,9 @@ import { Failover } from '../../../src/replication/failover.ts';
 import { Replica } from '../../../src/replication/replica.ts';
 import { ClientTargets } from '../../../src/client/client-targets.ts';
 import { GroupQueries } from '../../../src/data/queries/group-queries.ts';
-import { serveQuery } from '../../../src/data/queries/query-server.ts';
 import { RemoteQueries } from '../../../src/data/queries/writes/remote.ts';
 import { FakeBalancer, FakeDatabase, FakeLog } from '../../fakes.ts';
+import { callByCall, serveQuery } from './single-calls.ts';
 
 const context: PeerContext = { from: 'n2', role: 'node', signal: new AbortController().signal };
 
@@ -69,10 +69,10 @@ function setUp(
     failover: failoverAmong(clock, ['n2', 'n3'], null),
     port: {
       openWriter: async () => 500,
-      query: async (to, message) => {
+      query: callByCall(async (to, message) => {
         asked.push({ to, message });
         return answerFrom(to);
-      },
+      }),
     },
   });
   const replica = new Replica({
@@ -103,10 +103,10 @@ function setUp(
     noVoters: () => failure('NO_VOTERS', 'useless'),
     replicas: () => ['n1', 'n2', 'n3'],
     ping: async () => 1,
-    send: (to, message) => {
+    send: callByCall((to, message) => {
       sent.push({ to, message });
       return answer(to, message);
-    },
+    }),
   });
   const query = (more: Record<string, unknown>): MessageOf<'Query'> =>
     querySchema.parse({ kind: 'Query', ...more });
@@ -405,7 +405,7 @@ describe('a slow read', () => {
         void ask(late.signal).catch(() => undefined);
         const answer = await askAnother()?.(new AbortController().signal);
         late.abort();
-        return answer ?? 'none';
+        return answer;
       },
     });
     return { ...set, signal: () => signal, asked: () => asked };
@@ -420,8 +420,9 @@ describe('a slow read', () => {
   });
 
   it('is not hedged when the retry budget is exhausted', async () => {
-    const { service, sent, balancer } = hedged(0);
-    expect(await service.query('read a')).toBe('none');
+    const { service, sent, balancer, clock } = hedged(0);
+    void service.query('read a').catch(() => undefined);
+    await clock.advance(0);
     expect(sent.map(({ to }) => to)).toEqual(['n2']);
     // The route to the other is closed.
     expect(balancer.outcomes).toEqual([{ nodeId: 'n3', ok: true }]);
@@ -496,10 +497,11 @@ describe('a write', () => {
           sessions++ === 0
             ? Promise.resolve(1)
             : new Promise((_, reject) => void clock.setTimer(100, () => reject(blocked))),
-        query: (_, message) =>
+        query: callByCall((_, message) =>
           querySchema.parse(message).sql === 'lost'
             ? Promise.reject(failure('LINK_DOWN', 'unsafe'))
             : Promise.resolve(expired),
+        ),
       },
     });
     const [lost] = ['lost', 'expired'].map((sql) =>
@@ -674,10 +676,10 @@ describe('writes sent to other nodes', () => {
       staysAtNode: true,
       port: {
         openWriter: async () => ++sessions,
-        query: (to, message) => {
+        query: callByCall((to, message) => {
           asked.push({ to, session: message.session });
           return answer(to, message, asked.length);
-        },
+        }),
       },
     });
     const ask = async (sql: string, routed = false) => {

@@ -6,7 +6,6 @@ import { describe, expect, it } from 'vitest';
 import type { PortableClient } from '../../../src/client/client.ts';
 import type { ManagerConfigInput } from '../../../src/generated/options.ts';
 import { controlMessages } from '../../../src/network/messaging/control-messages.ts';
-import { messageTypeIds } from '../../../src/network/messaging/messages.ts';
 import type { MessengerComponent } from '../../../src/network/messaging/ports.ts';
 import { simulatedClient } from '../../simulated-client.ts';
 import { SimulatedCluster } from '../../simulated-cluster.ts';
@@ -107,9 +106,7 @@ describe('a query with a group', () => {
       ...messenger,
       request: async (to, type, bytes, options) => {
         const response = await messenger.request(to, type, bytes, options);
-        const { id, request } = controlMessages.groupCall;
-        const query = type === id ? request.decode(bytes) : null;
-        if (query?.type === messageTypeIds.Query && toLose-- > 0) throw failure('TRANSPORT_TIMEOUT');
+        if (type === controlMessages.queries.id && toLose-- > 0) throw failure('TRANSPORT_TIMEOUT');
         return response;
       },
     }));

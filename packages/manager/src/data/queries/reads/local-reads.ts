@@ -1,11 +1,9 @@
 /** Executes reads on this node's replica of one database, once that is as fresh as each read requires. */
-import type { Clock, Counter } from '@cluster/core';
-import { isPromise } from '@cluster/core/support';
-import { LazySignal, ticketOf, withTicket } from '@cluster/core/support';
+import type { Clock, Counter, Done } from '@cluster/core';
+import { isPromise, onAbort, Ticket, ticketOf, toPromise } from '@cluster/core/support';
 import type { Database, QueryResult, QueryRows } from '@cluster/transactions';
 import type { ManagerMetrics } from '../../../base/metrics.ts';
-import { takesSignal } from '../../../base/takes-signal.ts';
-import type { Deadline } from '../../../base/deadline.ts';
+import { Deadline } from '../../../base/deadline.ts';
 import { managerError } from '../../../base/errors.ts';
 import type { ReplicaReport } from '../../../network/messaging/control-schemas.ts';
 import { AppliedWatch } from '../../../replication/applied-watch.ts';
@@ -15,7 +13,9 @@ import type { Replica } from '../../../replication/replica.ts';
 import { databaseError, requireDatabase } from '../database-error.ts';
 import type { BalancerPort } from '../ports.ts';
 import type { LoadMeter } from './load.ts';
-import { beyondLogHint, type ReadRequest } from './read-router.ts';
+import type { ReadNeeds } from '../own-writes.ts';
+import { deferredRead, type Read, ReadExecutor } from './read-executor.ts';
+import { beyondLogHint } from './read-router.ts';
 import { RecentMaximum } from './recent-maximum.ts';
 
 export interface LocalReadsOptions {
@@ -29,17 +29,27 @@ export interface LocalReadsOptions {
   readonly attemptTimeoutMs: number;
 }
 
-type Read = Pick<ReadRequest, 'sql' | 'params'> & Partial<Pick<ReadRequest, 'caller'>>;
-
-export interface LocalRead extends Read, Pick<ReadRequest, 'consistency' | 'minIndex'> {
-  readonly key?: string | null | undefined;
+/** How fresh the replica has to be. */
+export interface LocalNeeds extends ReadNeeds {
   /** Limits the wait for a leader, so that the sender can retry on the other side of a partition. */
   readonly barrierMs?: number;
   /** Whether the caller has to stay on this node, instead of trying a replica that has finished a long write. */
   readonly isPinned?: boolean;
 }
 
+export interface LocalRead extends Read {
+  readonly key?: string | null | undefined;
+}
+
+/** One read of a batch. */
+export interface BatchedRead extends LocalRead {
+  readonly ticket: Ticket;
+  readonly done: Done<QueryResult>;
+}
+
 const applyPollMs = 2;
+/** How long the shortest wait for a read index is remembered, at least. */
+const shortestForMs = 2000;
 
 /** Calls `readNow`. Only an asynchronous result costs a timer, and a deadline of its own. */
 function shortRead(
@@ -49,34 +59,7 @@ function shortRead(
 ): QueryRows | Promise<QueryRows | null> | null {
   const result = database?.readNow?.(sql, params) ?? null;
   if (!isPromise(result)) return result;
-  // A database that has deferred the read finds the ticket on its own promise.
-  const deferred = Promise.resolve(result);
-  if (Object.isExtensible(deferred)) void withTicket(deferred, ticketOf(deadline.signal));
-  return deadline.ofRead().limit(deferred, 'MANAGER_QUERY_TIMEOUT');
-}
-
-/** Reads the data as it is now. */
-export async function executeRead(database: Database, read: Read, deadline: Deadline): Promise<QueryRows> {
-  const short = shortRead(database, read, deadline);
-  const found = isPromise(short) ? await short : short;
-  if (found) return found;
-  deadline.check('MANAGER_QUERY_TIMEOUT');
-  const stop = new LazySignal();
-  const ticket = ticketOf(deadline.signal);
-  if (ticket !== undefined) ticket.executions++;
-  try {
-    // oxlint-disable-next-line typescript/unbound-method -- it is inspected, not called
-    const signal = takesSignal(database.read, 3) ? withTicket(stop.native, ticket) : stop;
-    return await deadline.limit(
-      database.read(read.sql, read.params, signal, read.caller),
-      'MANAGER_QUERY_TIMEOUT',
-    );
-  } catch (error) {
-    stop.abort(error);
-    throw error;
-  } finally {
-    if (ticket !== undefined) ticket.executions--;
-  }
+  return deadline.ofRead().limit(deferredRead(result, ticketOf(deadline.signal)), 'MANAGER_QUERY_TIMEOUT');
 }
 
 /** Rejects a stale read on a replica that is not fresh enough. */
@@ -90,9 +73,13 @@ export class LocalReads {
   readonly #waits = new RecentMaximum();
   readonly #applying: AppliedWatch;
   readonly #shardReads: Counter | null;
+  readonly #executor: ReadExecutor;
+  /** The shortest waits for a read index in this period and the previous one. */
+  #shortest = { ms: Infinity, previousMs: Infinity, sinceMs: -Infinity };
 
   constructor(options: LocalReadsOptions) {
     this.#options = options;
+    this.#executor = new ReadExecutor(options.clock);
     this.#shardReads = options.metrics.ofShard('shard_reads', options.replica?.group);
     this.#applying = new AppliedWatch(options.clock, applyPollMs, () => options.replica?.log ?? null);
   }
@@ -115,20 +102,66 @@ export class LocalReads {
     return { appliedIndex, isLeader: role === 'leader', waitedMs: this.#waits.read(clock.nowMs()) };
   }
 
-  async read(request: LocalRead, deadline: Deadline): Promise<QueryResult> {
-    const { balancer, load, metrics, replica } = this.#options;
-    const { consistency, minIndex } = request;
-    balancer.countServed(request.key ?? undefined);
-    load.inFlight++;
+  /** @param onWaited gets `waitedMs` of a `ServerReport`. */
+  async read(
+    request: LocalRead & LocalNeeds,
+    deadline: Deadline,
+    onWaited?: (ms: number) => void,
+  ): Promise<QueryResult> {
+    this.#options.balancer.countServed(request.key ?? undefined);
+    const index = await this.#ready(request, deadline, onWaited, 1);
+    return toPromise((done) => this.#execute(request, index, deadline.dueMs, deadline.signal, done));
+  }
+
+  /** Serves reads that arrived together: they wait for one read index, and then each runs and ends by itself. */
+  readAll(
+    reads: readonly BatchedRead[],
+    needs: LocalNeeds,
+    timeoutMs: number,
+    onWaited: (ms: number) => void,
+  ): void {
+    const { balancer, clock } = this.#options;
+    const { caller, priority } = (reads[0] as BatchedRead).ticket;
+    const common = new Ticket(clock, priority, undefined, caller);
+    const deadline = new Deadline(clock, timeoutMs, common).ofRead();
+    let waiting = reads.length;
+    const unfollows = reads.map(({ done, key, ticket }) => {
+      balancer.countServed(key ?? undefined);
+      return onAbort(ticket, () => {
+        done({ ok: false, error: new Deadline(clock, 0, ticket).ofRead().error('MANAGER_QUERY_TIMEOUT') });
+        if (--waiting === 0) common.abort();
+      });
+    });
+    const each = (run: (read: BatchedRead) => void): void =>
+      reads.forEach((read, at) => {
+        unfollows[at]?.();
+        read.ticket.waitedMs += common.waitedMs;
+        if (!read.ticket.aborted) run(read);
+      });
+    this.#ready(needs, deadline, onWaited, reads.length).then(
+      (index) => each((read) => this.#execute(read, index, deadline.dueMs, read.ticket, read.done)),
+      (error: unknown) => each(({ done }) => done({ ok: false, error: error as never })),
+    );
+  }
+
+  /** Waits until this replica is fresh enough. @returns an index that the reads see; null if they need none. */
+  async #ready(
+    needs: LocalNeeds,
+    deadline: Deadline,
+    onWaited: ((ms: number) => void) | undefined,
+    reads: number,
+  ): Promise<number | null> {
+    const { clock, database, metrics, replica } = this.#options;
+    const { consistency, minIndex } = needs;
     try {
-      const database = requireDatabase(this.#options.database, 'query');
+      requireDatabase(database, 'query');
       // Without its log, the data here would become outdated unnoticed.
       if (replica === null) throw managerError('MANAGER_REPLICA_BEHIND', 'This node has no running replica.');
       replica.assertCurrent();
       if (consistency !== 'linearizable' && replica.log.mayBeReplaced?.() === true)
         await rejectAsBehind(replica);
       if (consistency === 'stale' && !this.isFresh) {
-        metrics.add('reads_behind');
+        for (let read = 0; read < reads; read++) metrics.add('reads_behind');
         await rejectAsBehind(replica);
       }
       let index: number | null = null;
@@ -136,21 +169,57 @@ export class LocalReads {
       if (
         consistency === 'linearizable' ||
         (minIndex > 0 && mayBeOfEarlierHistory(minIndex, this.appliedIndex ?? 0))
-      )
-        index = await this.#barrier(replica, request, deadline);
-      else if (minIndex > 0) index = await this.#applied(request, deadline);
+      ) {
+        const startMs = clock.nowMs();
+        index = await this.#barrier(replica, needs, deadline);
+        onWaited?.(this.#roundTripPart(startMs));
+      } else if (minIndex > 0) index = await this.#applied(needs, deadline);
       replica.assertCurrent();
-      try {
-        return this.#served(await executeRead(database, request, deadline), index);
-      } catch (error) {
-        throw databaseError(error, database.retriesReads);
-      }
+      return index;
     } catch (error) {
       replica?.assertCurrent();
       throw error;
-    } finally {
-      load.inFlight--;
     }
+  }
+
+  /**
+   * The part of a barrier's wait that is due to the distance to the leader, and not to the lag of this replica. A read may just miss one
+   * round of read index requests, so that is up to twice the shortest recent wait.
+   */
+  #roundTripPart(startMs: number): number {
+    const nowMs = this.#options.clock.nowMs();
+    const { ms, sinceMs } = this.#shortest;
+    if (nowMs - sinceMs >= shortestForMs) this.#shortest = { ms: Infinity, previousMs: ms, sinceMs: nowMs };
+    const shortest = this.#shortest;
+    shortest.ms = Math.min(shortest.ms, nowMs - startMs);
+    return Math.min(nowMs - startMs, 2 * Math.min(shortest.ms, shortest.previousMs));
+  }
+
+  /** Only now does a read count as load: its wait for a read index takes nothing from other reads. */
+  #execute(
+    read: Read,
+    index: number | null,
+    dueMs: number,
+    signal: AbortSignal | undefined,
+    done: Done<QueryResult>,
+  ): void {
+    const { load, replica } = this.#options;
+    const database = this.#options.database as Database;
+    load.inFlight++;
+    this.#executor.run(database, read, dueMs, signal, (outcome) => {
+      load.inFlight--;
+      let result: QueryResult;
+      try {
+        if (!outcome.ok) {
+          replica?.assertCurrent();
+          throw outcome.error;
+        }
+        result = this.#served(outcome.value, index);
+      } catch (error) {
+        return done({ ok: false, error: databaseError(error, database.retriesReads) });
+      }
+      done({ ok: true, value: result });
+    });
   }
 
   /** Serves a short read, for a caller that has checked the freshness. Null: it is not short, or this replica gets no read index. */
@@ -192,7 +261,7 @@ export class LocalReads {
   /** Waits until this replica has every write that was acknowledged before. @returns an index that covers them. */
   async #barrier(
     replica: Replica,
-    { barrierMs = Infinity, isPinned }: Pick<LocalRead, 'barrierMs' | 'isPinned'>,
+    { barrierMs = Infinity, isPinned }: Pick<LocalNeeds, 'barrierMs' | 'isPinned'>,
     deadline: Deadline,
   ): Promise<number> {
     if (replica.isBypassed)
@@ -212,7 +281,7 @@ export class LocalReads {
   }
 
   /** Waits until this replica has applied `minIndex`. */
-  async #applied({ minIndex, isPinned }: LocalRead, deadline: Deadline): Promise<number> {
+  async #applied({ minIndex, isPinned }: LocalNeeds, deadline: Deadline): Promise<number> {
     const { attemptTimeoutMs, clock, replica } = this.#options;
     const longWrites = replica?.longWrites;
     const startMs = clock.nowMs();

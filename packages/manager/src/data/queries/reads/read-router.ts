@@ -2,72 +2,48 @@
  * The routing path of a read, shared by replicas, gateways and clients: pick a node, send, hedge if the response is late, and retry on
  * another node after a failure.
  *
+ * The reads of one turn for one node travel as one batch. Short reads without a key or session also share their route.
+ *
  * An attempt has no timeout of its own, so a long query is not restarted. It ends when its node stops responding to pings, when another
  * attempt wins, or at the caller's deadline. Retries and hedges draw on one budget.
  */
-import { type Clock, ClusterError } from '@cluster/core';
-import { LazySignal, ticketOf, withTicket } from '@cluster/core/support';
-import type { QueryResult, SqlValue } from '@cluster/transactions';
+import type { ClusterError } from '@cluster/core';
+import type { QueryResult } from '@cluster/transactions';
 import type { ManagerMetrics } from '../../../base/metrics.ts';
-import { Deadline, messageTimeoutMs, retryPauseMs } from '../../../base/deadline.ts';
+import { type Deadline, retryPauseMs } from '../../../base/deadline.ts';
 import { codeOf, managerError, stoppedMeanwhile } from '../../../base/errors.ts';
 import type { MessengerComponent } from '../../../network/messaging/ports.ts';
+import { callSize } from '../../../network/messaging/query-request.ts';
 import { Silence } from '../../../network/messaging/silence.ts';
-import type { LoadReport, Priority } from '../../../base/types.ts';
+import { Batcher, type Scheduling } from '../batcher.ts';
 import { databaseError } from '../database-error.ts';
-import type { OwnWrites, ReadNeeds } from '../own-writes.ts';
-import type { BalancerPort, Route } from '../ports.ts';
-import { queryMessage, type RemotePort } from '../writes/remote.ts';
-import type { ReplicaChoice, RouteRequest } from './replica-choice.ts';
-import type { RetryBudget } from './retry-budget.ts';
+import type { ReadNeeds } from '../own-writes.ts';
+import type { Route } from '../ports.ts';
+import {
+  isUnreachable,
+  ReadBatch,
+  type ReadBatchOptions,
+  type ReadCall,
+  type ReadContext,
+  type ReadRequest,
+  ShortStatements,
+} from './read-batch.ts';
 
-export interface ReadRequest extends ReadNeeds, Pick<RouteRequest, 'sessionId' | 'ownerId' | 'key'> {
-  /** Set if `minIndex` comes from the caller's own writes only. */
-  readonly own?: Pick<OwnWrites, 'covered'> | undefined;
-  readonly sql: string;
-  readonly params: readonly SqlValue[];
-  readonly priority: Priority | undefined;
-  /** The identity on whose behalf the read runs. Undefined: the sender. */
-  readonly caller: string | undefined;
-  /** Whether the chosen node must execute the read itself, instead of routing it further. Default true. */
-  readonly isFinalHop?: (nodeId: string) => boolean;
-  /** Bypasses load balancing: the nodes to try, in this order. */
-  readonly only?: readonly string[] | undefined;
-}
-
-export interface ReadRouterOptions {
-  readonly clock: Clock;
-  /** How long a node may be unresponsive. A read without latency history is hedged after this time, too. */
-  readonly attemptTimeoutMs: number;
-  readonly balancer: Pick<BalancerPort, 'hedge'>;
-  readonly budget: RetryBudget;
+export interface ReadRouterOptions extends ReadBatchOptions {
   readonly metrics: Pick<ManagerMetrics, 'add'>;
-  readonly choice: Pick<ReplicaChoice, 'answered' | 'refused'>;
-  readonly pick: (request: ReadRequest, exclude: readonly string[]) => Route | null;
-  readonly send: RemotePort['query'];
   readonly ping: MessengerComponent['ping'];
+  readonly scheduling?: Scheduling | undefined;
   /** Whether this node has stopped, so that no replica will become available. */
   readonly isStopped?: () => boolean;
   /** Whether a read waits until its deadline while no replica can be reached, as it would on a node that has one. */
   readonly waitsForReplica?: () => boolean;
-  /** The replica in this process. */
-  readonly local?: {
-    readonly nodeId: string;
-    read(request: ReadRequest, deadline: Deadline): Promise<QueryResult>;
-    load(): LoadReport;
-  };
-  /**
-   * For a client, which has no failure detector: called when a node cannot be reached. With it, a read waits until its deadline for the
-   * cluster to become available.
-   */
-  readonly onUnreachable?: (nodeId: string) => void;
 }
+
+/** The other strategies spread queries over the replicas, whatever that costs. */
+export const seekQuickest: ReadonlySet<unknown> = new Set(['adaptive', 'locality-aware']);
 
 /** Ends the error of a replica whose log is shorter than `minIndex`. Callers of other releases match it, so it must not change. */
 export const beyondLogHint = ' If no replica reaches it, the index is from a different cluster.';
-
-const isUnreachable = ({ code }: ClusterError): boolean =>
-  code === 'MANAGER_PEER_LOST' || (code.startsWith('TRANSPORT_') && code !== 'TRANSPORT_REMOTE_ERROR');
 
 /** Whether the node could not start the query, so that a retry adds no load to a database. */
 const isUnavailable = (error: ClusterError): boolean =>
@@ -83,11 +59,14 @@ const isNotReady = ({ code, retry }: ClusterError, { consistency, minIndex }: Re
 
 export class ReadRouter {
   readonly #options: ReadRouterOptions;
-  readonly #silence: Silence;
+  readonly #context: ReadContext;
+  readonly #batcher: Batcher<ReadBatch>;
 
   constructor(options: ReadRouterOptions) {
     this.#options = options;
-    this.#silence = new Silence(options.clock, options, options.attemptTimeoutMs);
+    const silence = new Silence(options.clock, options, options.attemptTimeoutMs);
+    this.#context = { ...options, silence, short: new ShortStatements() };
+    this.#batcher = new Batcher(options.scheduling);
   }
 
   async read(request: ReadRequest, deadline: Deadline): Promise<QueryResult> {
@@ -106,7 +85,8 @@ export class ReadRouter {
     let fallback: 'unused' | 'next' | 'used' = 'unused';
     for (;;) {
       deadline.check('MANAGER_QUERY_TIMEOUT', last);
-      const route = pick(request, failed);
+      const shared = last === undefined ? this.#batchToShare(request, deadline) : undefined;
+      const route = shared ?? pick(request, failed);
       if (route === null) {
         last ??= managerError('MANAGER_NO_ENDPOINT', 'No replica is alive and connected.');
         const mayWait = isFree && (isTransient || waitsForReplica?.() === true);
@@ -116,16 +96,11 @@ export class ReadRouter {
         await deadline.sleep(retryPauseMs(clock.nowMs() - startMs));
         continue;
       }
-      const sentMs = clock.nowMs();
+      const sentMs = last === undefined ? startMs : clock.nowMs();
       try {
-        if (fallback !== 'next') return await this.#hedged(route, request, failed, deadline);
+        if (fallback !== 'next') return await this.#send(route, request, failed, deadline);
         fallback = 'used';
-        const result = await this.#hedged(
-          route,
-          { ...request, consistency: 'linearizable' },
-          failed,
-          deadline,
-        );
+        const result = await this.#send(route, { ...request, consistency: 'linearizable' }, failed, deadline);
         request.own?.covered(request.minIndex, result);
         return result;
       } catch (error) {
@@ -171,107 +146,70 @@ export class ReadRouter {
     }
   }
 
-  /** Sends the read to a second replica if the response is late and the retry budget allows it. */
-  #hedged(
-    route: Route,
+  #mayShareRoute({ key, only, ownerId = null, sessionId, sql }: ReadRequest): boolean {
+    const { balancer, short } = this.#context;
+    const isFree = key === undefined && sessionId === undefined && ownerId === null && only === undefined;
+    return isFree && short.has(sql) && seekQuickest.has(balancer.strategy);
+  }
+
+  /** An open batch that the read may join without a route of its own. */
+  #batchToShare(request: ReadRequest, deadline: Deadline): ReadBatch | undefined {
+    const { open } = this.#batcher;
+    if (open.length === 0 || !this.#mayShareRoute(request)) return undefined;
+    const bytes = callSize(request);
+    const traceparent = this.#options.scheduling?.traceparent?.();
+    for (let at = open.length - 1; at >= 0; at--) {
+      const batch = open[at] as ReadBatch;
+      if (batch.isShared && batch.hasRoom(deadline, bytes, traceparent) && batch.matches(request))
+        return batch;
+    }
+    return undefined;
+  }
+
+  #send(
+    to: Route | ReadBatch,
     request: ReadRequest,
     failed: readonly string[],
     deadline: Deadline,
   ): Promise<QueryResult> {
-    const { attemptTimeoutMs, balancer, budget, clock, pick } = this.#options;
-    const at =
-      (to: Route) =>
-      (lost: AbortSignal): Promise<QueryResult> =>
-        this.#attempt(to, request, deadline, lost);
-    const atAnother = (): ReturnType<typeof at> | null => {
-      const another = pick(request, [...failed, route.nodeId]);
-      if (another === null || budget.withdraw(clock.nowMs())) return another && at(another);
-      another[Symbol.dispose]();
-      return null;
-    };
-    return balancer.hedge(at(route), atAnother, route.nodeId, request.sql, {
-      stuckMs: attemptTimeoutMs,
-      lazySignals: true,
+    return new Promise((resolve, reject) => {
+      const call: ReadCall = {
+        sql: request.sql,
+        params: request.params,
+        key: request.key ?? null,
+        sequence: 0,
+        idempotencyKey: null,
+        deadline,
+        resolve,
+        reject,
+        unfollow: null,
+        request,
+        route: to instanceof ReadBatch ? null : to,
+        failed,
+        attempts: 0,
+        error: null,
+      };
+      if (to instanceof ReadBatch) to.add(call);
+      else this.#addRouted(to.nodeId, call);
     });
   }
 
-  /** @param lost aborts when another replica has responded first. */
-  async #attempt(
-    route: Route,
-    request: ReadRequest,
-    deadline: Deadline,
-    lost: AbortSignal,
-  ): Promise<QueryResult> {
-    const { choice, clock, local, onUnreachable, send } = this.#options;
-    const { nodeId } = route;
-    const startMs = clock.nowMs();
-    const done = (ok: boolean | null, load: LoadReport | null, error?: unknown): void =>
-      route.done({ ok, error, latencyMs: clock.nowMs() - startMs, load: load ?? undefined });
-    // The caller chooses its deadline, so reaching it is neither a success nor an error of the node.
-    const abandon = (abortedBy: 'timeout' | 'caller'): void => route.done({ ok: null, abortedBy });
-    const either = deadline.signal && new LazySignal();
-    const unfollowCaller = either?.follow(deadline.signal);
-    either?.follow(lost);
-    const signal = either ?? lost;
-    try {
-      if (nodeId === local?.nodeId) {
-        const result = await local.read(
-          request,
-          new Deadline(
-            clock,
-            deadline.dueMs - startMs,
-            withTicket(signal, ticketOf(deadline.signal)),
-          ).ofRead(),
+  #addRouted(nodeId: string, call: ReadCall): void {
+    const { deadline, failed, request } = call;
+    const { local, scheduling } = this.#options;
+    const traceparent = scheduling?.traceparent?.();
+    // A local read needs no request, and the database should see the async context of its caller.
+    const isLocal = nodeId === local?.nodeId;
+    const bytes = isLocal ? 0 : callSize(call);
+    const open = isLocal
+      ? undefined
+      : this.#batcher.open.findLast(
+          (one) => one.nodeId === nodeId && one.hasRoom(deadline, bytes, traceparent) && one.matches(request),
         );
-        done(true, local.load());
-        return result;
-      }
-      const { sql, params, consistency, minIndex, key = null, priority, caller: actor = null } = request;
-      const timeoutMs = messageTimeoutMs(deadline.dueMs - startMs);
-      const routed = request.isFinalHop?.(nodeId) ?? true;
-      const message = queryMessage(
-        { sql, params, consistency, minIndex, key, routed, actor },
-        null,
-        timeoutMs,
-      );
-      const response = await this.#silence.unlessSilent(nodeId, signal, (orSilent) =>
-        send(nodeId, message, { priority, signal: orSilent, timeoutMs }),
-      );
-      const { failure, load, columns, rows, rowsAffected, lastInsertRowid, index } = response;
-      // Neither a bad statement nor replication lag says anything about the speed of the node.
-      if (failure?.code === 'MANAGER_SESSION_REQUIRED') done(null, load);
-      else if (failure?.code === 'MANAGER_QUERY_TIMEOUT' && deadline.leftMs <= 0) abandon('timeout');
-      else if (failure?.code !== 'MANAGER_REPLICA_BEHIND')
-        done(failure === null || failure.fault === 'caller', load, failure);
-      if (failure !== null) throw new ClusterError(failure);
-      if (index !== null) choice.answered(nodeId, index);
-      const seen = consistency === 'stale' && minIndex === 0 ? null : index;
-      return {
-        columns,
-        rows,
-        rowsAffected,
-        lastInsertRowid,
-        index: seen,
-        nodeId: routed ? nodeId : response.nodeId,
-      };
-    } catch (thrown) {
-      const error = databaseError(thrown);
-      // Only the first outcome of a route counts, so this has no effect after a response.
-      if (lost.aborted) done(null, null);
-      else if (error.code === 'MANAGER_REPLICA_BEHIND' || error.code === 'MANAGER_GROUP_UNAVAILABLE')
-        route[Symbol.dispose]();
-      else if (deadline.signal?.aborted === true)
-        abandon(
-          (deadline.signal.reason as Partial<Error> | null)?.name === 'TimeoutError' ? 'timeout' : 'caller',
-        );
-      else if (deadline.leftMs <= 0) abandon('timeout');
-      else {
-        done(error.fault === 'caller', null, isUnreachable(error) ? undefined : error);
-        if (error.fault !== 'caller' && isUnreachable(error)) onUnreachable?.(nodeId);
-      }
-      throw error;
-    } finally {
-      unfollowCaller?.();
-    }
+    const batch = open ?? new ReadBatch(this.#context, nodeId, request, deadline, traceparent);
+    batch.add(call, bytes);
+    if (isLocal) return this.#batcher.sendNow(batch);
+    batch.isShared ||= failed.length === 0 && this.#mayShareRoute(request);
+    if (open === undefined) this.#batcher.add(batch);
   }
 }

@@ -1,19 +1,14 @@
 /** `read()` and `rows()`: on the local replica, or on that of another member. */
 import { ClusterError } from '@cluster/core';
 import { throwIfAborted, Ticket, withTicket } from '@cluster/core/support';
-import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
+import type { Database, QueryResult, QueryRows, SqlValue } from '@cluster/transactions';
 import { type ManagerMetrics, shardCounter } from '../../../base/metrics.ts';
 import { type NodeContext, queryDeadline } from '../../../base/context.ts';
 import { type Deadline, messageTimeoutMs, retryPauseMs } from '../../../base/deadline.ts';
 import { logMissing, managerError } from '../../../base/errors.ts';
-import { MessageCodec } from '../../../network/messaging/codec.ts';
-import { handleControl, settled, unwrap } from '../../../network/messaging/control.ts';
-import { controlMessages } from '../../../network/messaging/control-messages.ts';
-import { unlessTooLarge } from '../../../network/messaging/forwarded-calls.ts';
-import type { ClusterMessageInput } from '../../../network/messaging/messages.ts';
-import { orThrow, tryControl } from '../../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../../network/messaging/ports.ts';
-import { needsWideCodec, type RowsRequest, wideCodec } from '../../../network/messaging/query-wire.ts';
+import type { QueryRequest } from '../../../network/messaging/query-request.ts';
+import type { RowsRequest } from '../../../network/messaging/query-wire.ts';
 import { Silence } from '../../../network/messaging/silence.ts';
 import { mainGroup } from '../../../replication/durable-state.ts';
 import { withWeakerLevels } from '../../../replication/quorum-loss.ts';
@@ -24,7 +19,10 @@ import type { ReadOptions } from '../options.ts';
 import { forwardedRows, isTransient } from './forwarded-rows.ts';
 import type { OnColumns } from './row-iterator.ts';
 import type { Reader, RowsOptions } from './row-streams.ts';
-import { executeRead, rejectAsBehind } from './local-reads.ts';
+import { rejectAsBehind } from './local-reads.ts';
+import { ReadExecutor } from './read-executor.ts';
+import type { Received } from '../ports.ts';
+import type { QuerySender } from '../query-sender.ts';
 import { classifyStatement } from '../statement.ts';
 
 type Params = readonly SqlValue[];
@@ -41,39 +39,38 @@ export interface ReplicaReadsOptions {
   readonly context: NodeContext;
   readonly messenger: MessengerComponent;
   readonly replicas: Replicas;
+  readonly sender: Pick<QuerySender, 'to'>;
   readonly metrics: Pick<ManagerMetrics, 'queryEnded'>;
 }
 
 export class ReplicaReads {
   readonly #options: ReplicaReadsOptions;
-  readonly #codec = new MessageCodec();
+  readonly #executor: ReadExecutor;
   readonly #silence: Silence;
 
   constructor(options: ReplicaReadsOptions) {
     this.#options = options;
-    const { context, messenger, replicas } = options;
+    const { context, messenger } = options;
     this.#silence = new Silence(context.clock, messenger, context.config.attemptTimeoutMs);
-    const codecs = [
-      [controlMessages.groupRead, this.#codec],
-      [controlMessages.forwardedRead, wideCodec],
-    ] as const;
-    for (const [message, codec] of codecs)
-      handleControl(messenger, message, ({ group, consistency, payload }, { priority, signal }) =>
-        settled(context.nodeId, async () => {
-          const { sql, params, timeoutMs } = codec.decode('Query', payload);
-          const found = await this.#asQuery(
-            { consistency, priority, signal, timeoutMs },
-            async (deadline) => {
-              const replica = replicas.requireServing(group);
-              const confirmed = consistency === 'stale' ? undefined : replica.confirmedSoon(deadline);
-              if (confirmed !== undefined) await confirmed;
-              return this.#readHere(replica, { sql, params, consistency }, deadline);
-            },
-          ).catch((error: unknown) => Promise.reject(databaseError(error)));
-          const result = { nodeId: context.nodeId, columns: [...found.columns], rows: rowsToSend(found) };
-          return this.#codec.encode({ kind: 'QueryResult', ...result });
-        }),
-      );
+    this.#executor = new ReadExecutor(context.clock);
+  }
+
+  /** Serves a call of a `replica-read` request. */
+  async serve(
+    { consistency, group, timeoutMs }: QueryRequest,
+    { params, sql }: Pick<Read, 'params' | 'sql'>,
+    ticket: Ticket,
+  ): Promise<QueryResult> {
+    const { context, replicas } = this.#options;
+    const call = { consistency, priority: ticket.priority, signal: ticket, timeoutMs };
+    const found = await this.#asQuery(call, async (deadline) => {
+      const replica = replicas.requireServing(group ?? mainGroup);
+      const confirmed = consistency === 'stale' ? undefined : replica.confirmedSoon(deadline);
+      if (confirmed !== undefined) await confirmed;
+      return this.#readHere(replica, { sql, params, consistency }, deadline);
+    });
+    const rows = { columns: [...found.columns], rows: rowsToSend(found) };
+    return { ...rows, rowsAffected: 0, lastInsertRowid: null, nodeId: context.nodeId, index: null };
   }
 
   read(text: string, params: Params, options: Omit<ReadOptions, 'params'>): Promise<QueryRows> {
@@ -251,7 +248,7 @@ export class ReplicaReads {
     } else if (!replica.isFresh) await rejectAsBehind(replica);
     shardCounter(this.#options.context.metrics, 'shard_reads', replica.group)?.add();
     try {
-      return await executeRead(database, { sql, params }, deadline);
+      return await this.#executor.read(database, { sql, params }, deadline);
     } catch (error) {
       replica.assertCurrent();
       throw error;
@@ -264,28 +261,36 @@ export class ReplicaReads {
     { sql, params, consistency, priority }: Read,
     deadline: Deadline,
   ): Promise<QueryRows> {
-    const { messenger, replicas } = this.#options;
-    const { forwardedRead, groupRead } = controlMessages;
+    const { messenger, replicas, sender } = this.#options;
+    const traceparent = messenger.traceparent?.();
     if (consistency !== 'stale') replicas.assertUnfenced();
     return replicas
       .requireRemote(group, 'read')
       .failover.call(deadline, { seeksLeader: consistency !== 'stale', isHedged: false }, async (to) => {
         const timeoutMs = messageTimeoutMs(deadline.leftMs);
-        const query: ClusterMessageInput = { kind: 'Query', sql, params: [...params], timeoutMs };
-        const body = (codec: MessageCodec): Parameters<typeof groupRead.request.encode>[0] => ({
-          group,
+        const request = {
+          kind: 'replica-read',
           consistency,
-          payload: codec.encode(query),
-        });
-        const response = await this.#silence.unlessSilent(to, deadline.signal, async (signal) => {
-          const call = { timeoutMs, signal, priority, failFast: true };
-          const wide = needsWideCodec({ sql, params })
-            ? unlessTooLarge(await tryControl(messenger, to, forwardedRead, body(wideCodec), call))
-            : null;
-          return wide ?? orThrow(await tryControl(messenger, to, groupRead, body(this.#codec), call));
-        });
-        const { columns, rows } = this.#codec.decode('QueryResult', unwrap(response));
-        return { columns, rows };
+          minIndex: 0,
+          routed: true,
+          actor: null,
+          client: null,
+          clientId: 0,
+          timeoutMs,
+          isShortened: false,
+          calls: [{ sql, params, key: null, sequence: 0, idempotencyKey: null }],
+        } as const;
+        const received: Received[] = [];
+        const receiver = {
+          received: (_at: number, one: Received) => void received.push(one),
+          onCancel: null,
+        };
+        await this.#silence.unlessSilent(to, deadline.signal, (signal) =>
+          sender.to(group)(to, request, { timeoutMs, signal, priority, traceparent }, receiver),
+        );
+        const outcome = received[0] as Received;
+        if ('rows' in outcome) return { columns: outcome.columns, rows: outcome.rows };
+        throw 'error' in outcome ? outcome.error : new ClusterError(outcome.failure);
       });
   }
 }

@@ -1,70 +1,34 @@
 /**
  * Sends writes to the leader on behalf of a gateway or a client. Reads take the path in `read-router.ts`.
  *
- * When a node fails, the write is retried on the next one with the same client ID and sequence number, so a write whose
- * response was lost is not executed twice.
+ * The writes of one turn travel as one batch. When a node fails, the open ones are retried on the next, each with the same client ID and
+ * sequence number, so a write whose response was lost is not executed twice.
  */
-import { type Clock, ClusterError } from '@cluster/core';
+import type { Clock, ClusterError } from '@cluster/core';
 import { describeError, ticketOf } from '@cluster/core/support';
-import type { QueryResult, SessionMark, SqlValue } from '@cluster/transactions';
+import type { QueryResult, SessionMark } from '@cluster/transactions';
 import type { Deadline } from '../../../base/deadline.ts';
 import { managerError, remotePermissionError } from '../../../base/errors.ts';
-import type { MessageOf } from '../../../network/messaging/messages.ts';
-import { type BoundMark, type BoundSession, plainMark } from '../../../network/messaging/session-owner.ts';
+import type { SendOptions } from '../../../network/messaging/ports.ts';
+import { callSize } from '../../../network/messaging/query-request.ts';
+import type { BoundSession } from '../../../network/messaging/session-owner.ts';
 import type { Priority } from '../../../base/types.ts';
 import type { Failover } from '../../../replication/failover.ts';
 import { CallerWindows } from '../../../replication/proposals/caller-windows.ts';
-import { rejectedAt } from '../../../replication/proposals/write-outcome.ts';
-import { isSessionLost, type Release, sessionLost, Writer } from '../../../replication/proposals/writer.ts';
+import { type Release, Writer } from '../../../replication/proposals/writer.ts';
+import { type BatchedCall, Batcher, type Scheduling } from '../batcher.ts';
+import type { SendQueries } from '../ports.ts';
+import { type QueryToSend, WriteBatch, type WriteTerms } from './write-batch.ts';
 
-export interface RemoteCall {
-  readonly priority?: Priority | undefined;
-  readonly signal?: AbortSignal | undefined;
-  readonly timeoutMs: number;
-  /** As in `Attempt`. */
-  readonly isShortened?: boolean | undefined;
-  /** As in `QueryToSend`. */
-  readonly client?: string | undefined;
-}
+export type { QueryToSend };
 
 export interface RemotePort {
-  query(to: string, message: MessageOf<'Query'>, call: RemoteCall): Promise<MessageOf<'QueryResult'>>;
+  readonly query: SendQueries;
   /** @param owner the identity for which it is opened; null = this process itself. */
-  openWriter(to: string, owner: string | null, call: RemoteCall): Promise<number>;
+  openWriter(to: string, owner: string | null, call: SendOptions): Promise<number>;
   /** As `openWriter`, for a bound session. Null: that node cannot open one. */
-  openBound?(to: string, owner: string | null, call: RemoteCall): Promise<BoundSession | null>;
+  openBound?(to: string, owner: string | null, call: SendOptions): Promise<BoundSession | null>;
 }
-
-export interface QueryToSend {
-  readonly sql: string;
-  readonly params: readonly SqlValue[];
-  readonly consistency: 'stale' | 'linearizable';
-  /** The identity on whose behalf this process acts; null = itself. */
-  readonly actor: string | null;
-  /** The client for which this node's application writes. The write takes that client's share, and may use a session of either. */
-  readonly client?: string | undefined;
-  readonly key: string | null;
-  readonly minIndex: number;
-  readonly routed: boolean;
-}
-
-/** The codec is fastest with all fields, in this order. */
-export const queryMessage = (
-  { sql, params, consistency, minIndex, actor, key, routed }: QueryToSend,
-  session: BoundMark | null,
-  timeoutMs: number,
-): MessageOf<'Query'> => ({
-  kind: 'Query',
-  sql,
-  params: [...params],
-  consistency,
-  minIndex,
-  session: session && plainMark(session),
-  actor: session?.owner ?? actor,
-  key,
-  routed,
-  timeoutMs,
-});
 
 export interface RemoteOptions {
   readonly clock: Clock;
@@ -74,17 +38,20 @@ export interface RemoteOptions {
   readonly release?: Release;
   /** Whether a routed query is meant for the next node in turn, instead of the leader. */
   readonly staysAtNode?: boolean;
+  readonly scheduling?: Scheduling | undefined;
 }
 
 export class RemoteQueries {
   readonly #options: RemoteOptions;
   readonly #writer: Writer;
   readonly #windows = new CallerWindows();
+  readonly #batcher: Batcher<WriteBatch>;
   /** Why a node has refused the last attempt to open a client session; null: not because of a long write. */
   #openBlocker: ClusterError | null = null;
 
   constructor(options: RemoteOptions) {
     this.#options = options;
+    this.#batcher = new Batcher(options.scheduling);
     this.#writer = new Writer(
       options.clock,
       (deadline) => this.openWriter(null, deadline),
@@ -107,13 +74,13 @@ export class RemoteQueries {
   ): Promise<QueryResult> {
     if (session !== undefined)
       return this.#windows.run(session, deadline, () =>
-        this.#askAs(query, session, priority, deadline, { isRelayed }),
+        this.#send({ query, session, priority, isImplicit: false, isRelayed }, deadline),
       );
     let isSent = false;
     try {
       return await this.#writer.use(deadline, (mark) => {
         isSent = true;
-        return this.#askAs(query, mark, priority, deadline, { isImplicit: true });
+        return this.#send({ query, session: mark, priority, isImplicit: true, isRelayed: false }, deadline);
       });
     } catch (error) {
       throw (
@@ -148,7 +115,7 @@ export class RemoteQueries {
     });
   }
 
-  #open<T>(deadline: Deadline, request: (to: string, call: RemoteCall) => Promise<T>): Promise<T> {
+  #open<T>(deadline: Deadline, request: (to: string, call: SendOptions) => Promise<T>): Promise<T> {
     return this.#options.failover.call(deadline, { seeksLeader: true }, (to, { signal, timeoutMs }) =>
       request(to, { signal, timeoutMs }).catch((error: unknown) => {
         const isBlocked = remoteCodeOf(error) === 'MANAGER_WRITES_BLOCKED';
@@ -158,43 +125,33 @@ export class RemoteQueries {
     );
   }
 
-  async #askAs(
-    query: QueryToSend,
-    session: BoundMark,
-    priority: Priority | undefined,
-    deadline: Deadline,
-    { isImplicit = false, isRelayed = false },
-  ): Promise<QueryResult> {
+  #send(terms: WriteTerms, deadline: Deadline): Promise<QueryResult> {
     ticketOf(deadline.signal)?.pin();
-    let refusedBy: Set<string> | undefined;
-    const seeksLeader = !query.routed || this.#options.staysAtNode !== true;
-    const answer = await this.#options.failover.call(
-      deadline,
-      { seeksLeader, isWrite: true, isRelayed },
-      async (to, { hasOthers, isShortened, mayBeApplied, signal, timeoutMs }) => {
-        const result = await this.#options.port.query(to, queryMessage(query, session, timeoutMs), {
-          client: query.client,
-          isShortened,
-          priority,
-          signal,
-          timeoutMs,
-        });
-        if (result.failure === null) return result;
-        const failure = new ClusterError(result.failure);
-        if (!isSessionLost(failure.code, isImplicit)) throw rejectedAt(failure, result.index);
-        // A downgraded node rejects a bound session. If every other attempt was refused, a new session can take the write.
-        if (failure.code === 'MANAGER_SESSION_FORBIDDEN' && !mayBeApplied())
-          throw sessionLost(failure, false);
-        // Otherwise another node may still know the outcome.
-        if (hasOthers() && isImplicit && session.owner !== undefined && refusedBy?.has(to) !== true) {
-          (refusedBy ??= new Set()).add(to);
-          throw managerError('MANAGER_NO_ENDPOINT', failure.message, { cause: failure, retry: 'unsafe' });
-        }
-        throw sessionLost(failure, hasOthers());
-      },
-    );
-    const { columns, rows, rowsAffected, lastInsertRowid, nodeId, index } = answer;
-    return { columns, rows, rowsAffected, lastInsertRowid, nodeId, index };
+    return new Promise((resolve, reject) => {
+      const { idempotencyKey = null, key, params, sql } = terms.query;
+      const { sequence } = terms.session;
+      const call: BatchedCall = {
+        sql,
+        params,
+        key,
+        sequence,
+        idempotencyKey,
+        deadline,
+        resolve,
+        reject,
+        unfollow: null,
+      };
+      const bytes = callSize(call);
+      const traceparent = this.#options.scheduling?.traceparent?.();
+      const priority = terms.priority ?? 'Normal';
+      // In an earlier batch, it would overtake other writes.
+      const latest = this.#batcher.open.findLast((batch) => batch.priority === priority);
+      if (latest?.hasRoom(deadline, bytes, traceparent) === true && latest.matches(terms, deadline))
+        return latest.add(call, bytes);
+      const batch = new WriteBatch(this.#options, terms, deadline, traceparent);
+      batch.add(call, bytes);
+      this.#batcher.add(batch);
+    });
   }
 }
 
