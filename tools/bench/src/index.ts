@@ -23,3 +23,4 @@ export { benchSwim, swimDefaults, swimQuick } from './swim/bench.ts';
 export { benchJoin, joinDefaults, joinQuick } from './swim/join-bench.ts';
 export { runInterop } from './swim/interop.ts';
 export { benchSql, sqlDefaults, sqlQuick } from './sql/bench.ts';
+export { benchWatch, watchDefaults, watchQuick } from './watch/bench.ts';

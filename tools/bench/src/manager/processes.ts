@@ -17,7 +17,7 @@ export async function startManagerProcesses(
   place: Workplace,
   program: string,
   voters: readonly string[] = ['n1', 'n2', 'n3'],
-  settings: Pick<ManagerOrder['options'], 'raft'> = {},
+  settings: Pick<ManagerOrder['options'], 'raft' | 'clients'> = {},
 ): Promise<ManagerProcesses> {
   const nodes = voters.map((nodeId) => place.start(nodeId, program));
   const [credentials, home] = [new Credentials('bench'), await place.directory('managers')];

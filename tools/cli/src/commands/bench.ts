@@ -37,7 +37,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .description('benchmark the packages against a baseline and other projects, in one run')
     .argument(
       '[benchmarks...]',
-      'stepper, balancer, transport, raft, groups, manager, sql, placement, shards, routing, priority, swim, swim-join, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
+      'stepper, balancer, transport, raft, groups, manager, sql, placement, shards, routing, priority, watch, swim, swim-join, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
     )
     .option('--rounds <n>', 'number of rounds for each contender', integer(1, 1000))
     .option('--quick', 'smoke test: short runs with unreliable figures')
@@ -136,7 +136,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--profile <directory>',
-      'transport, raft, groups, manager, sql, placement, priority, cluster: write CPU profiles to this directory',
+      'transport, raft, groups, manager, sql, placement, priority, watch, cluster: write CPU profiles to this directory',
     )
     .option('--json', 'print one line of JSON for each benchmark; tables go to standard error')
     .option('--write', 'update the tables in docs/benchmarks')
@@ -246,6 +246,8 @@ function benchmarks(
       const given = { ...compared, folder };
       return bench.benchPriority(override(base(bench.priorityDefaults, bench.priorityQuick), given), say);
     },
+    watch: () =>
+      bench.benchWatch(override(base(bench.watchDefaults, bench.watchQuick), { rounds, profile }), say),
     sim: () => {
       const own = base(bench.simDefaults, bench.simQuick);
       const chosen = cases(['pools', 'slow', 'deaths', ...Object.keys(bench.troubleCases)]);
