@@ -24,7 +24,11 @@ const refusals: ReadonlySet<string> = new Set([
   'MANAGER_WATCH_REFUSED',
 ]);
 /** Another node may serve the request, but this one never will. */
-const lastingFailures: ReadonlySet<string> = new Set(['MANAGER_WATCH_UNSUPPORTED', 'MANAGER_WATCH_FAILED']);
+const lastingFailures: ReadonlySet<string> = new Set([
+  'MANAGER_GROUP_UNAVAILABLE',
+  'MANAGER_WATCH_UNSUPPORTED',
+  'MANAGER_WATCH_FAILED',
+]);
 
 interface Demand {
   readonly from: string | null;

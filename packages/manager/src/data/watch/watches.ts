@@ -1,6 +1,6 @@
 /** `watch()` and `enableWatch()` of a node or a client. */
 import type { CallOptions } from '@cluster/core';
-import { LazySignal } from '@cluster/core/support';
+import { describeError, LazySignal } from '@cluster/core/support';
 import type { ShardOptions, SqlParams, WatchItem } from '@cluster/transactions';
 import { copyOptions, enableWatchSql, hasShardKey } from '@cluster/transactions/support';
 import { Deadline } from '../../base/deadline.ts';
@@ -119,6 +119,15 @@ export class Watches {
       ...(group !== null && { group }),
       ...(signal !== undefined && { signal }),
       ...(given.timeoutMs !== undefined && { timeoutMs: deadline.leftMs }),
+    }).catch((cause: unknown) => {
+      // The SQLite of 0.10 takes the statement for any other PRAGMA.
+      if (codeOf(cause) !== 'SQL_NOT_ALLOWED' || !describeError(cause).includes('cannot begin with PRAGMA'))
+        throw cause;
+      throw managerError(
+        'MANAGER_WATCH_UNSUPPORTED',
+        'The write reached a node that runs a release without watch().',
+        { cause },
+      );
     });
   }
 
