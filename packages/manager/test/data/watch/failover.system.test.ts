@@ -19,7 +19,7 @@ const intercepting =
 
 const faults: Record<string, (stage: Stage, node: string, others: string[]) => void> = {
   crashes: ({ world }, node) => world.crash(node),
-  freezes: ({ world }, node) => world.pause(node, 60_000),
+  freezes: ({ world }, node) => world.pause(node),
   'is cut off from the other voters': ({ world }, node, others) => {
     for (const other of others) (world.cut(node, other), world.cut(other, node));
   },

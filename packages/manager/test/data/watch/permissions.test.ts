@@ -37,6 +37,11 @@ describe.each(['n1', 'gateway'])('a client of %s', (entry) => {
     expect(seen).toEqual(['reset', 'copy own=1']);
   });
 
+  it('fails if no node knows its default database', async () => {
+    const { client, stage } = await start({ changes: true, databases: ['typo'] });
+    expect((await stage.outcome(client.watch().next())).code).toBe('MANAGER_GROUP_UNAVAILABLE');
+  });
+
   it.each([...new Set(['n1', entry])])(
     'is refused if %s has a Query handler, but a node is not',
     async (handling) => {

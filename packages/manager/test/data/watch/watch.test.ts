@@ -25,6 +25,20 @@ it('copies and then follows, and every cursor resumes on a voter, a gateway and 
   }
 });
 
+it('a gateway without the shard in its settings serves its watchers and its clients', async () => {
+  const stage = new Stage('n1', 'gateway');
+  stage.createOptions = (name) => (name === 'gateway' ? { shards: [] } : {});
+  await stage.startAll(['n1', 'gateway'], { voters: ['n1'], clients: { web: { changes: true } } });
+  await stage.untilReady('n1', 'gateway');
+  await stage.world.settle(stage.at('n1').enableWatch({ group: 3, tables: ['kv'] }));
+  await stage.world.settle(stage.at('n1').query('SET a 1', { group: 3 }));
+  for (const caller of [await stage.client(['gateway']), stage.at('gateway')]) {
+    const { seen } = consume(caller.watch({ group: 3 }));
+    await stage.world.pass(500);
+    expect(seen).toEqual(['reset', 'copy a=1']);
+  }
+});
+
 it("'now' starts at the call, and never copies", async () => {
   const stage = await Stage.start(['n1']);
   await stage.write('n1', 'SET a 1');
