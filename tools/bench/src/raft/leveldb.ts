@@ -11,7 +11,7 @@ const root = join(import.meta.dirname, '../../../..');
 
 /**
  * @param raft overrides of the defaults.
- * @param checkout has the packages and the example. Default: this one.
+ * @param checkout has the packages. Default: this one.
  */
 export async function startLevelDb(
   { place, identities }: Site,
@@ -21,7 +21,7 @@ export async function startLevelDb(
   const { server, example } = await bundle({
     programs: {
       server: join(import.meta.dirname, 'leveldb-program.ts'),
-      example: join(checkout?.root ?? root, 'docs/examples/leveldb/leveldb.ts'),
+      example: join(root, 'docs/examples/leveldb/leveldb.ts'),
     },
     outdir: await place.directory('programs'),
     // The example's directory has no node_modules.
