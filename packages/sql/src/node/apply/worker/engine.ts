@@ -397,6 +397,7 @@ export class SqlEngine {
       this.#keepResult(entry, bytes);
       return bytes;
     });
+    this.#touchSessions(part);
     for (const session of part.released ?? []) this.#releaseResults(session);
     this.#divergence.store();
     if (this.#version !== versionBefore) setMetaValue(this.#connection, 'version', this.#version);
@@ -538,10 +539,22 @@ export class SqlEngine {
     this.#connection.database.exec(refuseOlderReleases);
   }
 
-  #keepResult({ index, session }: Entry, bytes: Uint8Array): void {
+  /** Records the last use of each session, with one statement however many writes it has. */
+  #touchSessions({ entries }: Part): void {
+    const lastIndexes = new Map<number, number>();
+    for (const { entry } of entries)
+      if (entry.session !== null) lastIndexes.set(entry.session.clientId, entry.index);
+    for (const [clientId, index] of lastIndexes)
+      this.#connection.run(
+        'UPDATE _cluster_sessions SET last_index = ? WHERE client_id = ?',
+        index,
+        clientId,
+      );
+  }
+
+  #keepResult({ session }: Entry, bytes: Uint8Array): void {
     if (session === null) return;
     const { clientId, sequence } = session;
-    this.#connection.run('UPDATE _cluster_sessions SET last_index = ? WHERE client_id = ?', index, clientId);
     this.#connection.run(
       'INSERT OR REPLACE INTO _cluster_results VALUES (?, ?, ?)',
       clientId,
