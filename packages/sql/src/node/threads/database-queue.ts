@@ -16,7 +16,9 @@ export class DatabaseQueue<T extends { readonly sinceMs: number }> {
 
   /** When the oldest request of a database began to wait; Infinity if it has none. */
   oldestMs(file: SharedFile): number {
-    return Math.min(...[...(this.#queues.get(file)?.heads() ?? [])].map(({ sinceMs }) => sinceMs));
+    let oldestMs = Infinity;
+    for (const { sinceMs } of this.#queues.get(file)?.heads() ?? []) oldestMs = Math.min(oldestMs, sinceMs);
+    return oldestMs;
   }
 
   push(file: SharedFile, caller: string, item: T, priority?: Priority): void {

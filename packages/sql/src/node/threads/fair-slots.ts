@@ -113,6 +113,8 @@ export class FairSlots {
 
   /** How long the oldest request of a database has waited. */
   queuedMs(file: SharedFile): number {
+    // Every query asks for the load.
+    if (this.#lanes.size === 0) return 0;
     const oldestMs = Math.min(...Object.values(this.#queues).map((queue) => queue.oldestMs(file)));
     return Math.max(0, this.#clock.nowMs() - oldestMs);
   }
