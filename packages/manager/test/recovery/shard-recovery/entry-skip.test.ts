@@ -49,6 +49,38 @@ it('skips a crashing entry, and only the one that a replica is stopped at', asyn
   expect([...bad.reached]).toEqual([]);
 });
 
+it('skips one crashing write of a batch, and keeps each write beside it once', async () => {
+  const bad = await BadEntryCluster.started(4);
+  const { cluster } = bad;
+  await bad.supervise(8000);
+  const sender = ['n1', 'n2', 'n3', 'n4'].find((name) => !cluster.hostsOf(group).includes(name)) as string;
+  const keys = ['b1', 'b2', 'bad', 'b3', 'b4'];
+  const acknowledged: string[] = [];
+  for (const key of keys)
+    cluster
+      .at(sender)
+      .query(`ADD ${key} 1`, { group, timeoutMs: 120_000 })
+      .then(
+        () => acknowledged.push(key),
+        () => undefined,
+      );
+  await bad.supervise(20_000);
+  await recover(bad, bad.blamed);
+  await expectReplicas(bad, 1, undefined);
+  const others = keys.filter((key) => key !== 'bad');
+  await cluster.until('the other writes are acknowledged', () =>
+    others.every((key) => acknowledged.includes(key)),
+  );
+  for (const name of cluster.hostsOf(group))
+    expect(keys.map((key) => cluster.databaseOf(name, group).values.get(key))).toEqual([
+      1,
+      1,
+      undefined,
+      1,
+      1,
+    ]);
+});
+
 it('holds the replicas before an endless entry, which reaches no other host, and skips it after their restarts', async () => {
   const bad = await BadEntryCluster.started(4);
   const { cluster } = bad;
