@@ -12,7 +12,7 @@ import { metadata } from './workloads/metadata.ts';
 import { type ClientApi, codeOf, type NodeOperation, type Operation } from './workloads/operation.ts';
 import { Positions } from './workloads/positions.ts';
 import { openSession, Sessions } from './workloads/sessions.ts';
-import { append, burst, command, distributed, interactive, read, stream } from './workloads/sql.ts';
+import { append, batch, burst, command, distributed, interactive, read, stream } from './workloads/sql.ts';
 
 export type Caller = Process<ClientApi>;
 
@@ -44,6 +44,8 @@ export class Clients {
   readonly #sessions = new Sessions();
   readonly #serving = new Set<Caller>();
   #operations = 0;
+  #batches = 0;
+  #batchPrng: Prng | undefined;
 
   readonly #anywhere: Workloads<Operation> = {
     statements: (operation, writes) =>
@@ -170,11 +172,23 @@ export class Clients {
 
   async #run(process: Caller): Promise<void> {
     this.#serving.add(process);
+    if (this.#deployment.mix.sendsBatches === true) void this.#sendBatches(process);
     while (!process.isStopping) {
       // A slow operation does not hold back the next one.
       const workload = this.isActive ? this.#prng.pick(this.workloadsOf(process)) : undefined;
       if (workload !== undefined) this.perform(process, workload).catch(() => undefined);
       await process.sleep(this.#prng.exponential(this.#deployment.mix.thinkMs));
+    }
+  }
+
+  async #sendBatches(process: Caller): Promise<void> {
+    const deployment = this.#deployment;
+    const prng = (this.#batchPrng ??= Prng.fromSeed(deployment.world.seed, 'batches'));
+    while (!process.isStopping) {
+      const id = `${process.name}.b${++this.#batches}`;
+      if (this.isActive)
+        void batch({ id, process, deployment, prng, api: process.api, history: () => this.history });
+      await process.sleep(prng.exponential(3 * deployment.mix.thinkMs));
     }
   }
 

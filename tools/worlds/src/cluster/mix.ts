@@ -128,6 +128,8 @@ export interface Mix {
   readonly workloads: readonly Workload[];
   /** `mixed`: queries name all priorities. `shed`: they also come in bursts beyond a low `maxPendingQueries`. Absent: they name none. */
   readonly priorities?: 'mixed' | 'shed' | undefined;
+  /** Each process also makes several calls at a time, which travel as one request. */
+  readonly sendsBatches?: boolean | undefined;
   /** The mean pause of a client between two operations. */
   readonly thinkMs: number;
   readonly faultWeights: Readonly<Partial<Record<NemesisFault, number>>>;

@@ -44,6 +44,7 @@ const during = (actions: Round['actions'], more: Partial<Plan> = {}): Partial<Pl
   thinkMs: 1000,
   workloads: ['statements'],
   priorities: undefined,
+  sendsBatches: false,
   faultWeights: {},
   rounds: [{ actions, test: null }],
   ...more,
@@ -364,6 +365,25 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
     patches: [prepend('src/ticket.ts', 'pin', 'return')],
     breaks: [invariants.serializable],
     plan: during(['rollingRestart'], { priorities: 'shed', thinkMs: 300 }),
+  },
+  retryRenumbered: {
+    name: 'the retry of a batch numbers its remaining writes from the start',
+    patches: [
+      {
+        file: 'writes/write-batch.ts',
+        find: /^ {6}calls,$/m,
+        replace: 'calls: calls.map((call, at) => ({ ...call, sequence: this.calls[at].sequence })),',
+      },
+    ],
+    breaks: [invariants.ownResult, invariants.serializable],
+    plan: during([], {
+      nodes: 4,
+      hasService: true,
+      sendsBatches: true,
+      thinkMs: 300,
+      faultWeights: { crash: 1, pause: 1, partition: 1 },
+      rounds: [{ actions: ['rollingRestart'], test: 'nemesis' }],
+    }),
   },
   cutOffSpareReady: {
     name: 'a spare on the minority side stays ready',

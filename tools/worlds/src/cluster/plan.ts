@@ -128,6 +128,7 @@ export function drawPlan(seed: number): Plan {
     ...widenMix(prng, basic),
     startsCoordinated: action !== 'enableCoordination',
     priorities: drawPriorities(seed),
+    sendsBatches: Prng.fromSeed(seed, 'sends batches').chance(0.5),
     rounds,
   };
 }

@@ -129,6 +129,23 @@ export async function burst(operation: Operation): Promise<void> {
   await Promise.all([...low, ...writes('Critical', pendingMax)]);
 }
 
+/** Reads and writes of one turn, with one priority. Some writes are cancelled, so that a retry has only a part of its batch. */
+export async function batch(operation: Operation): Promise<void> {
+  const { api, deployment, id, prng, process } = operation;
+  const options = deployment.nextPriority();
+  const cancellation = new AbortController();
+  const timer = process.clock.setTimer(prng.exponential(300), () => cancellation.abort());
+  const call = (_: unknown, at: number): Promise<unknown> => {
+    const own = { ...operation, id: `${id}.${at}` };
+    if (prng.chance(0.3))
+      return statement(own, false, (sql, params) => api.query(sql, { ...options, params }));
+    return append(own, prng.chance(0.2) ? { ...options, signal: cancellation.signal } : options);
+  };
+  await Promise.allSettled(Array.from({ length: prng.between(2, 8) }, call));
+  timer.cancel();
+  deployment.world.counters.add('batches');
+}
+
 /** A default read, which the history checks as linearizable. */
 export const read = (operation: Operation): Promise<unknown> =>
   statement(operation, false, (sql, params) =>
