@@ -23,7 +23,7 @@ import { isInterruption, type Replica } from '../../../replication/replica.ts';
 import { rejectedAt } from '../../../replication/proposals/write-outcome.ts';
 import type { Priority } from '../../../base/types.ts';
 import { Admissions } from './admissions.ts';
-import { joinIdempotencyKey, type Statement } from '../statement.ts';
+import type { Statement } from '../statement.ts';
 import type { RemoteQueries } from './remote.ts';
 import { LowWriteLimit } from './low-write-limit.ts';
 import { WriteQueue } from './write-queue.ts';
@@ -164,7 +164,8 @@ export class WritePipeline {
     // A handler may write in the session of the node that has forwarded its query.
     const owner = node === undefined || node === this.#self ? actor : node;
     const query = {
-      sql: joinIdempotencyKey(sql, idempotencyKey),
+      sql,
+      idempotencyKey,
       params,
       consistency: 'stale',
       key: null,
