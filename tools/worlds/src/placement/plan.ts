@@ -133,6 +133,7 @@ function drawPlanWithoutSizes(seed: number): Plan {
     ...mix,
     addsShards,
     hasWatchers,
+    sendsBatches: Prng.fromSeed(seed, 'sends batches').chance(0.5),
     foundingFaults: prng.chance(0.25) ? drawFaults() : 'none',
     rounds,
   };

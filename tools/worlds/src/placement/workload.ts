@@ -1,5 +1,6 @@
 /** Appends, reads and cross-shard transfers from every kind of caller, and the history of what they have seen. */
-import { ClusterError, type Prng } from '@cluster/core';
+import { ClusterError, Prng } from '@cluster/core';
+import type { QueryOptions } from '@cluster/manager';
 import { History, type Pending } from '../cluster/history.ts';
 import { appendSql, readSql } from '../cluster/list-database.ts';
 import { pick, sample } from '../cluster/mix.ts';
@@ -34,6 +35,7 @@ export class Workload {
   hasTransfers = true;
   readonly #fleet: Fleet;
   readonly #prng: Prng;
+  readonly #batchPrng: Prng;
   /** The list that each available shard uses. A restore or recovery may lose writes, so the shard then gets a new list. */
   readonly #keys = new Map<number, number>();
   readonly #acknowledged = new Map<number, string[]>();
@@ -46,6 +48,7 @@ export class Workload {
   constructor(fleet: Fleet) {
     this.#fleet = fleet;
     this.#prng = fleet.world.prng.fork('workload');
+    this.#batchPrng = Prng.fromSeed(fleet.world.seed, 'batches');
     this.resume(...fleet.groups);
   }
 
@@ -144,6 +147,8 @@ export class Workload {
         if (kind === 'transfer' && other !== undefined) return this.transfer(process, [group, other]);
       }
       if (kind === 'staleRead') return this.#staleRead(process, group);
+      if (this.#fleet.mix.sendsBatches === true && this.#batchPrng.chance(0.5))
+        return this.#batch(process, group);
       return kind === 'read' ? this.read(process, group) : this.append(process, group);
     };
     const end = (): boolean => this.#inFlight.delete(entry);
@@ -151,17 +156,44 @@ export class Workload {
     process.clock.setTimer(0, () => void perform().then(end, end));
   }
 
-  append(process: Process<ClientApi>, group: number): Promise<void> {
+  /** Reads and writes of one turn. Some writes are cancelled, so that a retry has only a part of its batch. */
+  async #batch(process: Process<ClientApi>, group: number): Promise<void> {
+    const [prng, options] = [this.#batchPrng, this.#fleet.nextPriority()];
+    const cancellation = new AbortController();
+    const timer = process.clock.setTimer(prng.exponential(300), () => cancellation.abort());
+    const call = (): Promise<void> =>
+      prng.chance(0.3)
+        ? this.read(process, group)
+        : this.append(
+            process,
+            group,
+            prng.chance(0.2) ? { ...options, signal: cancellation.signal } : options,
+          );
+    await Promise.allSettled(Array.from({ length: prng.between(2, 8) }, call));
+    timer.cancel();
+    this.#fleet.world.counters.add('batches');
+  }
+
+  append(process: Process<ClientApi>, group: number, options?: QueryOptions): Promise<void> {
     const key = this.keyOf(group);
-    return this.#record('append', process, [group], async (pending) => {
-      pending.steps.push(['append', key, pending.id]);
-      try {
-        await process.api.query(appendSql(key, pending.id), { ...this.#fleet.nextPriority(), group });
-      } catch (error) {
-        if (ClusterError.is(error) && error.retry === 'safe') this.history.end(pending, 'fail');
-        throw error;
-      }
-    });
+    return this.#record(
+      'append',
+      process,
+      [group],
+      async (pending) => {
+        pending.steps.push(['append', key, pending.id]);
+        try {
+          await process.api.query(appendSql(key, pending.id), {
+            ...(options ?? this.#fleet.nextPriority()),
+            group,
+          });
+        } catch (error) {
+          if (ClusterError.is(error) && error.retry === 'safe') this.history.end(pending, 'fail');
+          throw error;
+        }
+      },
+      options?.signal,
+    );
   }
 
   read(process: Process<ClientApi>, group: number): Promise<void> {
@@ -267,6 +299,7 @@ export class Workload {
     caller: Caller,
     groups: readonly number[],
     work: (pending: Pending) => Promise<void>,
+    signal?: AbortSignal,
   ): Promise<void> {
     if (!groups.every((group) => this.#keys.has(group))) return;
     const keys = groups.map((group) => this.keyOf(group));
@@ -294,7 +327,8 @@ export class Workload {
         groups.some((group) => !this.#fleet.observer.votersOf(group).includes(caller.name));
       const isUnplaced =
         this.#fleet.replicas === 'all' && (lacksReplica || unplacedCodes.has(String(codeOf(error))));
-      if (this.#fleet.wasCalmSince(beganMs) && !caller.isStopping && !isConflict && !isUnplaced)
+      const isExcused = caller.isStopping || isConflict || isUnplaced || signal?.aborted === true;
+      if (this.#fleet.wasCalmSince(beganMs) && !isExcused)
         world.fail(invariants.callsSucceed, `${what.trim()}: ${errorText(error)}`);
       throw error;
     } finally {
