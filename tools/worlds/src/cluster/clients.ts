@@ -172,7 +172,8 @@ export class Clients {
 
   async #run(process: Caller): Promise<void> {
     this.#serving.add(process);
-    if (this.#deployment.mix.sendsBatches === true) void this.#sendBatches(process);
+    const { sendsBatches = false, workloads } = this.#deployment.mix;
+    if (sendsBatches && workloads.includes('statements')) void this.#sendBatches(process);
     while (!process.isStopping) {
       // A slow operation does not hold back the next one.
       const workload = this.isActive ? this.#prng.pick(this.workloadsOf(process)) : undefined;
