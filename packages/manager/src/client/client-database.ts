@@ -59,7 +59,7 @@ export class ClientDatabase {
       staysAtNode: true,
       scheduling: reads.scheduling,
     });
-    this.readPath = reads.pathFor(port.query, group !== undefined, this.route);
+    this.readPath = reads.pathFor(port.query, group !== undefined, this.route, failover);
   }
 
   /** Asks the nodes whether the group is the default database. False if none responds. */

@@ -14,6 +14,7 @@ import { ReadRouter } from '../data/queries/reads/read-router.ts';
 import { ReplicaChoice, type RouteRequest } from '../data/queries/reads/replica-choice.ts';
 import { RetryBudget } from '../data/queries/reads/retry-budget.ts';
 import { type Classifier, classifyStatement } from '../data/queries/statement.ts';
+import type { Failover } from '../replication/failover.ts';
 import type { ClientTargets } from './client-targets.ts';
 import { ClusterView, type ClusterViewOptions } from './cluster-view.ts';
 
@@ -80,7 +81,12 @@ export class ClientReads {
    * @param send sends queries to one database.
    * @param triesAll it is selected by its group. Some nodes may never serve it, so a read also tries replicas that are not yet known to be reachable.
    */
-  pathFor(send: SendQueries, triesAll: boolean, shard: ReadPath['shard']): ReadPath {
+  pathFor(
+    send: SendQueries,
+    triesAll: boolean,
+    shard: ReadPath['shard'],
+    failover?: Pick<Failover, 'suspect'>,
+  ): ReadPath {
     const { attemptTimeoutMs, clock, messenger, scheduling } = this.#options;
     const { balancer } = this;
     const choice = new ReplicaChoice({
@@ -97,6 +103,7 @@ export class ClientReads {
       attemptTimeoutMs,
       balancer,
       send,
+      failover,
       scheduling,
       // Only the nodes have the map from keys to replicas.
       isFinalHop: (nodeId, { key, only }) =>

@@ -31,7 +31,10 @@ export interface GroupQueriesOptions
   extends
     WritePipelineOptions,
     LocalReadsOptions,
-    Pick<ReadRouterOptions, 'budget' | 'isStopped' | 'ping' | 'scheduling' | 'send' | 'waitsForReplica'>,
+    Pick<
+      ReadRouterOptions,
+      'budget' | 'failover' | 'isStopped' | 'ping' | 'scheduling' | 'send' | 'waitsForReplica'
+    >,
     Pick<ReplicaChoiceOptions, 'leader' | 'replicasOf'> {
   readonly group: number;
   readonly queryTimeoutMs: number;

@@ -86,7 +86,11 @@ export interface BalancerPort {
     askAnother: () => ((signal: AbortSignal) => Promise<T>) | null,
     nodeId: string,
     statement?: string,
-    options?: { readonly stuckMs: number; readonly lazySignals?: boolean },
+    options?: {
+      readonly stuckMs: number;
+      readonly lazySignals?: boolean;
+      readonly onStuck?: ((hedgeNow: () => void) => () => void) | undefined;
+    },
   ): Promise<T>;
   onEvent(listener: (change: RoutingChange) => void): void;
   /** No new queries for this node, until `resume`. */

@@ -209,6 +209,7 @@ export class QueryPaths {
       metrics,
       send,
       scheduling,
+      failover: replicas.remote(group).failover,
       ping: (to, call) => messenger.ping(to, call),
       budget: isMain ? this.#budget : this.#budget.forShard(clock.nowMs()),
       load: this.load,

@@ -6,12 +6,14 @@ import { Deadline, messageTimeoutMs } from '../../../base/deadline.ts';
 import type { LoadReport, Priority } from '../../../base/types.ts';
 import type { ServerReport } from '../../../network/messaging/query-request.ts';
 import type { Silence } from '../../../network/messaging/silence.ts';
+import type { Failover } from '../../../replication/failover.ts';
 import { Batch, type BatchedCall } from '../batcher.ts';
 import { databaseError } from '../database-error.ts';
 import type { OwnWrites, ReadNeeds } from '../own-writes.ts';
 import type { BalancerPort, Received, Receiver, Route, SendQueries } from '../ports.ts';
 import type { ReplicaChoice, RouteRequest } from './replica-choice.ts';
 import type { RetryBudget } from './retry-budget.ts';
+import type { WaitingReads } from './waiting-reads.ts';
 
 export interface ReadRequest extends ReadNeeds, Pick<RouteRequest, 'sessionId' | 'ownerId' | 'key'> {
   /** Set if `minIndex` comes from the caller's own writes only. */
@@ -27,7 +29,7 @@ export interface ReadRequest extends ReadNeeds, Pick<RouteRequest, 'sessionId' |
 
 export interface ReadCall extends BatchedCall {
   readonly request: ReadRequest;
-  /** Null: it shares the route of its batch. */
+  /** Null: it shares the route of its batch, or does not count as in flight. */
   readonly route: Route | null;
   /** The nodes at which it has failed before. */
   readonly failed: readonly string[];
@@ -41,11 +43,13 @@ export interface ReadBatchOptions {
   readonly clock: Clock;
   /** How long a node may be unresponsive. A read without latency history is hedged after this time, too. */
   readonly attemptTimeoutMs: number;
-  readonly balancer: Pick<BalancerPort, 'hedge' | 'strategy'>;
+  readonly balancer: Pick<BalancerPort, 'hedge' | 'pick' | 'report' | 'strategy'>;
   readonly budget: RetryBudget;
   readonly choice: Pick<ReplicaChoice, 'answered' | 'refused'>;
   readonly pick: (request: ReadRequest, exclude: readonly string[]) => Route | null;
   readonly send: SendQueries;
+  /** Detects a replica that cannot serve a linearizable read, sooner than its latency shows it. */
+  readonly failover?: Pick<Failover, 'suspect'> | undefined;
   /** Whether the chosen node must execute the read itself, instead of routing it further. Default true. */
   readonly isFinalHop?: (nodeId: string, request: ReadRequest) => boolean;
   /** The replica in this process. */
@@ -67,6 +71,7 @@ export interface ReadContext extends ReadBatchOptions {
   readonly silence: Silence;
   /** The statements whose latest execution was short. */
   readonly short: ShortStatements;
+  readonly waiting: WaitingReads;
 }
 
 export const isUnreachable = ({ code }: ClusterError): boolean =>
@@ -100,6 +105,8 @@ export class ReadBatch extends Batch<ReadCall> {
   readonly #context: ReadContext;
   readonly #first: ReadRequest;
   readonly #attempts: ReadAttempt[] = [];
+  /** Whether its node has failed, or has lost its leader. */
+  #isLost = false;
 
   constructor(
     context: ReadContext,
@@ -130,12 +137,14 @@ export class ReadBatch extends Batch<ReadCall> {
   }
 
   send(): void {
-    const { attemptTimeoutMs, balancer, short } = this.#context;
+    const { attemptTimeoutMs, balancer, local, short } = this.#context;
     const calls = this.openCalls();
     const { sql } =
       (calls.length > 1 && calls.find((call) => !short.has(call.sql))) || (calls[0] as ReadCall);
     const routes = calls.map(({ route }) => route);
-    const options = { stuckMs: attemptTimeoutMs, lazySignals: true };
+    const isWatched = this.#first.consistency === 'linearizable' && this.nodeId !== local?.nodeId;
+    const onStuck = isWatched ? (hedgeNow: () => void) => this.#watch(hedgeNow) : undefined;
+    const options = { stuckMs: attemptTimeoutMs, lazySignals: true, onStuck };
     const hedged = this.#attempt(this.nodeId, calls, routes);
     try {
       // Each call has got its error from its attempt.
@@ -162,7 +171,17 @@ export class ReadBatch extends Batch<ReadCall> {
     };
   }
 
-  /** Picks a second replica, if the retry budget allows it. */
+  #watch(hedgeNow: () => void): () => void {
+    const { choice, failover } = this.#context;
+    const end = failover?.suspect(this.nodeId, () => {
+      this.#isLost = true;
+      choice.refused(this.nodeId);
+      hedgeNow();
+    });
+    return () => end?.(this.#attempts[0]?.hasServed === true);
+  }
+
+  /** Picks a second replica, if the retry budget allows it or the first is lost. */
   #another(): ((lost: AbortSignal) => Promise<void>) | null {
     const { attemptTimeoutMs, budget, clock, pick } = this.#context;
     const nowMs = clock.nowMs();
@@ -170,9 +189,10 @@ export class ReadBatch extends Batch<ReadCall> {
     const [original] = this.#attempts;
     // The node has served the others, so these reads are slow themselves.
     const isWorking = original?.hasServed === true && nowMs - original.startMs < attemptTimeoutMs;
-    if (calls[0] === undefined || isWorking) return null;
+    if (calls[0] === undefined || (isWorking && !this.#isLost)) return null;
     const route = pick(calls[0].request, [...new Set(calls.flatMap(({ failed }) => failed)), this.nodeId]);
     if (route === null) return null;
+    if (this.#isLost) return this.#attempt(route.nodeId, calls, [route]);
     if (!budget.withdraw(nowMs)) {
       route[Symbol.dispose]();
       return null;
@@ -236,7 +256,7 @@ class ReadAttempt implements Receiver {
     call.attempts--;
     const route = this.#routes[at];
     if ('error' in outcome) return this.#failed(call, this.#reportError(call, route, outcome.error));
-    const { choice } = this.#context;
+    const { choice, clock, local, short, waiting } = this.#context;
     const { consistency, minIndex } = call.request;
     if ('failure' in outcome) {
       const { code, fault } = outcome.failure;
@@ -250,11 +270,14 @@ class ReadAttempt implements Receiver {
     }
     this.hasServed = true;
     this.#done(route, true, report);
-    if (this.#nodeId === this.#context.local?.nodeId) return this.#batch.resolve(call, outcome);
+    const isLocal = this.#nodeId === local?.nodeId;
     const { columns, index, lastInsertRowid, rows, rowsAffected } = outcome;
-    if (this.#noted?.report !== report || this.#noted.sql !== call.sql) {
+    if (report !== this.#noted?.report && consistency === 'linearizable')
+      waiting.served(this.#nodeId, report, this.startMs, clock.nowMs(), Boolean(route));
+    if (isLocal) return this.#batch.resolve(call, outcome);
+    if (report !== this.#noted?.report || call.sql !== this.#noted.sql) {
       this.#noted = { sql: call.sql, report };
-      this.#context.short.took(call.sql, report.tookMs);
+      short.took(call.sql, report.tookMs);
       if (index !== null) choice.answered(this.#nodeId, index);
     }
     this.#batch.resolve(call, {
@@ -274,6 +297,7 @@ class ReadAttempt implements Receiver {
     this.#calls[at] = null;
     call.attempts--;
     const route = this.#routes[at];
+    this.#context.waiting.forget(this.#nodeId);
     const isTimeout = (call.deadline.signal?.reason as Partial<Error> | null)?.name === 'TimeoutError';
     // The caller chooses its deadline, so reaching it is neither a success nor an error of the node.
     if (isCancelled) route?.done({ ok: null, abortedBy: isTimeout ? 'timeout' : 'caller' });
@@ -353,6 +377,7 @@ class ReadAttempt implements Receiver {
   #failed(call: ReadCall, error: ClusterError): void {
     // Every node would return the same error for a bad statement.
     if (error.fault === 'caller') return this.#batch.reject(call, error);
+    this.#context.waiting.forget(this.#nodeId);
     this.#error ??= error;
     call.error ??= error;
     if (call.attempts === 0) this.#batch.reject(call, call.error);

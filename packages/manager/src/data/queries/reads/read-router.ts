@@ -28,6 +28,7 @@ import {
   type ReadRequest,
   ShortStatements,
 } from './read-batch.ts';
+import { WaitingReads } from './waiting-reads.ts';
 
 export interface ReadRouterOptions extends ReadBatchOptions {
   readonly metrics: Pick<ManagerMetrics, 'add'>;
@@ -65,7 +66,12 @@ export class ReadRouter {
   constructor(options: ReadRouterOptions) {
     this.#options = options;
     const silence = new Silence(options.clock, options, options.attemptTimeoutMs);
-    this.#context = { ...options, silence, short: new ShortStatements() };
+    this.#context = {
+      ...options,
+      silence,
+      short: new ShortStatements(),
+      waiting: new WaitingReads(options.balancer),
+    };
     this.#batcher = new Batcher(options.scheduling);
   }
 
@@ -184,7 +190,7 @@ export class ReadRouter {
         reject,
         unfollow: null,
         request,
-        route: to instanceof ReadBatch ? null : to,
+        route: to instanceof ReadBatch ? null : this.#kept(to, request),
         failed,
         attempts: 0,
         error: null,
@@ -192,6 +198,15 @@ export class ReadRouter {
       if (to instanceof ReadBatch) to.add(call);
       else this.#addRouted(to.nodeId, call);
     });
+  }
+
+  /** Closes the route of a read that will mostly wait for its read index. */
+  #kept(route: Route, { consistency }: ReadRequest): Route | null {
+    const { balancer, waiting } = this.#context;
+    const mayWait = consistency === 'linearizable' && seekQuickest.has(balancer.strategy);
+    if (!mayWait || !waiting.has(route.nodeId)) return route;
+    route[Symbol.dispose]();
+    return null;
   }
 
   #addRouted(nodeId: string, call: ReadCall): void {
