@@ -39,7 +39,6 @@ import { asClusterError, codeOf, managerError, remotePermissionError } from '../
 import { MessageCodec } from '../network/messaging/codec.ts';
 import { controlMessages } from '../network/messaging/control-messages.ts';
 import { messageTypeIds } from '../network/messaging/messages.ts';
-import { joinIdempotencyKey } from '../data/queries/statement.ts';
 import { OwnWritesByGroup } from '../data/queries/own-writes.ts';
 import { consistencyOf, type QueryOptions } from '../data/queries/options.ts';
 import { endingPromptly, type OnColumns, rowsAs } from '../data/queries/reads/row-iterator.ts';
@@ -231,8 +230,9 @@ export class PortableClient implements AsyncDisposable {
       }
     }
     const write = {
-      sql: joinIdempotencyKey(sql, idempotencyKey),
+      sql,
       params,
+      idempotencyKey,
       key: key ?? null,
       consistency,
       minIndex,
