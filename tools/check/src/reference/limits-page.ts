@@ -10,6 +10,7 @@ const blocks: readonly string[] = [
     [
       ['event loop time', '10 ms in each turn of the loop', 'messages are queued and scheduled fairly'],
       ['queries in flight, per database', '`maxPendingQueries` (4096)', '`MANAGER_OVERLOADED`'],
+      ['batches of queries that have had a partial response', '256 MiB', '`MANAGER_OVERLOADED`'],
       ['query time', "the call's timeout", 'the query is cancelled'],
       [
         'concurrent long queries',
