@@ -212,8 +212,8 @@ describe('a reset and a copy follow', () => {
     expect(db.read({ from: consumer.cursor })).toEqual({ status: 'behind' });
     expect(consumer.summary()).toEqual(['reset t', 'copy t 1']);
     const file = new DatabaseFile(db.first.path);
-    expect(file.scalar('SELECT sum(length(body)) FROM _cluster_changes')).toSatisfy(
-      (bytes) => bytes > 1500 && bytes < 4096,
+    expect(file.scalar('SELECT sum(length(chunk)) FROM _cluster_changes')).toSatisfy(
+      (bytes) => bytes > 1500 && bytes < 4500,
     );
     file.close();
   });
@@ -283,8 +283,8 @@ it('statements can neither read nor forge the history, and schema queries and ex
   const forgery =
     'WITH _cluster_watch_0_1 AS (SELECT _cluster_watch_note(0, 2, 1) AS n) SELECT n FROM _cluster_watch_0_1';
   for (const sql of [
-    'INSERT INTO other SELECT body FROM _cluster_changes',
-    'WITH _cluster_watch_0_1 AS (SELECT body FROM _cluster_changes) INSERT INTO other SELECT * FROM _cluster_watch_0_1',
+    'INSERT INTO other SELECT chunk FROM _cluster_changes',
+    'WITH _cluster_watch_0_1 AS (SELECT chunk FROM _cluster_changes) INSERT INTO other SELECT * FROM _cluster_watch_0_1',
     'DELETE FROM _cluster_changes',
     'DROP TRIGGER temp."_cluster_watch_0_1"',
     `INSERT INTO other ${forgery}`,

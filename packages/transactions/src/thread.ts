@@ -3,6 +3,7 @@ export { applyTransactionEntry, type Holder, type LockOutcome, lockOutcomeOf } f
 export { type SqlToken, sqlTokens } from './sql/sql-tokens.ts';
 export { enableWatchSql } from './ports/database-watch.ts';
 export { rowObject } from './sql/sql.ts';
+export { ChunkBuilder, chunkReader, transactionsIn } from './watch/chunks.ts';
 export {
   type HistoryMark,
   historyOrigin,

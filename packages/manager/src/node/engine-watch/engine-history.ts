@@ -2,17 +2,19 @@
  * The history of a watched engine. It is kept in memory, and the engine stores it among its metadata, in the transaction of each batch.
  *
  *     w            tag · 0 · settings as JSON
- *     w<sequence>  tag · 1 · (sequence f64 · hash f64 · offset f64 · length u32 · body)+
+ *     w<sequence>  tag · 1 · the chunk of one batch
  *
- * Each value ends with its CRC-32. The transactions of a batch share one chunk, so replicas may trim at different points.
+ * Each value ends with its CRC-32.
  */
 import { crc32 } from 'node:zlib';
 import type { MetadataChange } from '@cluster/raft/node';
 import {
+  ChunkBuilder,
+  chunkReader,
   type HistoryMark,
   historyOrigin,
   type HistoryView,
-  nextMark,
+  transactionsIn,
   toggledTables,
   type WatchSettings,
 } from '@cluster/transactions/thread';
@@ -20,13 +22,10 @@ import { decodeChanges, encodeResets } from './engine-changes.ts';
 
 const tag = 0x77;
 const kinds = { settings: 0, chunk: 1 } as const;
-const entryHeadBytes = 28;
 const settingsKey = 'w';
 const unwatched: WatchSettings = { tables: [], historyBytes: 0 };
 /** Some engines limit the size of a transaction. */
 const trimmedMax = 256;
-
-type Entry = HistoryMark & { readonly body: Uint8Array };
 
 interface Chunk {
   readonly value: Buffer;
@@ -35,13 +34,15 @@ interface Chunk {
 
 const keyOf = ({ last }: Chunk): string => `w${last.sequence}`;
 
-function seal(kind: number, length: number, fill: (value: Buffer) => void): Buffer {
-  const value = Buffer.alloc(length + 6);
+function seal(kind: number, content: Uint8Array): Buffer {
+  const value = Buffer.alloc(content.length + 6);
   value.set([tag, kind]);
-  fill(value);
-  value.writeUInt32BE(crc32(value.subarray(0, -4)), length + 2);
+  value.set(content, 2);
+  value.writeUInt32BE(crc32(value.subarray(0, -4)), content.length + 2);
   return value;
 }
+
+const contentOf = (value: Buffer): Buffer => value.subarray(2, -4);
 
 /** A corrupt value counts as other metadata, whose check then reports it. */
 export const isHistoryValue = (value: unknown): value is Uint8Array =>
@@ -50,41 +51,15 @@ export const isHistoryValue = (value: unknown): value is Uint8Array =>
   value.length > 6 &&
   Buffer.from(value.subarray(-4)).readUInt32BE() === crc32(value.subarray(0, -4));
 
-function encodeSettings(settings: WatchSettings): Buffer {
-  const json = Buffer.from(JSON.stringify(settings));
-  return seal(kinds.settings, json.length, (value) => value.set(json, 2));
+const encodeSettings = (settings: WatchSettings): Buffer =>
+  seal(kinds.settings, Buffer.from(JSON.stringify(settings)));
+
+function chunkOf(value: Buffer): Chunk {
+  const { sequence, hash, offset } = [...transactionsIn([contentOf(value)], 0)].at(-1) as HistoryMark;
+  return { value, last: { sequence, hash, offset } };
 }
 
-function encodeChunk(entries: readonly Entry[]): Buffer {
-  const length = entries.reduce((sum, { body }) => sum + entryHeadBytes + body.length, 0);
-  return seal(kinds.chunk, length, (value) => {
-    let at = 2;
-    for (const { sequence, hash, offset, body } of entries) {
-      for (const number of [sequence, hash, offset]) at = value.writeDoubleBE(number, at);
-      at = value.writeUInt32BE(body.length, at);
-      value.set(body, at);
-      at += body.length;
-    }
-  });
-}
-
-function* entriesOf(value: Buffer): Generator<Entry> {
-  for (let at = 2; at < value.length - 4;) {
-    const start = at + entryHeadBytes;
-    const end = start + value.readUInt32BE(at + 24);
-    const [sequence, hash, offset] = [
-      value.readDoubleBE(at),
-      value.readDoubleBE(at + 8),
-      value.readDoubleBE(at + 16),
-    ];
-    yield { sequence, hash, offset, body: value.subarray(start, end) };
-    at = end;
-  }
-}
-
-const markOf = ({ sequence, hash, offset }: HistoryMark): HistoryMark => ({ sequence, hash, offset });
-
-export class EngineHistory implements HistoryView {
+export class EngineHistory {
   settings = unwatched;
   /** Oldest first. */
   readonly chunks: Chunk[] = [];
@@ -93,8 +68,8 @@ export class EngineHistory implements HistoryView {
   constructor(values: readonly Uint8Array[] = []) {
     for (const value of values.map((bytes) => Buffer.from(bytes)))
       if (value[1] === kinds.settings)
-        this.settings = JSON.parse(value.subarray(2, -4).toString()) as WatchSettings;
-      else this.chunks.push({ value, last: markOf([...entriesOf(value)].at(-1) as Entry) });
+        this.settings = JSON.parse(contentOf(value).toString()) as WatchSettings;
+      else this.chunks.push(chunkOf(value));
     this.chunks.sort((a, b) => a.last.sequence - b.last.sequence);
   }
 
@@ -113,17 +88,12 @@ export class EngineHistory implements HistoryView {
     return (this.chunks.at(-1) as Chunk).last;
   }
 
-  markAt(sequence: number): HistoryMark | undefined {
-    const [first] = this.#from(sequence);
-    return first?.sequence === sequence ? first : undefined;
+  get view(): HistoryView {
+    const reader = chunkReader((sequence) => this.#chunksFrom(sequence), decodeChanges);
+    return { tables: this.tables, head: () => this.head(), ...reader };
   }
 
-  *after(sequence: number): ReturnType<HistoryView['after']> {
-    for (const entry of this.#from(sequence + 1))
-      yield { ...entry, changes: () => decodeChanges(entry.body) };
-  }
-
-  *#from(sequence: number): Generator<Entry> {
+  *#chunksFrom(sequence: number): Generator<Uint8Array> {
     const { chunks } = this;
     let [low, high] = [0, chunks.length];
     while (low < high) {
@@ -131,9 +101,7 @@ export class EngineHistory implements HistoryView {
       if ((chunks[middle] as Chunk).last.sequence < sequence) low = middle + 1;
       else high = middle;
     }
-    for (; low < chunks.length; low++)
-      for (const entry of entriesOf((chunks[low] as Chunk).value))
-        if (entry.sequence >= sequence) yield entry;
+    for (; low < chunks.length; low++) yield contentOf((chunks[low] as Chunk).value);
   }
 }
 
@@ -141,8 +109,8 @@ export class EngineHistory implements HistoryView {
 export class HistoryUpdate {
   settings: WatchSettings;
   readonly #history: EngineHistory;
-  #head: HistoryMark | undefined;
-  #entries: Entry[] = [];
+  /** Null until a transaction is appended. */
+  #builder: ChunkBuilder | null = null;
   #chunk: Chunk | null = null;
   /** How many of the oldest chunks are deleted. */
   #deleted = 0;
@@ -150,22 +118,20 @@ export class HistoryUpdate {
   constructor(history: EngineHistory) {
     this.#history = history;
     this.settings = history.settings;
-    this.#head = history.chunks.at(-1)?.last;
   }
 
   enable(settings: WatchSettings, seed: string): void {
     const resets = toggledTables(this.settings.tables, settings.tables);
-    if (this.settings.tables.length === 0) this.#head = historyOrigin(seed);
+    if (this.settings.tables.length === 0) this.#builder = new ChunkBuilder(historyOrigin(seed));
     this.settings = settings;
     if (settings.tables.length === 0) {
-      this.#entries = [];
+      this.#builder = null;
       this.#deleted = this.#history.chunks.length;
     } else if (resets.length > 0) this.append(encodeResets(resets));
   }
 
   append(body: Uint8Array): void {
-    const mark = (this.#head = nextMark(this.#head as HistoryMark, body));
-    this.#entries.push({ sequence: mark.sequence, hash: mark.hash, offset: mark.offset, body });
+    (this.#builder ??= new ChunkBuilder(this.#history.head())).add(body);
   }
 
   /** Ends the update. @returns what the engine must store. */
@@ -173,9 +139,9 @@ export class HistoryUpdate {
     const { settings } = this;
     const { chunks } = this.#history;
     const changes = new Map<string, Uint8Array | null>();
-    if (this.#entries.length > 0) {
-      const last = this.#head as HistoryMark;
-      this.#chunk = { value: encodeChunk(this.#entries), last };
+    if (this.#builder !== null) {
+      const last = this.#builder.head;
+      this.#chunk = { value: seal(kinds.chunk, this.#builder.take()), last };
       const isExpired = (chunk?: Chunk): boolean =>
         (chunk?.last.offset ?? Infinity) <= last.offset - settings.historyBytes;
       while (this.#deleted < trimmedMax && isExpired(chunks[this.#deleted])) this.#deleted++;

@@ -74,10 +74,10 @@ export class WatchedEngine {
   }
 
   read(request: WatchRequest): WatchPage | Promise<WatchPage> {
-    const early = readWatchPage(this.#history, request);
+    const early = readWatchPage(this.#history.view, request);
     if (early.status !== 'scan') return early;
     return this.#between(async () => {
-      const page = readWatchPage(this.#history, request);
+      const page = readWatchPage(this.#history.view, request);
       if (page.status !== 'scan') return page;
       const { rows, isLast } = await this.#scan(page);
       return page.complete(rows, isLast);

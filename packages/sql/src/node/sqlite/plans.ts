@@ -6,6 +6,7 @@
  * is no better, and only a dry run detects that.
  */
 import { sqlTokens } from '@cluster/transactions/thread';
+import { watchTriggerPrefix } from './authorizer.ts';
 
 /** A row of EXPLAIN QUERY PLAN. */
 export interface PlanStep {
@@ -186,15 +187,16 @@ export function withFewRows(sql: string): string {
 
 const changesTable = /^(Idx)?(Insert|Delete)$/;
 /** They write a row and its index entries, and record its rowid if the table has AUTOINCREMENT. */
-const writesRow = /^(Close|IdxInsert|Insert|Le|MakeRecord|NewRowid|NotNull|OpenWrite)$/;
+const writesRow = /^(Close|IdxInsert|Insert|Le|MakeRecord|NewRowid|NotNull|OpenWrite|Program)$/;
 /** Flag of an `Insert`: its rowid is the one that `last_insert_rowid()` returns. */
 const isLastRow = 0x20;
 
 /**
- * Whether a statement inserts one row or nothing, without triggers, and can fail only before it has changed anything.
- * @param program see {@link isProportional}
+ * Whether a statement inserts one row or nothing, and can fail only before it has changed anything. It may fire only the watch triggers.
+ * @param operations see {@link isProportional}
  */
-export function insertsAtOnce(program: readonly Operation[]): boolean {
+export function insertsAtOnce(operations: readonly Operation[]): boolean {
+  const [program = [], ...perRow] = programsOf(operations);
   const first = program.findIndex(({ opcode }) => changesTable.test(opcode));
   const end = program.findIndex(({ opcode }, at) => at > first && opcode === 'Halt');
   const work = program.slice(first, end);
@@ -202,6 +204,6 @@ export function insertsAtOnce(program: readonly Operation[]): boolean {
     first !== -1 &&
     work.every(({ opcode }) => writesRow.test(opcode)) &&
     work.some(({ opcode, p5 }) => opcode === 'Insert' && (p5 & isLastRow) !== 0) &&
-    !program.some(({ opcode }) => opcode === 'Program')
+    perRow.every(([start]) => start?.p4?.startsWith(`-- TRIGGER ${watchTriggerPrefix}`) === true)
   );
 }

@@ -1,10 +1,11 @@
 /** The history in the database file. It exists only while tables are watched, and snapshots and backups carry it with the data. */
 import type { SqlValue } from '@cluster/transactions';
 import {
+  ChunkBuilder,
+  chunkReader,
   type HistoryMark,
   type HistoryView,
   isSameValue,
-  nextMark,
   type RecordedChanges,
   type RecordedRow,
   rowObject,
@@ -27,17 +28,18 @@ export type StoredTable = readonly [
 /** The body of a transaction, as MessagePack. */
 export type StoredChanges = readonly [resets: readonly string[], tables: readonly StoredTable[]];
 
-const marks = 'SELECT sequence, hash, end_offset AS "offset" FROM main._cluster_changes';
+/** A chunk ends with the batch, or at this size. A reader at the end of the history reads the whole last one. */
+const chunkBytes = 32 * 1024;
 /** The history is trimmed in steps of this size, or of a sixteenth of its limit. */
 const trimBytes = 64 * 1024;
 const unwatched: WatchSettings = { tables: [], historyBytes: 0 };
 
 export function readWatchSettings(connection: Connection): WatchSettings {
-  const [row] = connection.all<{ value: Uint8Array }>("SELECT value FROM _cluster_meta WHERE key = 'watch'");
-  return row === undefined ? unwatched : (unpack(row.value) as WatchSettings);
+  const row = connection.ownStatement("SELECT value FROM _cluster_meta WHERE key = 'watch'").first();
+  return row === undefined ? unwatched : (unpack(row[0] as Uint8Array) as WatchSettings);
 }
 
-/** Creates or drops the history as needed. */
+/** Creates or drops the history as needed. Each of its rows is a chunk, with the mark of its last transaction. */
 export function storeWatchSettings(connection: Connection, settings: WatchSettings): void {
   if (settings.tables.length === 0)
     return connection.database.exec(
@@ -45,50 +47,68 @@ export function storeWatchSettings(connection: Connection, settings: WatchSettin
     );
   connection.run("INSERT OR REPLACE INTO _cluster_meta VALUES ('watch', ?)", pack(settings));
   connection.database.exec(`CREATE TABLE IF NOT EXISTS main._cluster_changes (
-    sequence INTEGER PRIMARY KEY, hash INTEGER NOT NULL, end_offset INTEGER NOT NULL, body BLOB NOT NULL)`);
+    sequence INTEGER PRIMARY KEY, hash INTEGER NOT NULL, end_offset INTEGER NOT NULL, chunk BLOB NOT NULL)`);
 }
 
-export const historyHead = (connection: Connection): HistoryMark =>
-  connection.all<HistoryMark>(`${marks} ORDER BY sequence DESC LIMIT 1`)[0] as HistoryMark;
+function historyHead(connection: Connection): HistoryMark {
+  const last = 'SELECT sequence, hash, end_offset FROM main._cluster_changes ORDER BY sequence DESC LIMIT 1';
+  const [sequence = 0, hash = 0, offset = 0] = connection.ownStatement(last).first()?.map(Number) ?? [];
+  return { sequence, hash, offset };
+}
 
-/** Appends a transaction, and trims the oldest ones. @returns the new head. */
-export function appendToHistory(
-  connection: Connection,
-  head: HistoryMark,
-  changes: StoredChanges,
-  historyBytes: number,
-): HistoryMark {
-  // SQLite copies the bytes before the buffer is reused.
-  const body = pack(changes, (bytes) => bytes);
-  const mark = nextMark(head, body);
-  const { sequence, hash, offset } = mark;
-  connection.run('INSERT INTO main._cluster_changes VALUES (?, ?, ?, ?)', sequence, hash, offset, body);
-  const step = Math.min(trimBytes, historyBytes / 16);
-  if (offset > historyBytes && Math.floor(offset / step) > Math.floor(head.offset / step))
+/** Appends to the history within one SQLite transaction. */
+export class HistoryWriter {
+  readonly #connection: Connection;
+  readonly #historyBytes: number;
+  readonly #chunk: ChunkBuilder;
+  #storedOffset: number;
+
+  /** @param head of a new history. */
+  constructor(connection: Connection, historyBytes: number, head: HistoryMark = historyHead(connection)) {
+    this.#connection = connection;
+    this.#historyBytes = historyBytes;
+    this.#chunk = new ChunkBuilder(head);
+    this.#storedOffset = head.offset;
+  }
+
+  append(changes: StoredChanges): void {
+    this.#chunk.add(pack(changes, (bytes) => bytes));
+    if (this.#chunk.length >= chunkBytes) this.flush();
+  }
+
+  /** Stores the appended transactions, and trims the oldest ones. */
+  flush(): void {
+    if (this.#chunk.length === 0) return;
+    const [connection, historyBytes] = [this.#connection, this.#historyBytes];
+    const { sequence, hash, offset } = this.#chunk.head;
     connection.run(
-      `DELETE FROM main._cluster_changes WHERE sequence <
-       (SELECT sequence FROM main._cluster_changes WHERE end_offset > ? ORDER BY sequence LIMIT 1)`,
-      offset - historyBytes,
+      'INSERT INTO main._cluster_changes VALUES (?, ?, ?, ?)',
+      sequence,
+      hash,
+      offset,
+      this.#chunk.take(),
     );
-  return mark;
+    const step = Math.min(trimBytes, historyBytes / 16);
+    if (offset > historyBytes && Math.floor(offset / step) > Math.floor(this.#storedOffset / step))
+      connection.run(
+        `DELETE FROM main._cluster_changes WHERE sequence <
+         (SELECT sequence FROM main._cluster_changes WHERE end_offset > ? ORDER BY sequence LIMIT 1)`,
+        offset - historyBytes,
+      );
+    this.#storedOffset = offset;
+  }
 }
 
 /** The history as the connection's open read transaction sees it. */
 export function historyView(connection: Connection): HistoryView {
+  function* chunksFrom(sequence: number): Generator<Uint8Array> {
+    const select = 'SELECT chunk FROM main._cluster_changes WHERE sequence >= ? ORDER BY sequence';
+    for (const [chunk] of connection.ownStatement(select).rows([sequence])) yield chunk as Uint8Array;
+  }
   return {
     tables: readWatchSettings(connection).tables,
     head: () => historyHead(connection),
-    markAt: (sequence) => connection.all<HistoryMark>(`${marks} WHERE sequence = ?`, sequence)[0],
-    *after(from) {
-      const select = 'SELECT * FROM main._cluster_changes WHERE sequence > ? ORDER BY sequence';
-      for (const [sequence, hash, offset, body] of connection.ownStatement(select).rows([from]))
-        yield {
-          sequence: Number(sequence),
-          hash: Number(hash),
-          offset: Number(offset),
-          changes: () => decode(body as Uint8Array),
-        };
-    },
+    ...chunkReader(chunksFrom, decode),
   };
 }
 

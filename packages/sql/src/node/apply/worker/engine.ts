@@ -399,6 +399,7 @@ export class SqlEngine {
     });
     this.#touchSessions(part);
     for (const session of part.released ?? []) this.#releaseResults(session);
+    this.#capture.flush();
     this.#divergence.store();
     if (this.#version !== versionBefore) setMetaValue(this.#connection, 'version', this.#version);
     this.#applyTo(part.lastIndex);

@@ -348,6 +348,7 @@ export class Executor {
   #insertOne({ sql, params }: StatementWithValues): SqlResult | null {
     const [statement, ...others] = this.#parsed.get(sql) ?? [];
     if (statement === undefined || others.length > 0 || statement.paramCount !== params.length) return null;
+    if (this.#capture?.beforeStatement(statement)) return null;
     return this.#checks.hasDeferredKeys ? null : this.connection.insertOne(statement.sql, params);
   }
 

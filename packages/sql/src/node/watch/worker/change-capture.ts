@@ -10,7 +10,6 @@
  */
 import type { SqlValue } from '@cluster/transactions';
 import {
-  type HistoryMark,
   historyOrigin,
   isSameValue,
   toggledTables,
@@ -28,11 +27,9 @@ import { isNodeFailure } from '../../sqlite/node-failures.ts';
 import { bytesOf, plainValue } from '../../sqlite/rows.ts';
 import type { Key } from '../positions.ts';
 import {
-  appendToHistory,
-  historyHead,
+  HistoryWriter,
   type Image,
   readWatchSettings,
-  type StoredChanges,
   type StoredRow,
   type StoredTable,
   storeWatchSettings,
@@ -82,8 +79,8 @@ export class ChangeCapture {
   #triggerCount = 0;
   /** The schema epoch that the triggers belong to. */
   #epoch = -1;
-  /** Null: it has to be read. */
-  #head: HistoryMark | null = null;
+  /** Of the open SQLite transaction; null until it has a change. */
+  #history: HistoryWriter | null = null;
   /** Null outside of a Raft log entry. */
   #recording: Recording | null = null;
   /** The running statement, and whether it may replace rows, once that is known. */
@@ -99,7 +96,7 @@ export class ChangeCapture {
     };
     connection.database.define(noteFunction, note, false);
     connection.beforeBegin = () => {
-      this.#head = null;
+      this.#history = null;
       // Changing where temporary files are stored drops all temporary objects.
       const count = `SELECT count(*) ${ownTriggers}`;
       if (
@@ -157,6 +154,12 @@ export class ChangeCapture {
     if (this.#recording !== null) this.#recording.hasSucceeded = true;
   }
 
+  /** To be called before the SQLite transaction commits. */
+  flush(): void {
+    this.#history?.flush();
+    this.#history = null;
+  }
+
   /** Applies the command of `enableWatch`. */
   enable({ params, seed, atMs }: Write): SqlResult {
     const connection = this.#connection;
@@ -166,9 +169,13 @@ export class ChangeCapture {
     if (error !== null) return { ok: false, error };
     const earlier = readWatchSettings(connection).tables;
     const resets = toggledTables(earlier, settings.tables);
+    this.flush();
     storeWatchSettings(connection, settings);
-    if (earlier.length === 0) this.#head = historyOrigin(`${seed} ${atMs}`);
-    if (settings.tables.length > 0 && resets.length > 0) this.#append([resets, []], settings);
+    if (settings.tables.length > 0 && resets.length > 0) {
+      const origin = earlier.length === 0 ? historyOrigin(`${seed} ${atMs}`) : undefined;
+      this.#history = new HistoryWriter(connection, settings.historyBytes, origin);
+      this.#history.append([resets, []]);
+    }
     connection.invalidatePlans();
     return noRows;
   }
@@ -244,8 +251,9 @@ export class ChangeCapture {
       const rows = this.#changedRows(recording, target, touched);
       if (rows.length > 0) tables.push([name, target.table.columns, target.table.primaryKey, rows]);
     }
-    if (tables.length + recording.resets.size > 0)
-      this.#append([[...recording.resets], tables], this.#settings);
+    if (tables.length + recording.resets.size === 0) return;
+    this.#history ??= new HistoryWriter(this.#connection, this.#settings.historyBytes);
+    this.#history.append([[...recording.resets], tables]);
   }
 
   #changedRows(recording: Recording, target: Target, touched: Touched): readonly StoredRow[] {
@@ -258,11 +266,6 @@ export class ChangeCapture {
       if (isSame !== true) rows.push([plainValue(id) as RowId, before, after]);
     }
     return rows;
-  }
-
-  #append(changes: StoredChanges, { historyBytes }: WatchSettings): void {
-    const connection = this.#connection;
-    this.#head = appendToHistory(connection, this.#head ?? historyHead(connection), changes, historyBytes);
   }
 
   /** Makes the triggers match the schema, and resets the tables that have changed. It runs between any two statements. */
