@@ -24,15 +24,6 @@ export const prepend = (file: string, head: string, statement: string): Patch =>
   replace: `$& ${statement};`,
 });
 
-/** The retry of a batch gives its remaining writes the first sequence numbers of the batch. */
-export const retryRenumbered: readonly Patch[] = [
-  {
-    file: 'writes/write-batch.ts',
-    find: /^ {6}calls,$/m,
-    replace: 'calls: calls.map((call, at) => ({ ...call, sequence: this.calls[at].sequence })),',
-  },
-];
-
 /** A small cluster without other faults, which goes through these actions. */
 const during = (actions: Round['actions'], more: Partial<Plan> = {}): Partial<Plan> => ({
   growth: undefined,
@@ -377,7 +368,13 @@ export const clusterMutants: Readonly<Record<string, ClusterMutant>> = {
   },
   retryRenumbered: {
     name: 'the retry of a batch numbers its remaining writes from the start',
-    patches: retryRenumbered,
+    patches: [
+      {
+        file: 'writes/write-batch.ts',
+        find: /^ {6}calls,$/m,
+        replace: 'calls: calls.map((call, at) => ({ ...call, sequence: this.calls[at].sequence })),',
+      },
+    ],
     breaks: [invariants.ownResult, invariants.serializable],
     plan: during([], {
       nodes: 4,

@@ -1,6 +1,6 @@
 /** At least one planted bug for each safety rule of placement. Each patches the sources while they are bundled. */
 import type { Patch } from '../cluster/build.ts';
-import { type Mutant, prepend, retryRenumbered } from '../cluster/mutants.ts';
+import { type Mutant, prepend } from '../cluster/mutants.ts';
 import { invariants } from './invariants.ts';
 import { type ActionName, type Plan, planOf } from './plan.ts';
 
@@ -24,15 +24,6 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     patches: patch('replication/databases.ts', 'directoryOf(shard.name)', "directoryOf('shard-3')"),
     breaks: [invariants.ownDirectory],
     plan: during('grow'),
-  },
-  shardRetryRenumbered: {
-    name: 'queries: the retry of a batch numbers its remaining writes from the start',
-    patches: retryRenumbered,
-    breaks: [invariants.appliedOnce, invariants.serializable],
-    plan: {
-      ...during('grow', { hasService: true, sendsBatches: true }),
-      rounds: [{ actions: ['grow'], faults: 'nemesis' }],
-    },
   },
   laggingReplicaResets: {
     name: 'watch: a replica resets a cursor that it lacks, without a read barrier',
