@@ -4,14 +4,20 @@
  * A node responds with the calls that have finished, so that a slow one does not delay them. The sender then collects the rest.
  */
 import { type Clock, ClusterError } from '@cluster/core';
-import { onAbort } from '@cluster/core/support';
+import { LazySignal, onAbort } from '@cluster/core/support';
 import { randomCaller } from '@cluster/sessions/support';
 import { messageTimeoutMs } from '../../base/deadline.ts';
 import { asClusterError, codeOf, managerError } from '../../base/errors.ts';
 import { controlTypeIds } from '../../network/messaging/control-messages.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
-import { decodeResponse, encodeStep, type QueryRequest } from '../../network/messaging/query-request.ts';
-import type { Exchange, SendQueries } from './ports.ts';
+import {
+  decodeResponse,
+  encodeStep,
+  noReport,
+  type QueryCall,
+  type QueryRequest,
+} from '../../network/messaging/query-request.ts';
+import type { Exchange, Receiver, SendQueries } from './ports.ts';
 import { assertClientLimits, OlderPeers, receivedOutcome } from './query-translation.ts';
 
 const cancelTimeoutMs = 5000;
@@ -68,10 +74,11 @@ export class QuerySender {
         bytes = await messenger.request(to, controlTypeIds.queries, start, call);
       } catch (error) {
         const older = firstResponse.failed(error, exchange);
-        if (codeOf(error) === 'TRANSPORT_MESSAGE_TOO_LARGE') request.calls.forEach(assertClientLimits);
-        if (older === null) throw error;
+        const isTooLarge = asClusterError(error).code === 'TRANSPORT_MESSAGE_TOO_LARGE';
+        if (isTooLarge && open === 1) request.calls.forEach(assertClientLimits);
+        if (older === null && (!isTooLarge || open === 1)) throw error;
         stopCancelling?.();
-        return await older;
+        return await (older ?? this.#sendSingly(exchange));
       }
       firstResponse.received();
       for (;;) {
@@ -99,6 +106,26 @@ export class QuerySender {
     } finally {
       stopCancelling?.();
     }
+  }
+
+  /** For a batch that exceeds a low `messaging.messageBytesMax`. */
+  async #sendSingly(exchange: Exchange): Promise<void> {
+    const { options, receiver, request } = exchange;
+    const signals = request.calls.map(() => new LazySignal());
+    receiver.onCancel = (at) => signals[at]?.abort();
+    const send = (call: QueryCall, at: number): Promise<void> => {
+      const signal = signals[at] as LazySignal;
+      const received: Receiver['received'] = (_, outcome, report) => receiver.received(at, outcome, report);
+      return this.#exchange({
+        ...exchange,
+        request: { ...request, calls: [call] },
+        options: { ...options, signal },
+        receiver: { received, onCancel: null },
+      })
+        .catch((error: unknown) => received(0, { error }, noReport))
+        .finally(signal.follow(options.signal));
+    };
+    await Promise.all(request.calls.map(send));
   }
 
   /**

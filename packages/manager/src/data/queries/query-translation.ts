@@ -6,7 +6,6 @@
  */
 import { type Clock, ClusterError } from '@cluster/core';
 import { failureOf, LazySignal } from '@cluster/core/support';
-import { RemoteHandlerError } from '@cluster/transport';
 import { messageTimeoutMs } from '../../base/deadline.ts';
 import { codeOf } from '../../base/errors.ts';
 import { ticketFor } from '../../network/messaging/cancellation.ts';
@@ -23,8 +22,14 @@ import {
 } from '../../network/messaging/messages.ts';
 import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent, PeerContext, SendOptions } from '../../network/messaging/ports.ts';
-import type { CallOutcome, QueryCall, QueryRequest } from '../../network/messaging/query-request.ts';
+import {
+  type CallOutcome,
+  noReport,
+  type QueryCall,
+  type QueryRequest,
+} from '../../network/messaging/query-request.ts';
 import { needsWideCodec, wideCodec } from '../../network/messaging/query-wire.ts';
+import { remoteHandlerError } from '../../network/messaging/transport-adapter.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import type { GroupCallServer } from './group-call-server.ts';
 import type { Exchange, Received, Receiver, RequestServer, SendQueries, ServedCalls } from './ports.ts';
@@ -102,9 +107,7 @@ function toResult(outcome: ReturnType<typeof toOutcome>, load: Result['load']): 
 
 /** The error of a `Query` handler reaches the caller as the transport would report it. */
 export const receivedOutcome = (from: string, outcome: CallOutcome): Received =>
-  'thrown' in outcome
-    ? { error: new RemoteHandlerError(from, outcome.thrown.code, outcome.thrown.message) }
-    : outcome;
+  'thrown' in outcome ? { error: remoteHandlerError(from, outcome.thrown) } : outcome;
 
 /** A client's call has the limits of a `Query`. @throws ClusterError `MANAGER_MESSAGE_INVALID` */
 export function assertClientLimits(call: QueryCall): void {
@@ -149,8 +152,7 @@ export async function sendEach(
       outcome = { error };
     }
     unfollow();
-    // The duration is unknown, so no statement counts as short.
-    receiver.received(at, outcome, { load, waitedMs: 0, tookMs: Infinity });
+    receiver.received(at, outcome, { ...noReport, load });
   };
   await Promise.all(request.calls.map(sendOne));
 }

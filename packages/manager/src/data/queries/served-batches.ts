@@ -22,8 +22,6 @@ import type { RequestServer, ServedCalls } from './ports.ts';
 
 /** How long a finished call waits for the others. Collecting them costs a round trip. */
 const lingerMs = 2;
-/** A response ends before it exceeds this size, unless it has only one outcome. */
-const responseBytesMax = 1024 * 1024;
 /** How long a sender has to ask for the next response. */
 const collectTimeoutMs = 10_000;
 /** For the batches that have had a response. The transport limits only the requests that have not. */
@@ -37,6 +35,8 @@ export interface ServedBatchesOptions {
   readonly messenger: Pick<MessengerComponent, 'handle'>;
   readonly inFlight: Pick<InFlightCalls, 'begin'>;
   readonly server: RequestServer;
+  /** A response ends before it exceeds this size, unless it has only one outcome. */
+  readonly responseBytesMax: number;
 }
 
 const refuse = (error: ClusterError): Uint8Array => encodeResponse({ refusal: failureOf(error) });
@@ -182,6 +182,7 @@ class ServedBatch implements ServedCalls {
   }
 
   finish(at: number, outcome: CallOutcome): void {
+    if (this.#isRunning[at] !== true) return;
     this.#isRunning[at] = false;
     this.#running--;
     if (this.#isAbandoned) return this.#endIfIdle();
@@ -189,7 +190,7 @@ class ServedBatch implements ServedCalls {
     this.#finished.push({ at, outcome, bytes });
     this.#finishedBytes += bytes;
     if (this.#respond === null) this.#account();
-    else if (this.#running === 0 || this.#finishedBytes >= responseBytesMax) this.#send();
+    else if (this.#running === 0 || this.#finishedBytes >= this.#options.responseBytesMax) this.#send();
     else this.#timer ??= this.#options.clock.setTimer(lingerMs, () => this.#send());
   }
 
@@ -212,7 +213,7 @@ class ServedBatch implements ServedCalls {
     this.#stopTimer();
     let [count, bytes] = [0, 0];
     for (const one of this.#finished) {
-      if (count > 0 && bytes + one.bytes > responseBytesMax) break;
+      if (count > 0 && bytes + one.bytes > this.#options.responseBytesMax) break;
       bytes += one.bytes;
       count++;
     }

@@ -10,6 +10,7 @@ import { isSqlValue } from '@cluster/transactions/database';
 import * as z from 'zod';
 import { managerError } from '../../base/errors.ts';
 import type { LoadReport } from '../../base/types.ts';
+import { queryMax } from './messages.ts';
 import { RecordPacker } from './record-codec.ts';
 
 /** One query of a request. */
@@ -76,6 +77,9 @@ export interface ServerReport {
   /** How long the calls have taken after that wait. */
   readonly tookMs: number;
 }
+
+/** For a call without a response. */
+export const noReport: ServerReport = { load: null, waitedMs: 0, tookMs: Infinity };
 
 export interface Finished {
   /** The position of the call in the request. */
@@ -148,15 +152,18 @@ export function sizeOf(values: readonly SqlValue[]): number {
   return bytes;
 }
 
-export const callSize = ({
-  idempotencyKey,
-  key,
-  params,
-  sql,
-}: Pick<QueryCall, 'params' | 'sql'> & {
-  readonly key?: string | null | undefined;
-  readonly idempotencyKey?: string | null | undefined;
-}): number => 32 + 3 * (sql.length + (key?.length ?? 0) + (idempotencyKey?.length ?? 0)) + sizeOf(params);
+/** As `sizeOf`. It is infinite for a call that may be unfit to send, so that it fails no other. */
+export function callSize(
+  call: Pick<QueryCall, 'params' | 'sql'> & {
+    readonly key?: string | null | undefined;
+    readonly idempotencyKey?: string | null | undefined;
+  },
+): number {
+  const { idempotencyKey, key, params, sql } = call;
+  const keyLength = key?.length ?? 0;
+  if (sql === '' || keyLength > queryMax.key || idempotencyKey?.isWellFormed() === false) return Infinity;
+  return 32 + 3 * (sql.length + keyLength + (idempotencyKey?.length ?? 0)) + sizeOf(params);
+}
 
 export function outcomeSize(outcome: CallOutcome): number {
   if ('thrown' in outcome) return 512 + 3 * outcome.thrown.message.length;
@@ -173,6 +180,9 @@ export function encodeStep(message: QueryStep): Uint8Array {
   if (message.step === 'collect') return pack(requests, [steps.collect, id]);
   if (message.step === 'cancel') return pack(requests, [steps.cancel, id, message.positions]);
   const { request } = message;
+  // UTF-8 would replace the surrogate, and two keys could become the same.
+  if (request.calls.some(({ idempotencyKey }) => idempotencyKey?.isWellFormed() === false))
+    throw managerError('MANAGER_MESSAGE_INVALID', 'idempotencyKey must not contain a lone surrogate.');
   let previous: string | undefined;
   const calls = request.calls.map(({ idempotencyKey, key, params, sequence, sql }) => [
     // Null repeats the previous statement.

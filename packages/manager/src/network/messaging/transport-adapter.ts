@@ -1,4 +1,4 @@
-import type { Transport } from '@cluster/transport';
+import { RemoteHandlerError, type Transport } from '@cluster/transport';
 import { engineOf } from '@cluster/transport/engine';
 import { handlerError } from '@cluster/transport/support';
 import type { MessengerComponent, SendOptions, IsFar } from './ports.ts';
@@ -18,6 +18,12 @@ const compressible: ReadonlySet<number> = new Set([
 ]);
 
 type Call = ReturnType<ReturnType<typeof engineOf>['call']>;
+
+/** The error that a sender gets for what the handler of a peer has thrown. */
+export const remoteHandlerError = (
+  peer: string,
+  { code, message }: { readonly code: string; readonly message: string },
+): ClusterError => new RemoteHandlerError(peer, code, message);
 
 const peerLost = (peer: string, cause: ClusterError): ClusterError =>
   managerError('MANAGER_PEER_LOST', `The connection to ${peer} was lost before the response arrived.`, {

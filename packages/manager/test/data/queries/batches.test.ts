@@ -172,6 +172,11 @@ describe('the calls of one turn', () => {
     expect(Math.max(...sizes())).toBe(64);
   });
 
+  it('may be thousands', async () => {
+    expect(new Set(await values(times(3000, () => client.query('GET a'))))).toEqual(new Set([7]));
+    expect(requests.length).toBeLessThan(100);
+  });
+
   it('are limited in bytes, in requests and in responses', async () => {
     await values(times(8, () => client.query('GET a', { params: [new Uint8Array(100_000)] })));
     expect(sizes()).toEqual([2, 2, 2, 2]);
@@ -192,6 +197,18 @@ describe('in a batch', () => {
     const statements = [`ADD ${key} 1`, 'INSERT nonsense', `ADD ${key} 1`];
     expect(await values(statements.map((sql) => client.query(sql)))).toEqual([2, 'KV_SYNTAX', 3]);
     expect(sizes()).toEqual([3]);
+  });
+
+  it('a call that cannot be sent fails no other', async () => {
+    const key = await writeKey(client);
+    const reads = ['a', 'k'.repeat(2000), 'a'].map((routingKey) =>
+      client.query('GET a', { ...local, key: routingKey }),
+    );
+    expect(await values(reads)).toEqual([7, 'MANAGER_MESSAGE_INVALID', 7]);
+    const writes = [{}, { idempotencyKey: '\uD800' }, {}].map((options) =>
+      client.query(`ADD ${key} 1`, options),
+    );
+    expect(await values(writes)).toEqual([2, 'MANAGER_MESSAGE_INVALID', 3]);
   });
 
   it('a slow read delays no other, and is executed once', async () => {
@@ -308,6 +325,20 @@ describe('a batch of writes is applied once and in order', () => {
     await world.settle(world.wait(11_000));
     expect([await values([writer.query(`ADD ${key} 1`)]), sizes()]).toEqual([[32], [1]]);
   });
+});
+
+it('a batch does not fail for a low messageBytesMax', async () => {
+  const small = new SimulatedCluster('n1', 'gateway');
+  small.hasShard = false;
+  small.createDatabase = () => new ScriptedDatabase();
+  await small.startAll(['n1', 'gateway'], { voters: ['n1'], messaging: { messageBytesMax: 65_536 } });
+  await small.untilReady('n1', 'gateway');
+  const query = (sql: string, bytes: number) =>
+    small.at('gateway').query(sql, { params: [new Uint8Array(bytes)] });
+  const lengths = times(20, () => query('GET large 20000', 0).then(({ rows }) => rows[0]?.[0]));
+  expect(await small.world.settle(Promise.all(lengths))).toEqual(times(20, () => new Uint8Array(20_000)));
+  const sums = times(20, () => query('ADD a 1', 10_000).then(({ rows }) => rows[0]?.[0]));
+  expect(await small.world.settle(Promise.all(sums))).toEqual(counting(20));
 });
 
 describe('a node', () => {

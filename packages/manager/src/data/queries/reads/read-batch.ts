@@ -4,7 +4,7 @@ import { LazySignal, ticketOf, withTicket } from '@cluster/core/support';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import { Deadline, messageTimeoutMs } from '../../../base/deadline.ts';
 import type { LoadReport, Priority } from '../../../base/types.ts';
-import type { ServerReport } from '../../../network/messaging/query-request.ts';
+import { noReport, type ServerReport } from '../../../network/messaging/query-request.ts';
 import type { Silence } from '../../../network/messaging/silence.ts';
 import type { Failover } from '../../../replication/failover.ts';
 import { Batch, type BatchedCall } from '../batcher.ts';
@@ -13,7 +13,7 @@ import type { OwnWrites, ReadNeeds } from '../own-writes.ts';
 import type { BalancerPort, Received, Receiver, Route, SendQueries } from '../ports.ts';
 import type { ReplicaChoice, RouteRequest } from './replica-choice.ts';
 import type { RetryBudget } from './retry-budget.ts';
-import type { WaitingReads } from './waiting-reads.ts';
+import { distantWaitMs, type WaitingReads } from './waiting-reads.ts';
 
 export interface ReadRequest extends ReadNeeds, Pick<RouteRequest, 'sessionId' | 'ownerId' | 'key'> {
   /** Set if `minIndex` comes from the caller's own writes only. */
@@ -80,7 +80,6 @@ export const isUnreachable = ({ code }: ClusterError): boolean =>
 const shortMs = 10;
 const shortStatementsMax = 1000;
 const shortLengthMax = 10_000;
-const noReport: ServerReport = { load: null, waitedMs: 0, tookMs: Infinity };
 
 /** Only short reads share a route. Others are worth spreading over the replicas. */
 export class ShortStatements {
@@ -357,7 +356,7 @@ class ReadAttempt implements Receiver {
 
   #done(route: Route | null | undefined, ok: boolean | null, report: ServerReport, error?: unknown): void {
     if (!route) return;
-    const latencyMs = Math.max(0, this.#context.clock.nowMs() - this.startMs - report.waitedMs);
+    const latencyMs = Math.max(0, this.#context.clock.nowMs() - this.startMs - distantWaitMs(report));
     route.done({ ok, error, latencyMs, load: report.load ?? undefined });
   }
 

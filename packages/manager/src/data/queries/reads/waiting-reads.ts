@@ -8,9 +8,12 @@
 import type { ServerReport } from '../../../network/messaging/query-request.ts';
 import type { BalancerPort } from '../ports.ts';
 
-/** A shorter wait changes no choice. */
+/** Within a datacenter, the wait stays part of the latency: the leader, which saves a hop, is the quickest replica there. */
 const waitMinMs = 5;
 const sampleEveryMs = 100;
+
+/** The part of a response's latency that the balancer must not see. */
+export const distantWaitMs = ({ waitedMs }: ServerReport): number => (waitedMs < waitMinMs ? 0 : waitedMs);
 
 export class WaitingReads {
   readonly #balancer: Pick<BalancerPort, 'pick' | 'report'>;
