@@ -155,7 +155,9 @@ export class Batcher<Open extends Pick<Batch<BatchedCall>, 'onEnd' | 'open' | 's
     batch.send();
   }
 
-  readonly #ended = (): void => void this.#inFlight--;
+  readonly #ended = (): void => {
+    this.#inFlight--;
+  };
 
   readonly #flush = (): void => {
     this.#isScheduled = false;

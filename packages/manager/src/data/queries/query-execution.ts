@@ -78,7 +78,7 @@ class Execution {
     const ticket = this.#calls.tickets[at] as Ticket;
     let pending: PendingQuery | null = null;
     let isLocalRead = false;
-    const done: Done<QueryResult> = (outcome) => {
+    const end: Done<QueryResult> = (outcome) => {
       queries.leave(ticket, pending);
       this.#calls.finish(at, this.#outcomeOf(outcome, ticket, isLocalRead));
     };
@@ -86,14 +86,14 @@ class Execution {
       // A node's query counts at that node.
       if (this.#isOfClient)
         pending = queries.enter(ticket, () => queries.isInTransaction(call.sql, call.params));
-      const result = this.#execute(call, ticket, done);
+      const result = this.#execute(call, ticket, end);
       isLocalRead = result === null;
       result?.then(
-        (value) => done({ ok: true, value }),
-        (error: unknown) => done({ ok: false, error: error as never }),
+        (value) => end({ ok: true, value }),
+        (error: unknown) => end({ ok: false, error: error as never }),
       );
     } catch (error) {
-      done({ ok: false, error: error as never });
+      end({ ok: false, error: error as never });
     }
   }
 

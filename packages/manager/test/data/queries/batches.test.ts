@@ -87,7 +87,7 @@ function connect(name: string, nodes: readonly string[]): Promise<PortableClient
     const request: Request = async (to, type, bytes, options) => {
       const message = type === controlTypeIds.queries ? decodeStep(bytes) : null;
       if (message?.step === 'start') requests.push({ ...message.request, bytes: bytes.length });
-      const response = await intercept(plain.request, to, type, bytes, options);
+      const response = await intercept((...sent) => plain.request(...sent), to, type, bytes, options);
       if (message !== null) responseBytes.push(response.length);
       return response;
     };

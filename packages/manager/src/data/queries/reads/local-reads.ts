@@ -140,7 +140,7 @@ export class LocalReads {
       });
     this.#ready(needs, deadline, onWaited, reads.length).then(
       (index) => each((read) => this.#execute(read, index, deadline.dueMs, read.ticket, read.done)),
-      (error: unknown) => each(({ done }) => done({ ok: false, error: error as never })),
+      (error: unknown) => each((read) => read.done({ ok: false, error: error as never })),
     );
   }
 

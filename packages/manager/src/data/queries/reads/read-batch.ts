@@ -138,8 +138,8 @@ export class ReadBatch extends Batch<ReadCall> {
   send(): void {
     const { attemptTimeoutMs, balancer, local, short } = this.#context;
     const calls = this.openCalls();
-    const { sql } =
-      (calls.length > 1 && calls.find((call) => !short.has(call.sql))) || (calls[0] as ReadCall);
+    // The balancer does not hedge a statement that it knows to be heavy.
+    const sql = (calls.find((call) => !short.has(call.sql)) ?? calls[0])?.sql;
     const routes = calls.map(({ route }) => route);
     const isWatched = this.#first.consistency === 'linearizable' && this.nodeId !== local?.nodeId;
     const onStuck = isWatched ? (hedgeNow: () => void) => this.#watch(hedgeNow) : undefined;
