@@ -58,7 +58,9 @@ async function localNode(dataDir: string): Promise<Watchable> {
   const { askRunning } = await import('@cluster/manager/node');
   const { watchRunning } = await import('@cluster/manager/node/support');
   return {
-    enableWatch: async (options) => void (await askRunning(dataDir, '/enable-watch', options)),
+    enableWatch: async (options) => {
+      await askRunning(dataDir, '/enable-watch', options);
+    },
     watch: (options) => watchRunning(dataDir, options),
   };
 }

@@ -21,7 +21,10 @@ const faults: Record<string, (stage: Stage, node: string, others: string[]) => v
   crashes: ({ world }, node) => world.crash(node),
   freezes: ({ world }, node) => world.pause(node),
   'is cut off from the other voters': ({ world }, node, others) => {
-    for (const other of others) (world.cut(node, other), world.cut(other, node));
+    for (const other of others) {
+      world.cut(node, other);
+      world.cut(other, node);
+    }
   },
   'gets its entries late': ({ world }, node, others) => {
     for (const other of others) world.setLink(other, node, { delayMinMs: 8000, delayMeanMs: 8100 });

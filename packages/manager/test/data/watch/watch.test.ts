@@ -185,9 +185,7 @@ it('rejects invalid options at the call', async () => {
     { fromIndex: 1 },
     { shardKey: undefined },
   ])
-    expect(() => node.watch(options as never), JSON.stringify(options)).toThrow(
-      expect.objectContaining(invalid),
-    );
+    expect(() => node.watch(options as never)).toThrow(expect.objectContaining(invalid));
   for (const options of [undefined, {}, { tables: [''] }, { tables: ['kv'], historyBytes: 1 }])
     await expect(node.enableWatch(options as never)).rejects.toMatchObject(invalid);
 });
