@@ -68,7 +68,15 @@ console.log((await manager.read('SELECT count(*) FROM towns')).rows); // → [ [
 const session = { clientId: await manager.openSession(), sequence: 1 };
 await manager.query("INSERT INTO towns VALUES ('Rome')", { session });
 await manager.query("INSERT INTO towns VALUES ('Rome')", { session }); // has no further effect
-//: changes
+//: enableWatch
+await manager.enableWatch({ tables: ['towns'] });
+//: watch
+for await (const { changes, synced } of manager.watch<{ name: string }>()) {
+  if (!synced) continue;
+  console.log(changes.map(({ after }) => after?.name)); // → [ 'Bern', 'Rome' ]
+  break;
+}
+//: logEntries
 for await (const { index } of manager.logEntries({ fromIndex: 1 })) {
   console.log(index > 0); // → true
   break;
@@ -246,7 +254,9 @@ console.log((await client.query('SELECT count(*) FROM towns')).rows); // → [ [
 //: shards
 //: shardOf
 //: openSession
-//: changes
+//: enableWatch
+//: watch
+//: logEntries
 //: requestConnection
 //## Load balancing and metrics
 //: explainRoute

@@ -38,6 +38,7 @@ const blocks: readonly string[] = [
         'Raft log of a database',
         'compacted after `raft.snapshotEntries` entries or `raft.snapshotBytes` bytes. Compaction keeps the last `raft.logTailEntries` entries, up to `raft.logTailBytes`',
       ],
+      ['history of `watch()`', '`historyBytes` of `enableWatch()`: 64 MiB, or 4 MiB in an engine'],
       ['`logEntries()`', 'as far back as the Raft log reaches'],
       ['snapshots', 'the latest one, or [none](../guides/deploy.md#disk-space) with `sqlite()`'],
       ['saved traces', '[at most nine files](../guides/debug.md#saved-traces)'],
