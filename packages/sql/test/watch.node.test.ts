@@ -31,8 +31,8 @@ function watch(sql: string): void {
   db.enable('w');
   consumer.drain();
 }
-const expectEqualCopy = (table: string, of = consumer): void =>
-  expect(of.rowsOf(table)).toEqual(sortedRows(db.rows(`SELECT * FROM ${table}`) as []));
+const expectEqualCopy = (table: string): void =>
+  expect(consumer.rowsOf(table)).toEqual(sortedRows(db.rows(`SELECT * FROM ${table}`) as []));
 const numbers = (count: number): string =>
   `WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${count}) SELECT i FROM n`;
 
@@ -184,6 +184,24 @@ describe('a reset and a copy follow', () => {
     expect(consumer.summary()).toEqual(['reset t']);
     db.write('CREATE TABLE t (x); INSERT INTO t VALUES (1)');
     expect(consumer.summary()).toEqual(['reset t', 'copy t 1']);
+  });
+
+  it('a table that becomes a shadow table', () => {
+    db.write('CREATE TABLE f_content (a)');
+    db.enable('t', 'f_content');
+    consumer.drain();
+    db.write("CREATE VIRTUAL TABLE f USING fts5(a, content = ''); DELETE FROM t");
+    expect(consumer.summary()).toEqual(['reset f_content, delete t 1']);
+  });
+
+  it('a repeated single-row REPLACE of a random rowid, which takes the fast path', () => {
+    watch(`CREATE TABLE w (id INTEGER PRIMARY KEY, k); INSERT INTO w SELECT i, i FROM (${numbers(9)})`);
+    for (let k = 100; k < 110; k++) {
+      db.write('REPLACE INTO w VALUES (abs(random() % 9), ?)', [k]);
+      db.write('UPDATE other SET v = 1');
+      consumer.drain();
+      expectEqualCopy('w');
+    }
   });
 
   it('VACUUM, if it can renumber the rows', () => {

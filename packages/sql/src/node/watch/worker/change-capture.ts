@@ -115,7 +115,7 @@ export class ChangeCapture {
     if (namesCapture(sql)) return { ok: false, error: reservedName };
     this.#sql = sql;
     this.#sqlMayReplace = undefined;
-    if (verb === 'alter') this.#dropTriggersFor(sql);
+    if (verb === 'alter' || (verb === 'create' && /\bvirtual\b/i.test(sql))) this.#dropTriggersFor(sql);
     return null;
   }
 
@@ -318,15 +318,18 @@ export class ChangeCapture {
     ]);
   }
 
-  /** SQLite would refuse to drop a column that they use, and would rewrite them for a rename. */
+  /**
+   * SQLite would refuse to drop a column that they use, and would rewrite them for a rename. If a table becomes the shadow table of a
+   * virtual one, they could never be dropped.
+   */
   #dropTriggersFor(alteration: string): void {
     const text = alteration.toLowerCase();
     const triggers = this.#connection.all<{ name: string; tbl_name: string }>(
       `SELECT name, tbl_name ${ownTriggers}`,
     );
-    // Quotes within the name may be doubled.
+    // Quotes within the name may be doubled, and a shadow table is named after its owner and an underscore.
     const affected = triggers.filter(({ tbl_name: table }) =>
-      text.includes(table.toLowerCase().split(/["'`]/)[0] ?? ''),
+      text.includes(table.toLowerCase().split(/["'`_]/)[0] ?? ''),
     );
     this.#changeTriggers(affected.map(({ name }) => `DROP TRIGGER temp.${name}`));
   }
