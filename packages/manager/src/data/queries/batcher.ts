@@ -110,7 +110,10 @@ export abstract class Batch<Call extends BatchedCall> {
     call.unfollow();
     call.unfollow = null;
     this.ended(call, isCancelled);
-    if (--this.#open === 0) this.onEnd?.();
+    if (--this.#open > 0) return true;
+    // The old table of a `Set` that has held a callback of this batch would keep every result until a major GC.
+    this.calls.length = 0;
+    this.onEnd?.();
     return true;
   }
 

@@ -46,20 +46,19 @@ export class QuerySender {
    * @param onResponse learns whether the group is the sender's default database.
    */
   to(group: number | null, onResponse?: (isDefault: boolean) => void): SendQueries {
-    return async (to, batch, options, receiver) => {
-      const { logId, role } = this.#options;
+    return (to, batch, options, receiver) => {
+      const { logId } = this.#options;
       const request: QueryRequest = { ...batch, group, logId: logId?.() ?? null };
-      if (role === 'client') request.calls.forEach(assertClientLimits);
       const exchange = { to, request, options, receiver, onResponse };
-      const older = this.#olderPeers.send(exchange);
-      return older ?? this.#exchange(exchange);
+      return this.#olderPeers.send(exchange) ?? this.#exchange(exchange);
     };
   }
 
   async #exchange(exchange: Exchange): Promise<void> {
-    const { clock, messenger } = this.#options;
+    const { clock, messenger, role } = this.#options;
     const { onResponse, options, receiver, request, to } = exchange;
     const { failFast = true, priority, signal, timeoutMs = request.timeoutMs, traceparent } = options;
+    if (role === 'client') request.calls.forEach(assertClientLimits);
     const id = this.#nextId++;
     const dueMs = clock.nowMs() + timeoutMs;
     const start = encodeStep({ step: 'start', id, request });

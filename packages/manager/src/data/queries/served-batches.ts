@@ -149,6 +149,8 @@ class ServedBatch implements ServedCalls {
     this.#options = options;
     this.#accounting = accounting;
     this.#isWrite = request.kind === 'write';
+    // A client sends its writes to the leader, whatever the load there.
+    if (this.#isWrite && peer.role === 'client') this.load = null;
     this.#isDefault = server.isDefault(request, peer);
     this.#startMs = clock.nowMs();
     this.tickets = request.calls.map(() => new Ticket(clock, peer.priority, undefined, caller));
