@@ -65,3 +65,11 @@ test('a host that has missed many elections restores the quorum, unless its epoc
   const mutant = placementMutants['neededEpochsPruned'] as PlacementMutant;
   expect(await findSeed(mutant, await buildPlacement(mutant), program)).not.toBeNull();
 });
+
+test("watchers fold SQLite's table through a move and a restore", async () => {
+  const rounds = [{ actions: ['grow', 'restore'], faults: 'none' }] as const;
+  const more = { database: 'sqlite', hasWatchers: true, rounds } as const;
+  const { world } = await runPlacement(1, false, { ...small, ...planOf('restore', more) });
+  expect(world.broke).toBeNull();
+  expect(['watch.copy', 'watch.insert'].filter((name) => world.counters.get(name) === 0)).toEqual([]);
+});

@@ -221,7 +221,12 @@ const table: Readonly<Record<string, Check>> = {
     await cluster.at('n1').query(`SET ${key} 7`);
     expect(await next(manager.rows(`GET ${key}`))).toEqual([7]);
   },
-  changes: async ({ manager, key }) => {
+  // A replica refuses both, since this database reports no row changes. `data/watch` covers one that does.
+  watch: async ({ manager }) =>
+    expect(await codeOf(manager.watch(shard).next())).toBe('MANAGER_WATCH_UNSUPPORTED'),
+  enableWatch: async ({ manager }) =>
+    expect(await codeOf(manager.enableWatch({ tables: ['kv'] }))).toBe('MANAGER_WATCH_UNSUPPORTED'),
+  logEntries: async ({ manager, key }) => {
     for (const group of [0, 3]) {
       const { index } = await cluster.at('n1').propose(encode(`SET ${key} 1`), { group });
       expect(decode((await next(manager.logEntries({ group, fromIndex: index }))).command)).toBe(
