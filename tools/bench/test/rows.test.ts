@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   failoverRows,
-  type FailoverTimes,
+  type FailoverTime,
   loadExpectations,
   loadRows,
   type RaftSamples,
@@ -102,15 +102,26 @@ describe('the rows of bench raft', () => {
     ).toBe(true);
   });
 
-  it('report the median and p90 failover time, and nothing if there was no failover', () => {
-    const stores = new Map<StoreName, readonly number[]>([
-      ['ours', [300, 100, 200]],
-      ['etcd', [400, 500, 600]],
+  it('report the median and the slowest failover of each database, and nothing if there was no failover', () => {
+    const times = (store: FailoverTime['store'], isShard: boolean, ...all: number[]): FailoverTime[] =>
+      all.map((ms) => ({ store, loss: 'frozen', isShard, ms }));
+    const rows = failoverRows([
+      ...times('ours', false, 300, 100, 200),
+      ...times('before', false, 2000),
+      ...times('etcd', false, 400, 500, 600),
+      ...times('ours', true, 50),
     ]);
-    const times: FailoverTimes = new Map([['silent', stores]]);
-    const [median, p90] = failoverRows(times, 3);
-    expect(median).toMatchObject({ ours: 200, peers: { etcd: 500 }, limit: null });
-    expect(p90?.ours).toBeCloseTo(280, 10);
-    expect(failoverRows(new Map(), 0)).toEqual([]);
+    expect(rows).toMatchObject([
+      {
+        case: 'main leader frozen, acknowledged write, median of 3',
+        ours: 200,
+        limit: 2000,
+        peers: { etcd: 500 },
+      },
+      { ours: 300, peers: { etcd: 600 } },
+      { case: 'shard leader frozen, acknowledged write, median of 1', ours: 50, limit: null },
+      { ours: 50 },
+    ]);
+    expect(failoverRows([])).toEqual([]);
   });
 });

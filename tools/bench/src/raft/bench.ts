@@ -4,13 +4,12 @@
  * three of our servers from another checkout.
  */
 import { join } from 'node:path';
-import type { Network } from '@cluster/nemesis';
 import { hasCommand, type OtherCheckout, type Remote } from '@cluster/programs';
 import { raftConfigSchema } from '@cluster/raft/support';
 import { machine } from '../machine.ts';
 import { inTurn, type Say, untilSteady } from '../measure.ts';
 import { otherCheckout } from '../process/other-checkout.ts';
-import { profiled } from '../process/remotes.ts';
+import { killAll, profiled } from '../process/remotes.ts';
 import { Workplace } from '../process/workplace.ts';
 import { annotations, type BenchResult, combined, type Measured, skippedPeer } from '../result.ts';
 import { measureAway } from './away.ts';
@@ -21,7 +20,6 @@ import {
   issueServers,
   type OurCluster,
   type ProfiledCluster,
-  type RestartableCluster,
   serverNames,
   type Site,
   startBare,
@@ -29,7 +27,7 @@ import {
   startOurs,
   startPeer,
 } from './clusters.ts';
-import { clientHost, type FailoverScene, measureFailover } from './failover.ts';
+import { type FailoverContender, measureFailover } from './failover.ts';
 import { startLevelDb } from './leveldb.ts';
 import type { RaftBenchOptions } from './options.ts';
 import { isPutPeer, type PutPeerName, putPeers } from './peers/all.ts';
@@ -49,6 +47,7 @@ const equalTimings = { heartbeatMs: 50, electionMs: 250 } as const;
 const warmUpClients = { many: 32, few: 4 } as const;
 
 const followerAttemptsMax = 3;
+const failoverShard = 3;
 
 const takesReads = (name: StoreName): boolean => name !== 'bare' && !isPutPeer(name);
 
@@ -112,9 +111,9 @@ class RaftBench {
       parts.push(await measureRestart(this.#site.place, this.#programs.lone, options, say));
     if (options.away > 0)
       parts.push(await this.#withOurs((ours, client) => measureAway(ours, client, options, say)));
+    if (options.failover > 0) parts.push(await this.#failover());
     if (parts.length === 0) {
       parts.push(await this.#loads());
-      if (options.failover > 0) parts.push(await this.#failover());
       if (options.steady > 0)
         parts.push(await this.#withOurs((ours, client) => measureSteady(ours, client, options, say)));
     }
@@ -226,28 +225,29 @@ class RaftBench {
   }
 
   async #failover(): Promise<Measured> {
-    const { failover: trials } = this.#options;
-    const stage = (network?: Network): Promise<FailoverScene> => this.#stage(network);
-    const { times, skipped } = await measureFailover({ trials, say: this.#say, stage });
-    if (skipped !== null) {
-      if (process.env['CI'] !== undefined)
-        throw new Error(`Silent failovers cannot be measured: ${skipped}.`);
-      this.#notes.push(`1 case skipped: a leader whose network goes silent, for ${skipped}.`);
-    }
-    return { rows: failoverRows(times, trials) };
-  }
-
-  async #stage(network?: Network): Promise<FailoverScene> {
-    const site = { ...this.#site, network };
-    const client = this.#startClient(network);
-    const ours = await startOurs(site, this.#programs.server, this.#options.settings);
-    const clusters = new Map<StoreName, RestartableCluster>([['ours', ours]]);
-    if (this.#hasEtcd)
-      clusters.set(
-        'etcd',
-        await startEtcd(site, equalTimings, (server) => client.process.call('etcdStatus', server)),
-      );
-    return { clusters, client: client.process, end: await connect(client, clusters) };
+    const { failover: trials, settings } = this.#options;
+    const { identities, place } = this.#site;
+    const contenders: FailoverContender[] = [];
+    const add = async (name: FailoverContender['name'], checkout?: OtherCheckout): Promise<void> => {
+      const isEtcd = name === 'etcd';
+      const cluster = isEtcd
+        ? await startEtcd(this.#site, equalTimings)
+        : await startLevelDb(this.#site, settings, checkout, failoverShard);
+      const source = { program: 'raft/failover-client-program.ts' };
+      const { program } = await place.bundle(source, checkout && { packagesOf: checkout });
+      const client = place.start(`client of ${name}`, program);
+      await cluster.leader();
+      const kind = isEtcd ? 'etcd' : 'leveldb';
+      await client.call('open', { kind, place: identities['client'], servers: cluster.servers });
+      contenders.push({ name, cluster, client, ...(!isEtcd && { shard: failoverShard }) });
+    };
+    await add('ours');
+    if (this.#programs.before !== undefined) await add('before', this.#programs.before.checkout);
+    if (this.#hasEtcd) await add('etcd');
+    const times = await measureFailover(contenders, trials, this.#say);
+    await killAll(contenders.map(({ client }) => client));
+    await Promise.all(contenders.map(({ cluster }) => cluster.stop()));
+    return { rows: failoverRows(times) };
   }
 
   /** Runs something on new servers of ours alone. */
@@ -289,11 +289,10 @@ class RaftBench {
     return { store, server, kind, clients, valueBytes, warmMs, warmOperations, runMs };
   }
 
-  #startClient(network?: Network): RaftClient {
+  #startClient(): RaftClient {
     const { place, identities } = this.#site;
-    const prefix = network?.prefix(clientHost);
     const { before, client } = this.#programs;
-    const start = (program: string): Remote => place.start('clients', program, { prefix });
+    const start = (program: string): Remote => place.start('clients', program);
     return new RaftClient(start(client), identities, before && start(before.client));
   }
 }

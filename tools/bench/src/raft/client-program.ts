@@ -1,8 +1,7 @@
-/** The load generator: closed-loop clients, and write attempts after a leader's death. */
+/** The load generator: closed-loop clients. */
 import { randomBytes } from 'node:crypto';
 import { serveParent } from '@cluster/programs/child';
 import { ascending, quantile } from '../statistics.ts';
-import { etcdStatus } from './etcd-status.ts';
 import { openStore, type Store, type StoreOptions } from './stores.ts';
 
 export interface RaftLoad {
@@ -27,13 +26,6 @@ export interface RaftLoadResult {
   readonly failed: number;
   /** In total, including the warm-up. */
   readonly operations: number;
-}
-
-export interface Attempts {
-  readonly store: string;
-  readonly servers: readonly string[];
-  readonly everyMs: number;
-  readonly giveUpMs: number;
 }
 
 const usualKeys = 100;
@@ -94,35 +86,9 @@ function run({
   });
 }
 
-/** When the first write was accepted, on the clock that all processes of a machine share. */
-function firstAccepted({ store: name, servers, everyMs, giveUpMs }: Attempts): Promise<number> {
-  const target = store(name);
-  const value = randomBytes(256);
-  return new Promise((resolve, reject) => {
-    let attempts = 0;
-    const attempt = (): void => {
-      const server = servers[attempts++ % servers.length] ?? '';
-      target.put(server, 'failover', value, (ok) => {
-        if (!ok) return;
-        clearInterval(timer);
-        clearTimeout(limit);
-        resolve(performance.timeOrigin + performance.now());
-      });
-    };
-    const timer = setInterval(attempt, everyMs);
-    const limit = setTimeout(() => {
-      clearInterval(timer);
-      reject(new Error(`no write was accepted within ${giveUpMs} ms`));
-    }, giveUpMs);
-    attempt();
-  });
-}
-
 serveParent({
   open: async ({ name, ...options }: StoreOptions & { name: string }): Promise<void> => {
     stores.set(name, await openStore(options));
   },
   run,
-  firstAccepted,
-  etcdStatus,
 });

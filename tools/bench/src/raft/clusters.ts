@@ -3,20 +3,19 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RaftStatus } from '@cluster/raft';
 import type { Address } from '@cluster/core';
-import type { Network } from '@cluster/nemesis';
 import { etcdMembers, freePorts, type Remote } from '@cluster/programs';
 import { callAll, killAll, totalOf } from '../process/remotes.ts';
 import { usageOf } from '../process/usage.ts';
 import type { Foreign, Workplace } from '../process/workplace.ts';
 import type { Place } from '../transport/contender.ts';
 import { issuer } from '../transport/pair.ts';
-import { type EtcdStatus, etcdStatus } from './etcd-status.ts';
+import { etcdStatus } from './etcd-status.ts';
 import type { Peer } from './peers/peer.ts';
 
 export interface Cluster {
   readonly servers: Readonly<Record<string, Address>>;
-  /** Waits until all servers agree on the leader. */
-  leader(): Promise<string>;
+  /** Waits until all servers agree on the leader. @param group that of a shard. */
+  leader(group?: number): Promise<string>;
   stop(): Promise<void>;
   /** CPU time of its processes so far. */
   cpuUs(): Promise<number>;
@@ -28,6 +27,7 @@ export interface Cluster {
 export interface RestartableCluster extends Cluster {
   kill(server: string): Promise<void>;
   restart(server: string): Promise<void>;
+  signal(server: string, signal: 'SIGSTOP' | 'SIGCONT'): void;
 }
 
 /** A cluster whose servers can write CPU profiles. */
@@ -48,8 +48,6 @@ export type Identities = Readonly<Record<string, Place>>;
 export interface Site {
   readonly place: Workplace;
   readonly identities: Identities;
-  /** Gives each server a network namespace. Default: all are on loopback. */
-  readonly network?: Network | undefined;
 }
 
 export const serverNames = ['n1', 'n2', 'n3'] as const;
@@ -69,7 +67,7 @@ export async function agreed(ask: () => Promise<readonly (string | null)[]>): Pr
 
 /** Each server in a process of its own, over mutual TLS. @param settings overrides of the defaults. */
 export async function startOurs(
-  { place, identities, network }: Site,
+  { place, identities }: Site,
   program: string,
   settings: Readonly<Record<string, number>>,
 ): Promise<OurCluster> {
@@ -77,9 +75,9 @@ export async function startOurs(
   const remotes = new Map<string, Remote>();
   const servers: Record<string, Address> = {};
   const listen = async (name: string): Promise<void> => {
-    const remote = place.start(name, program, { args: [name], prefix: network?.prefix(name) });
+    const remote = place.start(name, program, { args: [name] });
     remotes.set(name, remote);
-    const bind = { host: network?.host(name) ?? '127.0.0.1', port: servers[name]?.port ?? 0 };
+    const bind = { host: '127.0.0.1', port: servers[name]?.port ?? 0 };
     servers[name] = await remote.call<Address>('listen', { place: identities[name], bind });
   };
   const remoteOf = (name: string): Remote => remotes.get(name) as Remote;
@@ -101,6 +99,7 @@ export async function startOurs(
     status: (name) => remoteOf(name).call<RaftStatus>('status'),
     process: remoteOf,
     kill: (name) => remoteOf(name).kill('SIGKILL'),
+    signal: (name, signal) => remoteOf(name).signal(signal),
     restart: async (name) => {
       await listen(name);
       await enter(name);
@@ -110,17 +109,13 @@ export async function startOurs(
   };
 }
 
-/**
- * @param timings default: those of etcd.
- * @param ask queries a server from a network in which it is reachable.
- */
+/** @param timings default: those of etcd. */
 export async function startEtcd(
-  { place, network }: Site,
+  { place }: Site,
   timings?: { readonly heartbeatMs: number; readonly electionMs: number },
-  ask: (server: Address) => Promise<EtcdStatus> = etcdStatus,
 ): Promise<RestartableCluster> {
   const folder = await place.directory('etcd', serverNames);
-  const members = await etcdMembers(serverNames, folder, network && ((name) => network.host(name)));
+  const members = await etcdMembers(serverNames, folder);
   const tuning = timings && [
     `--heartbeat-interval=${timings.heartbeatMs}`,
     `--election-timeout=${timings.electionMs}`,
@@ -128,7 +123,7 @@ export async function startEtcd(
   const processes = new Map<string, Foreign>();
   const start = (name: string): void => {
     const command = ['etcd', ...(members.find((one) => one.name === name)?.args ?? []), ...(tuning ?? [])];
-    processes.set(name, place.startForeign(`etcd ${name}`, command, { prefix: network?.prefix(name) }));
+    processes.set(name, place.startForeign(`etcd ${name}`, command));
   };
   const servers = Object.fromEntries(members.map(({ name, client }) => [name, client]));
   for (const name of serverNames) start(name);
@@ -139,7 +134,7 @@ export async function startEtcd(
       const id = await agreed(() =>
         Promise.all(
           serverNames.map(async (name) => {
-            const { member, leader } = await ask(servers[name] as Address);
+            const { member, leader } = await etcdStatus(servers[name] as Address);
             names.set(member, name);
             return leader;
           }),
@@ -149,6 +144,7 @@ export async function startEtcd(
     },
     kill: (name) => (processes.get(name) as Foreign).kill('SIGKILL'),
     restart: async (name) => start(name),
+    signal: (name, signal) => void process.kill((processes.get(name) as Foreign).pid, signal),
     stop: () => killAll(processes.values()),
     cpuUs: () => cpuUsOf([...processes.values()]),
   };

@@ -9,9 +9,17 @@ interface Example {
   readonly leveldb: (dir: string) => ReturnType<typeof engineDatabase>;
 }
 
-const { example, dir, ...options } = attachToParent() as CreateOptions & Record<'example' | 'dir', string>;
+type Config = CreateOptions & Record<'example' | 'dir', string> & { readonly shard?: number };
+
+const { example, dir, shard, ...options } = attachToParent() as Config;
 const { leveldb } = (await import(pathToFileURL(example).href)) as Example;
-await runNode({ ...options, database: leveldb(dir), logger: silentLogger }, (node) => ({
-  leader: async () => ((await node.healthCheck()).ready ? (await node.status()).leaderId : null),
+const shards =
+  shard === undefined ? {} : { shards: [{ group: shard, name: 'shard', database: leveldb(`${dir}-shard`) }] };
+await runNode({ ...options, database: leveldb(dir), ...shards, logger: silentLogger }, (node) => ({
+  leader: async (group: number | null) => {
+    if (!(await node.healthCheck()).ready) return null;
+    const status = await node.status();
+    return (group === null ? status : status.shards?.find((one) => one.group === group))?.leaderId ?? null;
+  },
   reads: () => Number(/^cluster_queries_served_total\S* (\d+)$/m.exec(node.prometheus())?.[1] ?? 0),
 }));

@@ -16,7 +16,7 @@ export interface RaftBenchOptions {
   readonly compileMs: number;
   /** Before it is measured, each load runs on each contender until its rate is steady, for at most this long. */
   readonly settleMsMax: number;
-  /** Leaders killed per contender. */
+  /** Leaders killed, and leaders frozen, per contender and database; 0: none. Replaces the load test. */
   readonly failover: number;
   /** Minutes of full load on ours alone, during which no election may start; 0: none. */
   readonly steady: number;

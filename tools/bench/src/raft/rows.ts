@@ -23,9 +23,15 @@ export type StoreName = 'ours' | 'leveldb' | 'bare' | 'etcd' | 'before' | 'level
 /** By `store kind clients`, or `store kind first` for new servers: the results of the rounds. */
 export type RaftSamples = Map<string, RaftRunResult[]>;
 
-/** `killed`: its process is killed. `silent`: its network drops all traffic, including the client's. */
-export type Loss = 'killed' | 'silent';
-export type FailoverTimes = ReadonlyMap<Loss, ReadonlyMap<StoreName, readonly number[]>>;
+/** The leader gets SIGKILL or SIGSTOP. */
+export type Loss = 'killed' | 'frozen';
+
+export interface FailoverTime {
+  readonly store: 'ours' | 'before' | 'etcd';
+  readonly loss: Loss;
+  readonly isShard: boolean;
+  readonly ms: number;
+}
 
 const throughput = (name: string, unit: string): Figure<RaftRunResult> =>
   rate(name, `${unit}/s`, ({ perSecond }) => perSecond);
@@ -85,19 +91,20 @@ export function loadExpectations(samples: RaftSamples): Expectation[] {
   return [{ what: 'ours accepted every put and every read', held: ours.every(({ failed }) => failed === 0) }];
 }
 
-export function failoverRows(losses: FailoverTimes, trials: number): BenchRow[] {
-  return [...losses].flatMap(([loss, times]) =>
-    [
-      { name: 'median', share: 0.5 },
-      { name: 'p90', share: 0.9 },
-    ].map(({ name, share }) => {
-      const ours = times.get('ours') ?? [];
-      const etcd = times.get('etcd');
+/** etcd has one Raft group, so it is compared with the main database. */
+export function failoverRows(times: readonly FailoverTime[]): BenchRow[] {
+  const cases = Map.groupBy(times, ({ isShard, loss }) => `${isShard ? 'shard' : 'main'} leader ${loss}`);
+  return [...cases].flatMap(([what, ofCase]) => {
+    const of = (wanted: FailoverTime['store']): number[] =>
+      ofCase.flatMap(({ ms, store }) => (store === wanted ? ms : []));
+    const [ours, before, etcd] = [of('ours'), of('before'), of('etcd')];
+    return Object.entries({ median: 0.5, slowest: 1 }).map(([name, share]) => {
       const at = (values: readonly number[]): number => quantile(ascending(values), share);
-      return plainRow(`leader ${loss}, first accepted write, ${name} of ${trials}`, 'ms', at(ours), {
-        peers: etcd === undefined ? {} : { etcd: at(etcd) },
+      return plainRow(`${what}, acknowledged write, ${name} of ${ours.length}`, 'ms', at(ours), {
+        limit: before.length === 0 ? null : at(before),
+        peers: etcd.length === 0 ? {} : { etcd: at(etcd) },
         spread: summarize(ours).spread,
       });
-    }),
-  );
+    });
+  });
 }

@@ -91,7 +91,7 @@ async function tell(done: Done, answer: Promise<unknown>): Promise<void> {
 }
 
 /** etcd by gRPC, on one connection to each server, as its own client does. A library for gRPC would take more time than etcd. */
-export async function openEtcd({ servers }: Pick<StoreOptions, 'servers'>): Promise<Store> {
+export async function openEtcd({ servers }: Pick<StoreOptions, 'servers'>, timeoutMs = 5000): Promise<Store> {
   const sessions = new Map<string, ClientHttp2Session>();
   const sessionTo = (server: string): ClientHttp2Session => {
     const known = sessions.get(server);
@@ -105,7 +105,7 @@ export async function openEtcd({ servers }: Pick<StoreOptions, 'servers'>): Prom
     const stream = grpcCall(sessionTo(server), `/etcdserverpb.KV/${method}`);
     let ok = false;
     stream.once('trailers', (trailers) => (ok = trailers['grpc-status'] === '0'));
-    stream.setTimeout(5000, () => stream.destroy());
+    stream.setTimeout(timeoutMs, () => stream.destroy());
     stream.on('error', () => undefined).once('close', () => done(ok));
     stream.resume().end(grpcFrame(fields));
   };
