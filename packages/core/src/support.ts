@@ -41,6 +41,7 @@ export {
 export { ClockWatch } from './clock-watch.ts';
 export { isPromise } from './complete.ts';
 export { loggerWithoutCredentials, metricsWithoutCredentials, withoutCredentials } from './credentials.ts';
+export { Cursors, type PageSource, readPages } from './cursors.ts';
 export { Deadline, notBegun, wakingClock } from './deadline.ts';
 export { type DerivedDefaults, refuseSetting, valueAt } from './derived-defaults.ts';
 export { diskSpaceOf, type FileSystemStats } from './disk-space.ts';

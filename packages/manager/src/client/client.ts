@@ -333,14 +333,19 @@ export class PortableClient implements AsyncDisposable {
       ? null
       : this.#reads.balancer.pick({ candidates, priority: options.priority });
     route?.done({ ok: null });
-    const rows = rowsOfNodes(messenger, [...new Set([...(route ? [route.nodeId] : []), ...nodes])], {
-      sql,
-      params,
-      priority: options.priority,
-      signal: options.signal,
-      timeoutMs: options.timeoutMs,
-      onColumns,
-    });
+    const rows = rowsOfNodes(
+      this.#parts.messenger,
+      messenger,
+      [...new Set([...(route ? [route.nodeId] : []), ...nodes])],
+      {
+        sql,
+        params,
+        priority: options.priority,
+        signal: options.signal,
+        timeoutMs: options.timeoutMs,
+        onColumns,
+      },
+    );
     try {
       // Only the first row waits for a quorum.
       const first = await this.#quorums.during(group, rows.next());

@@ -636,9 +636,11 @@ export class Runtime {
     const { clock, config, nodeId } = context;
     const onBug = (error: unknown): void => lifecycle.componentFailed(asClusterError(error));
     if (this.#isQuiescenceDisabled) this.disableQuiescence();
-    this.#own(this.health).serve(node);
+    this.#own(this.health).serve(node, () => shardWatch.rates());
     serveClusterIdentity(messenger, node);
-    this.#own(openShardWatch(context, node, () => lifecycle.state.startsWith('running'), onBug));
+    const shardWatch = this.#own(
+      openShardWatch(context, node, () => lifecycle.state.startsWith('running'), onBug),
+    );
     events.watch(components);
     this.#own(
       new CommandVersions({

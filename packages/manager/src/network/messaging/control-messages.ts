@@ -4,7 +4,7 @@
  * Transport types 1 to 63 are reserved for Raft and the manager, and types from 64 belong to applications. That range is
  * closed. A new message takes the next `extended(n)`, which travels inside transport type 31 (see `extended-types.ts`).
  * It has `since`, and is sent with `tryControl` of `peer-support.ts`, because the previous release rejects it.
- * A released body never changes, and an ID is never reused: 40, 54, and the extended 4, 15 and 35 are retired.
+ * A released body can only gain optional fields, and an ID is never reused: 40, 54, and the extended 4, 15 and 35 are retired.
  */
 import * as z from 'zod';
 import type { PathMatrix } from '../../base/types.ts';
@@ -29,6 +29,7 @@ import { deletionRequestSchema, deletionResponseSchema } from './deletion-schema
 import * as drain from './drain-schemas.ts';
 import * as health from './health-schemas.ts';
 import { floorRequestSchema, historyRequestSchema, replicaHistorySchema } from './lineage-schemas.ts';
+import { openEnum } from './open-schemas.ts';
 import { sessionSchema } from './messages.ts';
 import { rowsPage, rowsRequest, wideWorkRequest, workRequest, workResponse } from './query-wire.ts';
 import { knownNodesSchema, nodeIdsSchema, tombstonesSchema } from './removal-schemas.ts';
@@ -129,7 +130,15 @@ export const controlMessages = {
     request: json('request to forget a node', z.strictObject({ forget: z.string().min(1).max(128) })),
     response: empty,
   },
-  /** For `status()`, and the readiness check of a rolling restart. */
+  /** For `status()`: the named sections of a node's own state. `health/node-status.ts` */
+  nodeStatus: {
+    since: '0.11',
+    id: extended(241),
+    from: nodes,
+    request: json('node status request', z.object({ sections: z.array(z.string()).readonly() })),
+    response: json('node status', health.statusSectionsSchema, 4 * perGroupBytesMax),
+  },
+  /** For the readiness check of a rolling restart, and for `status()` of 0.10. */
   nodeHealth: {
     id: 48,
     from: nodes,
@@ -145,7 +154,7 @@ export const controlMessages = {
   },
   /** The leader of the sender's database. */
   leader: { id: 50, from: all, request: empty, response: optionalName },
-  /** One page of a streamed result: `queries/reads/row-streams.ts`. */
+  /** The first page of a streamed result: `queries/reads/row-streams.ts`. With a peer of 0.10, also the later ones. */
   rows: { id: 51, from: all, request: rowsRequest, response: rowsPage },
   /** Compares checksums in a vote on diverged replicas. */
   checksum: {
@@ -169,7 +178,7 @@ export const controlMessages = {
     id: extended(210),
     from: nodes,
     request: json('growth request', z.object({ stateKind: z.string().max(32), isLearner: z.boolean() })),
-    response: json('growth response', z.enum(['eligible', 'unready', 'unsuitable'])),
+    response: json('growth response', openEnum(['eligible', 'unready', 'unsuitable'], 'unready')),
   },
   /** Forwards `addNode` or `removeNode` to a voter. */
   nodeChange: {
@@ -299,7 +308,7 @@ export const controlMessages = {
     request: json('quorum loss request', z.object({ group: index.nullable() })),
     response: json('quorum loss', health.quorumLossSchema.nullable(), 16 * kibi),
   },
-  /** The recent read and write rates of a node's replicas, for `status()`. */
+  /** The recent read and write rates of a node's replicas, for `status()` of 0.10. */
   shardRates: {
     id: extended(151),
     from: nodes,
@@ -345,7 +354,7 @@ export const controlMessages = {
       'engine response',
       z.object({
         engine: z.string().max(128).nullable(),
-        state: z.enum(['due', 'scanning', 'scanned', 'compared']).nullable(),
+        state: openEnum(['due', 'scanning', 'scanned', 'compared'], 'due').nullable(),
       }),
     ),
   },
@@ -488,7 +497,7 @@ export const controlMessages = {
     id: extended(26),
     from: nodes,
     request: json('leadership offer', schemas.leaderOfferSchema),
-    response: json('response to a leadership offer', z.enum(['accepted', 'busy', 'refused'])),
+    response: json('response to a leadership offer', openEnum(['accepted', 'busy', 'refused'], 'refused')),
   },
   /** Releases the cached results of a bound client session: `replication/proposals/result-release.ts`. False: they were kept. */
   releaseResults: {
@@ -523,14 +532,14 @@ export const controlMessages = {
     request: empty,
     response: json('node IDs', nodeIdsSchema, kibi * kibi),
   },
-  /** For `status()`: the leaders and sizes of a node's shards. */
+  /** For `status()` of 0.10: the leaders and sizes of a node's shards. */
   shardReport: {
     id: extended(45),
     from: nodes,
     request: empty,
     response: json('shard report', health.shardReportSchema, perGroupBytesMax),
   },
-  /** For `status()`: a node's activities, slow resources and warnings. */
+  /** For `status()` of 0.10: a node's activities, slow resources and warnings. */
   nodeDiagnosis: {
     id: extended(50),
     from: nodes,
@@ -676,7 +685,18 @@ export const controlMessages = {
     ),
     response: responsePart,
   },
-  /** The next part of a page of `forwardedRows`. */
+  /** Continues or closes a stream of `rows` or `forwardedRows`. `isWide`: a node reads it for its own application. */
+  rowsCursor: {
+    since: '0.11',
+    id: extended(242),
+    from: all,
+    request: json(
+      'cursor request',
+      z.object({ id: index.min(1), step: z.enum(['next', 'close']), isWide: z.boolean() }),
+    ),
+    response: responsePart,
+  },
+  /** The next part of a page of `forwardedRows` or `rowsCursor`. */
   forwardedRowsPart: {
     id: extended(134),
     from: nodes,

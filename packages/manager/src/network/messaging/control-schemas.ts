@@ -1,20 +1,22 @@
 /**
- * The JSON bodies of control messages. A released schema never changes: a strict one rejects further fields, and the others
- * ignore those of later releases.
+ * The JSON bodies of control messages. A new field is optional. A response ignores the fields and enum values of later releases, and a
+ * strict request rejects them.
  */
-import { failureSchema } from '@cluster/core/support';
 import * as z from 'zod';
 import { splitAddress } from '../../base/config.ts';
+import { openEnum, openFailureSchema } from './open-schemas.ts';
 
 const name = z.string().min(1).max(128);
 const index = z.int().min(0);
 const amount = z.number().min(0);
 
 /** The response to a request without a result. Null: it succeeded. */
-export const outcomeSchema = z.strictObject({ failure: failureSchema.nullable() });
+export const outcomeSchema = z.object({ failure: openFailureSchema.nullable() });
 
 /** The result of a forwarded call, or its error. */
-export type Settled<Value> = { readonly value: Value } | { readonly failure: z.output<typeof failureSchema> };
+export type Settled<Value> =
+  | { readonly value: Value }
+  | { readonly failure: z.output<typeof openFailureSchema> };
 
 export const groupLeaderSchema = z.object({
   /** Null: the node has no replica, knows no leader, or cannot reach it. */
@@ -142,9 +144,10 @@ export const voterReportSchema = z.object({
       /** `data`, `records` or `shard <n>`. */
       group: name,
       /** `voting`: it has its data and its vote. `none`: it is neither a voter nor about to become one. */
-      state: z
-        .enum(['voting', 'catchingUp', 'unverified', 'wiped', 'corrupt', 'failed', 'none'])
-        .catch('catchingUp'),
+      state: openEnum(
+        ['voting', 'catchingUp', 'unverified', 'wiped', 'corrupt', 'failed', 'none'],
+        'catchingUp',
+      ),
       /** The configuration in its log, and the index of that entry. */
       voters: z.array(name),
       outgoing: z.array(name),
@@ -232,7 +235,7 @@ export const addressesMax = 4096;
 const transportAddress = z.string().refine((text) => (splitAddress(text)?.port ?? 0) > 0);
 
 /** The ID and the `host:port` of each node. */
-export const addressListSchema = z.strictObject({
+export const addressListSchema = z.object({
   nodes: z.array(z.tuple([z.string().regex(/^[A-Za-z0-9._-]{1,128}$/), transportAddress])).max(addressesMax),
 });
 

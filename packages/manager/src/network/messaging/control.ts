@@ -1,9 +1,10 @@
 /** Sends and handles the control messages that `control-messages.ts` declares. */
 import { ClusterError } from '@cluster/core';
-import { decodeJson, encodeJson, failureOf, failureSchema } from '@cluster/core/support';
+import { decodeJson, encodeJson, failureOf } from '@cluster/core/support';
 import type * as z from 'zod';
 import { asClusterError, askAnother } from '../../base/errors.ts';
 import type { outcomeSchema, Settled } from './control-schemas.ts';
+import { openFailureSchema } from './open-schemas.ts';
 import type { ByteResponder, MessengerComponent, PeerContext, SendOptions } from './ports.ts';
 
 /** The encoding of a request or response. */
@@ -11,6 +12,8 @@ export interface Body<T> {
   encode(value: T): Uint8Array;
   /** @throws ClusterError `MANAGER_MESSAGE_REFUSED` */
   decode(bytes: Uint8Array): T;
+  /** That of its JSON part, if it has one. */
+  readonly schema?: z.ZodType | undefined;
 }
 
 /** A request between managers, and its response. */
@@ -36,6 +39,7 @@ export const json = <Schema extends z.ZodType>(
   schema: Schema,
   bytesMax = 1024,
 ): Body<z.output<Schema>> => ({
+  schema,
   encode: encodeJson,
   decode: (bytes) => decodeJson(schema, bytes, { expected, bytesMax }),
 });
@@ -66,6 +70,7 @@ const prefixed = (first: number, bytes: Uint8Array): Uint8Array => joined(new Ui
 export const withPayload = <Fields extends object>(
   fields: Body<Fields>,
 ): Body<Fields & { readonly payload: Uint8Array }> => ({
+  schema: fields.schema,
   encode: ({ payload, ...rest }) => joined(fields.encode(rest as Fields), 0, payload),
   decode: (bytes) => {
     const end = Math.max(0, bytes.indexOf(0));
@@ -73,10 +78,11 @@ export const withPayload = <Fields extends object>(
   },
 });
 
-const failureBody = json('error response', failureSchema, 1024 * 1024);
+const failureBody = json('error response', openFailureSchema, 1024 * 1024);
 
 /** The response of a handler that uses {@link settled}: 0 and the value, or 1 and the error. */
 export const result = <Value>(body: Body<Value>): Body<Settled<Value>> => ({
+  schema: body.schema,
   encode: (outcome) =>
     'failure' in outcome
       ? prefixed(1, failureBody.encode(outcome.failure))

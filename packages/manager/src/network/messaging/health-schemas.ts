@@ -1,5 +1,6 @@
 /** The JSON bodies of the control messages about health. Unknown fields from a later release are ignored. */
 import * as z from 'zod';
+import { openEnum } from './open-schemas.ts';
 
 const nodesMax = 4096;
 const name = z.string().min(1).max(128);
@@ -9,7 +10,7 @@ const figure = z.number().min(0).nullable();
 
 const measuredPathSchema = z.object({
   peer: name,
-  state: z.enum(['unknown', 'up', 'degraded', 'down']),
+  state: openEnum(['unknown', 'up', 'degraded', 'down'], 'unknown'),
   averageMs: figure,
   p99Ms: figure,
   /** Smoothed round-trip time, by which routes are chosen. */
@@ -17,7 +18,7 @@ const measuredPathSchema = z.object({
   packetLoss: z.number().min(0).max(1).nullable(),
   bandwidthMbps: figure,
   score: z.number().min(0).max(1).nullable(),
-  work: z.enum(['working', 'doubted', 'failing']),
+  work: openEnum(['working', 'doubted', 'failing'], 'doubted'),
   relay: name.nullable(),
   relaySavesMs: figure.default(null),
   heardMsAgo: figure,
@@ -44,7 +45,7 @@ export const nodeHealthSchema = z.object({
   /** Why it is not ready, what waits for its disk, and which of its participants fail. */
   reasons: z.array(z.string()).max(64),
   /** `none` on a node that is not a member of the Raft group. */
-  role: z.enum(['follower', 'preCandidate', 'candidate', 'leader', 'learner', 'none']),
+  role: openEnum(['follower', 'preCandidate', 'candidate', 'leader', 'learner', 'none'], 'follower'),
   term: index,
   commitIndex: index,
   appliedIndex: index,
@@ -112,3 +113,18 @@ export const shardReportSchema = z
   .array(z.object({ group: index, name, term: index, leaderId: name.nullable(), sizeBytes: count }))
   .readonly();
 export type ShardReport = z.output<typeof shardReportSchema>;
+
+/** An invalid section is dropped, and the others still count. */
+const section = <Schema extends z.ZodType>(schema: Schema): z.ZodCatch<z.ZodOptional<Schema>> =>
+  schema.optional().catch(undefined as never);
+
+/** The response to `nodeStatus`. */
+export const statusSectionsSchema = z.object({
+  health: section(nodeHealthSchema),
+  diagnosis: section(nodeDiagnosisSchema),
+  /** That of the main database. */
+  engine: section(z.string().max(128).nullable()),
+  shards: section(shardReportSchema),
+  rates: section(shardRatesSchema),
+});
+export type StatusSections = z.output<typeof statusSectionsSchema>;

@@ -1,5 +1,6 @@
 /** The message about an entry of a shard that ends the process, or never ends: see `replication/containment/`. */
 import * as z from 'zod';
+import { openEnum } from './open-schemas.ts';
 
 const index = z.int().min(0);
 const shard = z.object({ group: z.int().min(3).max(65_535), log: z.string().regex(/^[0-9a-f]{13}$/), index });
@@ -24,7 +25,7 @@ export const entryReportSchema = z.object({
    * Where the replica stands with respect to the requested entry. `applying` and `failed` refer to a batch that contains it.
    * It is `unknown` if the database has not opened.
    */
-  state: z.enum(['applied', 'applying', 'failed', 'held', 'pending', 'unknown']),
+  state: openEnum(['applied', 'applying', 'failed', 'held', 'pending', 'unknown'], 'unknown'),
   /** The entry that the replica is held before, which may be another one. */
   held: index.nullable(),
 });

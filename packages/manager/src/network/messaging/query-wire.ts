@@ -101,13 +101,35 @@ export const workResponse: Body<Outcome<StatementResult> & { readonly nodeId: st
   },
 };
 
-/** `minIndex`: the stream ID, or 0 for a new stream. `routed`: the reader closes the stream. `timeoutMs`: for this page. */
-export type RowsRequest = Pick<MessageOf<'Query'>, 'minIndex' | 'params' | 'routed' | 'sql' | 'timeoutMs'>;
+/** Continues or closes a stream of rows. */
+export interface CursorRequest {
+  readonly id: number;
+  readonly step: 'next' | 'close';
+}
 
-export const rowsRequest: Body<RowsRequest> = {
-  encode: (request) => codec.encode({ kind: 'Query', ...request, consistency: unused }),
-  decode: (bytes) => codec.decode('Query', bytes),
+/** Opens a stream of rows. `timeoutMs` is for each page. Only a peer of 0.10 sends or needs `cursor`: `rowsCursor` replaces it. */
+export type RowsRequest = Pick<MessageOf<'Query'>, 'params' | 'sql' | 'timeoutMs'> & {
+  readonly cursor?: CursorRequest;
 };
+
+/** It is a `Query`, in which `minIndex` and `routed` stand for the `cursor`. */
+const rowsRequestOf = (queries: MessageCodec): Body<RowsRequest> => ({
+  encode: ({ cursor, ...query }) =>
+    queries.encode({
+      kind: 'Query',
+      ...query,
+      consistency: unused,
+      minIndex: cursor?.id ?? 0,
+      routed: cursor?.step === 'close',
+    }),
+  decode: (bytes) => {
+    const { minIndex: id, params, routed, sql, timeoutMs } = queries.decode('Query', bytes);
+    return { sql, params, timeoutMs, ...(id > 0 && { cursor: { id, step: routed ? 'close' : 'next' } }) };
+  },
+});
+
+export const rowsRequest = rowsRequestOf(codec);
+export const wideRowsRequest = rowsRequestOf(wideCodec);
 
 /** `index`: the stream ID; null on the last page. `columns`: only on the first one, and never from a node of 0.10. */
 export type RowsPage = Pick<MessageOf<'QueryResult'>, 'columns' | 'failure' | 'index' | 'nodeId' | 'rows'>;

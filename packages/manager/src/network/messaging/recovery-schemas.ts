@@ -1,5 +1,6 @@
 /** The messages of `shard-recovery`. */
 import * as z from 'zod';
+import { openEnum } from './open-schemas.ts';
 
 const group = z.int().min(3).max(65_535);
 const count = z.int().min(0);
@@ -24,7 +25,7 @@ export const survivorReportSchema = z.object({
   /** `directory` is null for the replica that is not set aside. */
   replicas: z.array(replicaExtentSchema.extend({ directory: directory.nullable() })).readonly(),
   /** `quorum`: a read barrier has succeeded. `vote`: the replica could take part in an election. */
-  has: z.enum(['quorum', 'vote', 'nothing']),
+  has: openEnum(['quorum', 'vote', 'nothing'], 'quorum'),
   connected: names,
   /** The prepared transactions in all its databases. */
   prepared: names,

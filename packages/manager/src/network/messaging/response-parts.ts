@@ -1,5 +1,6 @@
 /** Sends a response that may be larger than a message in parts, which its receiver requests one after the other. */
-import type { Clock, TimerHandle } from '@cluster/core';
+import type { Clock } from '@cluster/core';
+import { Cursors } from '@cluster/core/support';
 import { managerError } from '../../base/errors.ts';
 
 const partBytesMax = 1024 * 1024;
@@ -11,11 +12,9 @@ export interface ResponsePart {
 }
 
 export class ResponseParts {
-  readonly #clock: Clock;
-  readonly #idleMs: number;
   readonly #bytesMax: number;
   /** By receiver and part number, oldest first. */
-  readonly #unsent = new Map<string, { readonly bytes: Uint8Array; readonly timer: TimerHandle }>();
+  readonly #unsent: Cursors<Uint8Array>;
   #bytes = 0;
   #last = 0;
 
@@ -24,8 +23,7 @@ export class ResponseParts {
    * @param bytesMax above it, the oldest responses expire early. The newest one is always kept.
    */
   constructor(clock: Clock, idleMs: number, bytesMax = Infinity) {
-    this.#clock = clock;
-    this.#idleMs = idleMs;
+    this.#unsent = new Cursors(clock, idleMs, ({ buffer }) => void (this.#bytes -= buffer.byteLength));
     this.#bytesMax = bytesMax;
   }
 
@@ -34,31 +32,22 @@ export class ResponseParts {
     this.#bytes += bytes.buffer.byteLength;
     for (const name of this.#unsent.keys()) {
       if (this.#bytes <= this.#bytesMax) break;
-      this.#take(name);
+      this.#unsent.close(name);
     }
-    const name = `${to} ${++this.#last}`;
-    const timer = this.#clock.setTimer(this.#idleMs, () => void this.#take(name));
-    this.#unsent.set(name, { bytes: bytes.subarray(partBytesMax), timer });
+    this.#unsent.keep(`${to} ${++this.#last}`, bytes.subarray(partBytesMax));
     return { rest: this.#last, payload: bytes.subarray(0, partBytesMax) };
   }
 
   /** @throws ClusterError `MANAGER_QUERY_FAILED` */
   next(to: string, rest: number): ResponsePart {
-    const bytes = this.#take(`${to} ${rest}`);
+    const bytes = this.#unsent.get(`${to} ${rest}`);
+    this.#unsent.close(`${to} ${rest}`);
     if (bytes === undefined) throw managerError('MANAGER_QUERY_FAILED', 'The rest of the page has expired.');
     return this.first(to, bytes);
   }
 
   stop(): void {
-    for (const name of this.#unsent.keys()) this.#take(name);
-  }
-
-  #take(name: string): Uint8Array | undefined {
-    const found = this.#unsent.get(name);
-    found?.timer.cancel();
-    this.#unsent.delete(name);
-    this.#bytes -= found?.bytes.buffer.byteLength ?? 0;
-    return found?.bytes;
+    this.#unsent.stop();
   }
 }
 

@@ -1,5 +1,6 @@
 /** The bodies of the messages that move the replicas of placed shards. */
 import * as z from 'zod';
+import { openEnum } from './open-schemas.ts';
 
 const index = z.int().min(0);
 const nodeIds = z.array(z.string().min(1).max(256)).max(63).readonly();
@@ -55,7 +56,7 @@ export const plannedMoveSchema = z.object({
   from: z.string().nullable(),
   to: z.string().nullable(),
   /** `finish`: the planner has found a learner or a surplus voter. `cancel`: `from` did not catch up. */
-  reason: z.enum(['repair', 'drain', 'spread', 'balance', 'finish', 'cancel']),
+  reason: openEnum(['repair', 'drain', 'spread', 'balance', 'finish', 'cancel'], 'balance'),
   waitsFor: refusalSchema,
 });
 export type PlannedMove = z.output<typeof plannedMoveSchema>;

@@ -1,20 +1,14 @@
 /** Collects the self-reported health of every node for `status()`. */
-import type { CallOptions } from '@cluster/core';
-import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { LeadershipStatus } from '../../replication/leadership/leadership.ts';
 import type { Survival } from './survival.ts';
-import { controlMessages } from '../../network/messaging/control-messages.ts';
-import { type ControlMessage } from '../../network/messaging/control.ts';
 import type { SlowResource } from '../../base/latency-watch.ts';
-import type { NodeActivity, NodeDiagnosis, NodeHealth } from '../../network/messaging/health-schemas.ts';
-import { tryControl } from '../../network/messaging/peer-support.ts';
+import type { NodeActivity, NodeHealth, StatusSections } from '../../network/messaging/health-schemas.ts';
 import type { NodeInfo, NodeState } from '../../base/types.ts';
 import type { HealthCheck } from './checks/check.ts';
 import type { HealthReport } from './health-check.ts';
 import { lossyLinks } from './link-figures.ts';
 import type { PathView } from './ports.ts';
 import type { ShardStatus } from './shard-status.ts';
-import { type Pace, surveyTimeoutMs } from './survey-pace.ts';
 import type { DrainStatus } from '../../topology/reconfiguration/drain/drains.ts';
 
 /** A node of the cluster. */
@@ -92,52 +86,18 @@ export interface StatusSurvey {
   /** @param responsive the voters that have responded, which a node without a replica can ask. */
   readonly learners: (responsive: readonly string[]) => Promise<readonly string[]>;
   readonly members: readonly NodeInfo[];
-  readonly messenger: Pick<MessengerComponent, 'request'>;
-  readonly pace: Pace;
-  /** Asks a node for its engine. */
-  readonly engineOf: (nodeId: string) => Promise<string | null>;
+  /** What a member reports about itself. */
+  readonly sectionsOf: (member: NodeInfo) => Promise<StatusSections>;
   /** Whether a node without a replica can be promoted automatically. */
   readonly isSpare: (nodeId: string, responds: boolean) => Promise<boolean>;
-  readonly own: { readonly health: NodeHealth; readonly work: NodeDiagnosis };
 }
 
-export async function surveyStatus(
-  {
-    nodeId,
-    leaderId,
-    voters: reportedVoters,
-    learners,
-    members,
-    messenger,
-    pace,
-    engineOf,
-    isSpare,
-    own,
-  }: StatusSurvey,
-  {
-    timeoutMs = surveyTimeoutMs(members.filter(({ state }) => state !== 'Dead' && state !== 'Left').length),
-    signal,
-  }: CallOptions,
-): Promise<ClusterStatus> {
-  const ask = async <T>(member: NodeInfo, message: ControlMessage<void, T>): Promise<T | null> => {
-    const { id, state, transportAddr } = member;
-    if (state === 'Dead' || state === 'Left' || transportAddr === null) return null;
-    const reply = await tryControl(messenger, id, message, undefined, { timeoutMs, signal, failFast: true });
-    return reply.type === 'response' ? reply.value : null;
-  };
+export async function surveyStatus(survey: StatusSurvey): Promise<ClusterStatus> {
+  const { nodeId, leaderId, voters: reportedVoters, learners, members, sectionsOf, isSpare } = survey;
   const known = await Promise.all(
     members.map(async (member): Promise<NodeStatus> => {
       const { id, addr, state } = member;
-      const [health, work] =
-        id === nodeId
-          ? [own.health, own.work]
-          : await pace(() =>
-              Promise.all([
-                ask(member, controlMessages.nodeHealth),
-                ask(member, controlMessages.nodeDiagnosis),
-              ]),
-            );
-      const engine = health && (await engineOf(id));
+      const { health = null, diagnosis: work, engine = null } = await sectionsOf(member);
       const votes = (await reportedVoters).includes(id);
       const hasReplica = votes || (health?.role ?? 'none') !== 'none';
       return {

@@ -18,7 +18,12 @@ import type { NodeMembership } from '../../network/membership/node-membership.ts
 import type { MembershipPort } from '../../network/membership/ports.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
-import type { NodeDiagnosis, NodeHealth } from '../../network/messaging/health-schemas.ts';
+import type {
+  NodeDiagnosis,
+  NodeHealth,
+  ShardRates,
+  StatusSections,
+} from '../../network/messaging/health-schemas.ts';
 import { tryControl } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import type { ClientGuard } from '../../data/queries/client-permissions.ts';
@@ -30,11 +35,10 @@ import type { VoterReports } from '../../replication/voter-reports.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import type { NodeSessions } from '../../data/sessions/node-sessions.ts';
 import type { NodeTransactions } from '../../data/transactions/node-transactions.ts';
-import type { PathMatrix } from '../../base/types.ts';
+import type { NodeInfo, PathMatrix } from '../../base/types.ts';
 import { isEligible, isManaged } from '../../topology/voters/autopilot.ts';
 import { type ClusterStatus, nodeHealth, surveyStatus, warningsOf } from './cluster-status.ts';
 import { assessHealth, type HealthInput, type HealthReport } from './health-check.ts';
-import { requestEngine } from '../../replication/divergence/engine-versions.ts';
 import { isLossy } from './link-figures.ts';
 import { activitiesOf } from './node-activity.ts';
 import { OneWayWatch } from './one-way-watch.ts';
@@ -42,7 +46,14 @@ import { surveyPaths } from './path-survey.ts';
 import type { PathsPort } from './ports.ts';
 import { type Readiness, ReadinessAnnouncer } from './readiness-announcer.ts';
 import { contactOf, type Contacts } from './link-diagnosis.ts';
-import { type PlannedMove, shardReportOf, type ShardStatus, surveyShards, withMove } from './shard-status.ts';
+import {
+  readSections,
+  requestSections,
+  type SectionName,
+  type SectionReaders,
+  serveNodeStatus,
+} from './node-status.ts';
+import { type PlannedMove, shardReportOf, shardStatuses, withMove } from './shard-status.ts';
 import { surveyPace, surveyTimeoutMs } from './survey-pace.ts';
 import { lostGroupAdvice, recoveryAdvice, type Survival, survivalOf, votersOf } from './survival.ts';
 import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
@@ -91,6 +102,7 @@ export interface HealthReporterOptions {
 
 /** A node that stops may send datagrams for this long after its connections have closed. */
 const lastDatagramsMs = 1000;
+const allSections: readonly SectionName[] = ['health', 'diagnosis', 'engine', 'shards', 'rates'];
 /** Ten seconds. */
 const lossTracedEveryTicks = 40;
 
@@ -100,13 +112,15 @@ export class HealthReporter {
   /** Whether this process has been ready while it knew of placed shards. */
   #wasReady = false;
   #shardMemory: ShardMemory | null = null;
+  #shardRates = (): ShardRates => [];
 
   constructor(options: HealthReporterOptions) {
     this.#options = options;
   }
 
   /** Serves the health of this node to other nodes, and the path matrix to clients. */
-  serve(node: MonitoredNode): void {
+  serve(node: MonitoredNode, shardRates: () => ShardRates): void {
+    this.#shardRates = shardRates;
     const { context, guard, lifecycle } = this.#options;
     context.eventLoop.start(this.#sampler(node));
     const { membership, messenger } = node.components;
@@ -145,11 +159,18 @@ export class HealthReporter {
       return survey;
     });
     handleControl(messenger, controlMessages.learners, () => this.#learners(node, [], {}));
-    handleControl(messenger, controlMessages.nodeHealth, () => this.#summary(node));
-    handleControl(messenger, controlMessages.nodeDiagnosis, () => this.#diagnosis(node));
-    handleControl(messenger, controlMessages.shardReport, () =>
-      shardReportOf(node.replicas, context.metrics),
-    );
+    serveNodeStatus(messenger, this.#sections(node), context.logger);
+  }
+
+  #sections(node: MonitoredNode): SectionReaders {
+    const { context } = this.#options;
+    return {
+      health: () => this.#summary(node),
+      diagnosis: () => this.#diagnosis(node),
+      engine: () => context.database?.checksums?.engine?.version ?? null,
+      shards: () => shardReportOf(node.replicas, context.metrics),
+      rates: this.#shardRates,
+    };
   }
 
   /** Takes the samples for which a node has no timer of its own. */
@@ -331,64 +352,57 @@ export class HealthReporter {
     // Gossip lags behind the voters' own reports.
     const voters = (): readonly string[] =>
       replicas.data === null ? reports.voterSets()[0].voters : knownVoters.all();
+    const { clock, logger, nodeId } = this.#options.context;
+    const [members, pace] = [node.members.nodes(), surveyPace(clock)];
+    const isLive = ({ state }: NodeInfo): boolean => state !== 'Dead' && state !== 'Left';
+    const { signal, timeoutMs = surveyTimeoutMs(members.filter(isLive).length) } = options;
+    const sections = new Map([[nodeId, readSections(this.#sections(node), allSections, logger)]]);
+    const sectionsOf = async (member: NodeInfo): Promise<StatusSections> => {
+      const { id, transportAddr } = member;
+      if (id === nodeId || !isLive(member) || transportAddr === null) return sections.get(id) ?? {};
+      const found = await pace(() =>
+        requestSections(node.components.messenger, id, allSections, { signal, timeoutMs }),
+      );
+      if ((found.health?.role ?? 'none') !== 'none') sections.set(id, found);
+      return found;
+    };
     const survey = {
-      nodeId: this.#options.context.nodeId,
+      nodeId,
       leaderId: this.#options.leadership().leaderId,
       voters: reports.exchanged().then(voters),
       learners: (responsive: readonly string[]) => this.#learners(node, responsive, options),
-      members: node.members.nodes(),
-      messenger: node.components.messenger,
-      pace: surveyPace(this.#options.context.clock),
-      engineOf: (id: string) => this.#engineOf(node, id, options),
+      members,
+      sectionsOf,
       isSpare: (id: string, responds: boolean) => this.#isSpare(node, id, responds, options),
-      own: { health: this.#summary(node), work: this.#diagnosis(node) },
     };
     const linkEnds = new Set(reports.voterSets().flatMap(({ brokenLinks = [] }) => brokenLinks.flat()));
     const [status, { paths }] = await Promise.all([
-      surveyStatus(survey, options),
-      surveyPaths(
-        { nodeId: survey.nodeId, nodes: [...linkEnds], paths: node.components.paths, pace: survey.pace },
-        options,
-      ),
+      surveyStatus(survey),
+      surveyPaths({ nodeId, nodes: [...linkEnds], paths: node.components.paths, pace }, options),
     ]);
     const expired = status.nodes
       .filter(({ health }) => (health?.certificateExpiresSeconds ?? 0) < 0)
       .map(({ id }) => id);
     const survives = this.survives(node, expired, paths);
-    const surveying = this.#shards(node, status, options);
-    if (reports.placement === null) return { ...status, survives, shards: await surveying };
+    const shards = shardStatuses({
+      nodeId,
+      // `status()` must work without a quorum, so it does not wait for the catalogue.
+      known:
+        node.components.catalogue.known?.shards ??
+        replicas.databases.filter(({ group }) => group !== mainGroup),
+      sections,
+      sets: reports.voterSets(),
+      reports: reports.all,
+      placement: reports.placement,
+    });
+    if (reports.placement === null) return { ...status, survives, shards };
     const call = { ...options, timeoutMs: options.timeoutMs ?? surveyTimeoutMs(status.nodes.length) };
-    const [shards, drains, moves] = await Promise.all([
-      surveying,
+    const [drains, moves] = await Promise.all([
       node.reconfiguration.drains.status(call),
       node.placement.status(call),
     ]);
     const activities = status.nodes.flatMap((one) => one.activities ?? []);
     return { ...status, survives, shards: shards.map((shard) => withMove(shard, moves, activities)), drains };
-  }
-
-  #shards(
-    { components, replicas, reports }: MonitoredNode,
-    { nodeId, nodes }: ClusterStatus,
-    { signal, timeoutMs = surveyTimeoutMs(nodes.length) }: CallOptions,
-  ): Promise<readonly ShardStatus[]> {
-    const { clock, metrics } = this.#options.context;
-    const survey = {
-      nodeId,
-      // `status()` must work without a quorum, so it does not wait for the catalogue.
-      known:
-        components.catalogue.known?.shards ?? replicas.databases.filter(({ group }) => group !== mainGroup),
-      own: shardReportOf(replicas, metrics),
-      peers: nodes.flatMap(({ id, health }) =>
-        id === nodeId || health === null || health.role === 'none' ? [] : id,
-      ),
-      sets: reports.voterSets(),
-      reports: reports.all,
-      placement: reports.placement,
-      messenger: components.messenger,
-      pace: surveyPace(clock),
-    };
-    return surveyShards(survey, { signal, timeoutMs });
   }
 
   /** Only `status()`, which queries the other nodes, knows their expired certificates and their paths. */
@@ -461,12 +475,6 @@ export class HealthReporter {
     if (id === this.#options.context.nodeId) return autopilot?.isWithdrawn === false;
     if (!isManaged(components.membership.member(id))) return false;
     return !responds || isEligible(components.messenger, id, call).catch(() => false);
-  }
-
-  async #engineOf({ components }: MonitoredNode, id: string, call: CallOptions): Promise<string | null> {
-    const { database, nodeId } = this.#options.context;
-    if (id === nodeId) return database?.checksums?.engine?.version ?? null;
-    return (await requestEngine(components.messenger, id, { group: mainGroup, index: 0 }, call)).engine;
   }
 
   #summary(node: MonitoredNode): NodeHealth {

@@ -1,7 +1,6 @@
-/** Runs the `ShardWatch` and the `ShardLog` of a node, and serves its call rates to `status()`. */
+/** Runs the `ShardWatch` and the `ShardLog` of a node. */
 import type { NodeContext } from '../../base/context.ts';
-import { handleControl } from '../../network/messaging/control.ts';
-import { controlMessages } from '../../network/messaging/control-messages.ts';
+import type { ShardRates } from '../../network/messaging/health-schemas.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import type { GroupHealthWatch } from '../../replication/group-health-watch.ts';
 import type { MonitoredNode } from './node-health.ts';
@@ -13,20 +12,13 @@ const sampleEveryMs = 5000;
 
 export function openShardWatch(
   { clock, eventLoop, logger, metrics, nodeId, tracer }: NodeContext,
-  {
-    components,
-    groupHealth,
-    placement,
-    replicas,
-    reports,
-  }: MonitoredNode & { readonly groupHealth: GroupHealthWatch },
+  { groupHealth, placement, replicas, reports }: MonitoredNode & { readonly groupHealth: GroupHealthWatch },
   isRunning: () => boolean,
   onBug: (error: unknown) => void,
-): { stop(): void } {
+): { rates(): ShardRates; stop(): void } {
   const watch = new ShardWatch(metrics);
   const log = new ShardLog(logger, groupHealth);
   let dueMs = 0;
-  handleControl(components.messenger, controlMessages.shardRates, () => watch.rates(clock.nowMs()));
   const sample = async (): Promise<void> => {
     const shards = replicas.databases.filter(({ group }) => group !== mainGroup);
     if (shards.length === 0) return isRunning() ? log.sample(clock.nowMs(), null, []) : undefined;
@@ -52,5 +44,5 @@ export function openShardWatch(
     dueMs = clock.nowMs() + sampleEveryMs;
     sample().catch(onBug);
   });
-  return { stop: () => void (dueMs = Infinity) };
+  return { rates: () => watch.rates(clock.nowMs()), stop: () => void (dueMs = Infinity) };
 }

@@ -1,10 +1,12 @@
-/** The shards in `status()`. Voters and margins come from the voter reports, and leaders and sizes from one request to each replica's node. */
-import type { CallOptions, MetricsRegistry } from '@cluster/core';
+/** The shards in `status()`. Voters and margins come from the voter reports, and leaders and sizes from the status of each replica's node. */
+import type { MetricsRegistry } from '@cluster/core';
 import type { VoterReport } from '../../network/messaging/control-schemas.ts';
-import { controlMessages } from '../../network/messaging/control-messages.ts';
-import type { NodeActivity, ShardRates, ShardReport } from '../../network/messaging/health-schemas.ts';
-import { tryControl } from '../../network/messaging/peer-support.ts';
-import type { MessengerComponent } from '../../network/messaging/ports.ts';
+import type {
+  NodeActivity,
+  ShardRates,
+  ShardReport,
+  StatusSections,
+} from '../../network/messaging/health-schemas.ts';
 import { numberedShard, type ShardInfo } from '../../replication/catalogue/catalogue.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import {
@@ -18,7 +20,6 @@ import {
 } from '../../replication/fault-tolerance.ts';
 import type { Replicas } from '../../replication/replicas.ts';
 import { hotShards } from './hot-shards.ts';
-import type { Pace } from './survey-pace.ts';
 
 /** A node that has a replica of a shard, or is one of its voters. */
 export interface ShardHost {
@@ -109,44 +110,25 @@ export interface ShardSurvey {
   readonly nodeId: string;
   /** The shards that this node knows of. Those that the voters report are added. */
   readonly known: readonly ShardInfo[];
-  readonly own: ShardReport;
-  /** The other responsive nodes with replicas. */
-  readonly peers: readonly string[];
+  /** What this node and the other responsive nodes with replicas report. */
+  readonly sections: ReadonlyMap<string, StatusSections>;
   readonly sets: readonly [VoterSet, ...VoterSet[]];
   readonly reports: ReadonlyMap<string, VoterReport>;
-  readonly messenger: Pick<MessengerComponent, 'request'>;
-  readonly pace: Pace;
   readonly placement: ReportedPlacement | null;
 }
 
 type HostedReplica = ShardReport[number] & { readonly id: string };
 
-export async function surveyShards(
-  survey: ShardSurvey,
-  options: CallOptions,
-): Promise<readonly ShardStatus[]> {
-  const { known, messenger, nodeId, own, pace, peers, sets } = survey;
+export function shardStatuses(survey: ShardSurvey): readonly ShardStatus[] {
+  const { known, sections, sets } = survey;
   const groups = new Set([
     ...known.map(({ group }) => group),
     ...sets.flatMap(({ group }) => shardGroupOf(group) ?? []),
   ]);
-  if (groups.size === 0) return [];
-  const call = { ...options, failFast: true };
-  const replicas: HostedReplica[] = own.map((replica) => ({ ...replica, id: nodeId }));
-  const ratesAt = async (id: string): Promise<ShardRates> => {
-    const reply = await tryControl(messenger, id, controlMessages.shardRates, undefined, call);
-    return reply.type === 'response' ? reply.value : [];
-  };
-  const rates = [...(await ratesAt(nodeId))];
-  await Promise.all(
-    peers.map(async (id) => {
-      const [reply, rated] = await pace(() =>
-        Promise.all([tryControl(messenger, id, controlMessages.shardReport, undefined, call), ratesAt(id)]),
-      );
-      rates.push(...rated);
-      if (reply.type === 'response') replicas.push(...reply.value.map((replica) => ({ ...replica, id })));
-    }),
+  const replicas = [...sections].flatMap(([id, { shards = [] }]) =>
+    shards.map((replica) => ({ ...replica, id })),
   );
+  const rates = [...sections.values()].flatMap((one) => one.rates ?? []);
   const shards = [...groups]
     .toSorted((a, b) => a - b)
     .map((group) =>

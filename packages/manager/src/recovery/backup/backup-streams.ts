@@ -1,6 +1,6 @@
 /** Streams a backup from a member to a node without replicas. The reader requests one chunk at a time, which gives backpressure. */
-import { ClusterError, type TimerHandle } from '@cluster/core';
-import { formatDuration, throwIfAborted } from '@cluster/core/support';
+import { ClusterError } from '@cluster/core';
+import { Cursors, formatDuration, readPages, throwIfAborted } from '@cluster/core/support';
 import type { NodeContext } from '../../base/context.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { managerError } from '../../base/errors.ts';
@@ -26,12 +26,6 @@ const idleMs = 60_000;
 /** The first chunk follows the snapshots, whose time depends on their size. Pings tell whether the member is alive. */
 export const chunkTimeoutMs = 24 * 3_600_000;
 
-interface Stream {
-  readonly reader: string;
-  readonly chunks: AsyncGenerator<Uint8Array>;
-  readonly idle: TimerHandle;
-}
-
 interface Chunk {
   /** Names the stream in the next request; null after the last chunk. */
   readonly stream: number | null;
@@ -46,15 +40,19 @@ export interface BackupStreamsOptions {
 export class BackupStreams {
   readonly #options: BackupStreamsOptions;
   readonly #silence: Silence;
-  /** The streams that wait for their next request. */
-  readonly #waiting = new Map<number, Stream>();
+  /** The streams that wait for their next request, by reader and ID. */
+  readonly #waiting: Cursors<AsyncGenerator<Uint8Array>>;
   #last = 0;
-  #isStopped = false;
 
   /** @param take starts a backup at this node. */
   constructor(options: BackupStreamsOptions, take: (options: StreamOptions) => AsyncGenerator<Uint8Array>) {
     this.#options = options;
     const { context, messenger } = options;
+    this.#waiting = new Cursors(
+      context.clock,
+      idleMs,
+      (chunks) => void chunks.return(undefined).catch(() => undefined),
+    );
     this.#silence = new Silence(context.clock, messenger, context.config.attemptTimeoutMs);
     handleControl(messenger, controlMessages.backupChunk, (request, { from, signal }) =>
       settled(context.nodeId, async () => {
@@ -107,16 +105,16 @@ export class BackupStreams {
       return ask(to, { step: 'open', stale });
     };
     let member = 'any voter';
-    let stream: number | null = null;
+    const deadline = new Deadline(context.clock, context.config.queryTimeoutMs, signal);
+    const source = {
+      first: () =>
+        failover.call(deadline, { seeksLeader: false, isHedged: false }, (to) => open((member = to))),
+      cursorOf: ({ stream }: Chunk) => stream,
+      next: (stream: number) => ask(member, { step: 'next', stream }),
+      close: (stream: number) => ask(member, { step: 'close', stream }, new AbortController().signal),
+    };
     try {
-      const deadline = new Deadline(context.clock, context.config.queryTimeoutMs, signal);
-      let chunk = await failover.call(deadline, { seeksLeader: false, isHedged: false }, (to) =>
-        open((member = to)),
-      );
-      while ((stream = chunk.stream) !== null) {
-        yield chunk.payload;
-        chunk = await ask(member, { step: 'next', stream });
-      }
+      for await (const { payload, stream } of readPages(source, signal)) if (stream !== null) yield payload;
     } catch (cause) {
       throwIfAborted(signal);
       if (!ClusterError.is(cause) || cause.code === 'MANAGER_NOT_VOTER') throw cause;
@@ -125,45 +123,29 @@ export class BackupStreams {
         `Cannot stream the backup from ${member}: ${cause.message}`,
         { cause, ...(cause.code === 'MANAGER_BACKUP_FAILED' && { advice: cause.advice }) },
       );
-    } finally {
-      if (stream !== null)
-        ask(member, { step: 'close', stream }, new AbortController().signal).catch(() => undefined);
     }
   }
 
   stop(): void {
-    this.#isStopped = true;
-    for (const [id, { reader }] of this.#waiting) this.#close(reader, id);
+    this.#waiting.stop();
   }
 
   async #next(reader: string, chunks: AsyncGenerator<Uint8Array>, signal: AbortSignal): Promise<Chunk> {
     const next = await chunks.next();
     if (next.done === true) return { stream: null, payload: new Uint8Array(0) };
     const id = ++this.#last;
-    const idle = this.#options.context.clock.setTimer(signal.aborted ? 0 : idleMs, () =>
-      this.#close(reader, id),
-    );
-    this.#waiting.set(id, { reader, chunks, idle });
-    if (this.#isStopped) this.#close(reader, id);
+    this.#waiting.keep(`${reader} ${id}`, chunks);
+    if (signal.aborted) this.#waiting.close(`${reader} ${id}`);
     return { stream: id, payload: next.value };
   }
 
   #take(reader: string, id: number): AsyncGenerator<Uint8Array> {
-    const stream = this.#waiting.get(id);
-    if (stream?.reader !== reader)
-      throw managerError(
-        'MANAGER_BACKUP_FAILED',
-        `The backup stream was closed after ${formatDuration(idleMs, 's')} without a read.`,
-      );
-    stream.idle.cancel();
-    this.#waiting.delete(id);
-    return stream.chunks;
-  }
-
-  #close(reader: string, id: number): void {
-    this.#take(reader, id)
-      .return(undefined)
-      .catch(() => undefined);
+    const chunks = this.#waiting.take(`${reader} ${id}`);
+    if (chunks !== undefined) return chunks;
+    throw managerError(
+      'MANAGER_BACKUP_FAILED',
+      `The backup stream was closed after ${formatDuration(idleMs, 's')} without a read.`,
+    );
   }
 }
 

@@ -5,7 +5,7 @@
  * the file, and are released if that node dies.
  */
 import type { TimerHandle } from '@cluster/core';
-import { formatDuration } from '@cluster/core/support';
+import { Cursors, formatDuration } from '@cluster/core/support';
 import { managerError } from '../../base/errors.ts';
 import { type ControlMessage, handleControl, settled, unwrap } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
@@ -29,13 +29,12 @@ export interface RemotePartsOptions extends LocalPartOptions {
 interface ServedPart {
   readonly part: LocalPart;
   readonly streams: Map<number, AsyncGenerator<Uint8Array>>;
-  expiry: TimerHandle;
 }
 
 export class RemoteParts {
   readonly #options: RemotePartsOptions;
   /** By the node of the backup and the ID of the part. */
-  readonly #served = new Map<string, ServedPart>();
+  readonly #served: Cursors<ServedPart>;
   /** By the ID of the part. */
   readonly #renewals = new Map<string, TimerHandle>();
   readonly #silence: { readonly step: Silence; readonly read: Silence };
@@ -46,6 +45,7 @@ export class RemoteParts {
     this.#options = options;
     const { context, messenger } = options;
     const { clock, config, nodeId } = context;
+    this.#served = new Cursors(clock, leaseMs.expiry, (served) => void release(served));
     this.#silence = {
       step: new Silence(clock, messenger, config.attemptTimeoutMs),
       read: new Silence(clock, messenger, Math.max(readSilenceMs, config.attemptTimeoutMs)),
@@ -53,12 +53,8 @@ export class RemoteParts {
     handleControl(messenger, controlMessages.backupStep, ({ part, step }, { from }) =>
       settled(nodeId, async () => {
         const key = `${from} ${part}`;
-        if (step.type === 'include' && !this.#served.has(key) && !this.#isStopped)
-          this.#served.set(key, {
-            part: new LocalPart(options),
-            streams: new Map(),
-            expiry: this.#expiry(key),
-          });
+        if (step.type === 'include' && this.#served.get(key) === undefined && !this.#isStopped)
+          this.#served.keep(key, { part: new LocalPart(options), streams: new Map() });
         return this.#require(key).part.perform(step);
       }),
     );
@@ -74,10 +70,9 @@ export class RemoteParts {
     handleControl(messenger, controlMessages.backupLease, ({ part, isNeeded }, { from }) =>
       settled(nodeId, async () => {
         const key = `${from} ${part}`;
-        if (!isNeeded) return this.#release(key);
-        const served = this.#require(key);
-        served.expiry.cancel();
-        served.expiry = this.#expiry(key);
+        if (isNeeded) return this.#served.keep(key, this.#require(key));
+        const served = this.#served.take(key);
+        if (served !== undefined) await release(served);
       }),
     );
   }
@@ -136,7 +131,7 @@ export class RemoteParts {
     this.#isStopped = true;
     for (const timer of this.#renewals.values()) timer.cancel();
     this.#renewals.clear();
-    for (const key of this.#served.keys()) void this.#release(key);
+    this.#served.stop();
   }
 
   #require(key: string): ServedPart {
@@ -147,17 +142,8 @@ export class RemoteParts {
       `${this.#options.context.nodeId} has released its snapshots: it has restarted, or was unreachable for ${formatDuration(leaseMs.expiry, 's')}.`,
     );
   }
+}
 
-  #expiry(key: string): TimerHandle {
-    return this.#options.context.clock.setTimer(leaseMs.expiry, () => void this.#release(key));
-  }
-
-  async #release(key: string): Promise<void> {
-    const served = this.#served.get(key);
-    if (served === undefined) return;
-    this.#served.delete(key);
-    served.expiry.cancel();
-    const streams = [...served.streams.values()];
-    await Promise.allSettled([served.part.close(), ...streams.map((stream) => stream.return(undefined))]);
-  }
+async function release({ part, streams }: ServedPart): Promise<void> {
+  await Promise.allSettled([part.close(), ...streams.values().map((stream) => stream.return(undefined))]);
 }

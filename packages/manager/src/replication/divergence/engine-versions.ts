@@ -20,7 +20,7 @@ export const noEngine: EngineStatus = { engine: null, state: null };
 
 /** Asks a node about its replica in a Raft group. It reports no state until it has applied `index`. */
 export const requestEngine = (
-  messenger: MessengerComponent,
+  messenger: Pick<MessengerComponent, 'request'>,
   to: string,
   request: { readonly group: number; readonly index: number },
   call: CallOptions = {},

@@ -3,6 +3,7 @@ import { ManualClock, settle } from '@cluster/sim/testing';
 import type { SqlValue } from '@cluster/transactions';
 import { beforeEach, expect, it } from 'vitest';
 import { managerError } from '../../../src/base/errors.ts';
+import { controlMessages } from '../../../src/network/messaging/control-messages.ts';
 import { rowsPage, rowsRequest } from '../../../src/network/messaging/query-wire.ts';
 import { rowsOfNodes, RowStreams } from '../../../src/data/queries/reads/row-streams.ts';
 
@@ -10,9 +11,11 @@ const peer = { from: 'client/web', role: 'client', signal: new AbortController()
 
 const clock = new ManualClock();
 let closed = 0;
+let isOldPeer = false;
 let streams: RowStreams;
 beforeEach(() => {
   closed = 0;
+  isOldPeer = false;
   streams = new RowStreams(clock, 'n', async function* ({ params: [count] }): AsyncGenerator<
     readonly SqlValue[]
   > {
@@ -27,14 +30,24 @@ beforeEach(() => {
 
 const asked: string[] = [];
 const messenger = {
-  request: async (to: string, _type: number, bytes: Uint8Array): Promise<Uint8Array> => {
+  request: async (to: string, type: number, bytes: Uint8Array): Promise<Uint8Array> => {
     asked.push(to);
     if (to === 'dead') throw managerError('MANAGER_NO_ENDPOINT', 'It is dead.');
-    return rowsPage.encode(await streams.answer(rowsRequest.decode(bytes), { peer, sender: 'reader' }));
+    const { rowsCursor } = controlMessages;
+    const reader = { peer, sender: 'reader' };
+    if (type !== rowsCursor.id) {
+      const request = rowsRequest.decode(bytes);
+      if (!isOldPeer) expect(request.cursor).toBeUndefined();
+      return rowsPage.encode(await streams.answer(request, reader));
+    }
+    if (isOldPeer)
+      throw new ClusterError({ code: 'TRANSPORT_UNKNOWN_TYPE', fault: 'peer', message: 'No.', advice: '' });
+    const page = await streams.answer({ cursor: rowsCursor.request.decode(bytes) }, reader);
+    return rowsCursor.response.encode({ rest: null, payload: rowsPage.encode(page) });
   },
 };
 const read = (count: number | null, nodes = ['n']): AsyncGenerator<readonly SqlValue[]> =>
-  rowsOfNodes(messenger, nodes, { sql: 'SELECT', params: [count], signal: undefined });
+  rowsOfNodes(messenger, messenger, nodes, { sql: 'SELECT', params: [count], signal: undefined });
 
 it('a result of any size arrives complete, in pages, from the first node that responds', async () => {
   asked.length = 0;
@@ -64,6 +77,16 @@ it("a reader that stops closes the cursor on the node, and an idle reader's curs
   await expect(rest()).rejects.toThrow('closed after 60 s without a read');
 });
 
+it('a node of 0.10 continues and closes a stream in the message that has opened it', async () => {
+  isOldPeer = true;
+  expect(await Array.fromAsync(read(2500))).toHaveLength(2500);
+  const stopped = read(5000);
+  await stopped.next();
+  await stopped.return(undefined);
+  await settle();
+  expect(closed).toBe(2);
+});
+
 it('a statement error is reported immediately, and no other node is tried', async () => {
   asked.length = 0;
   const failure = await read(null, ['n', 'other'])
@@ -74,7 +97,7 @@ it('a statement error is reported immediately, and no other node is tried', asyn
 });
 
 it('one reader with many open cursors leaves room for another', async () => {
-  const question = { sql: 'SELECT', params: [5000], minIndex: 0, routed: false, timeoutMs: 1000 };
+  const question = { sql: 'SELECT', params: [5000], timeoutMs: 1000 };
   const open = async (reader: string): Promise<string> => {
     const { failure } = await streams.answer(question, { peer, sender: reader });
     return failure?.code ?? 'open';
@@ -97,7 +120,7 @@ it('a slow query sends the rows that it has, and a stream ends if its reader has
       closed++;
     }
   });
-  const question = { sql: 'SELECT', params: [], minIndex: 0, routed: false, timeoutMs: 1000 };
+  const question = { sql: 'SELECT', params: [], timeoutMs: 1000 };
   const pages = [false, true].map((is) =>
     slow.answer(question, { peer, sender: 'reader', isCancelled: () => is }),
   );
@@ -109,9 +132,9 @@ it('a slow query sends the rows that it has, and a stream ends if its reader has
 });
 
 it('only the process that has opened a stream can continue it', async () => {
-  const question = { sql: 'SELECT', params: [5000], minIndex: 0, routed: false, timeoutMs: 1000 };
+  const question = { sql: 'SELECT', params: [5000], timeoutMs: 1000 };
   const { index } = await streams.answer(question, { peer, sender: 'node/a', client: 'client/web' });
-  const next = { ...question, minIndex: index ?? 0 };
+  const next = { cursor: { id: index ?? 0, step: 'next' } } as const;
   expect((await streams.answer(next, { peer, sender: 'client/web' })).failure).not.toBeNull();
   expect((await streams.answer(next, { peer, sender: 'node/a', client: 'client/web' })).failure).toBeNull();
   streams.close();

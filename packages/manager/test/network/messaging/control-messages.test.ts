@@ -70,7 +70,7 @@ describe('binary control messages', () => {
       openSession.request.encode(null),
       openSession.response.encode(2 ** 40 + 1),
       transactionWork.request.encode(work),
-      rows.request.encode({ sql: 'x', params: [], minIndex: 3, routed: true, timeoutMs: 9 }),
+      rows.request.encode({ sql: 'x', params: [], cursor: { id: 3, step: 'close' }, timeoutMs: 9 }),
       rows.response.encode(page),
     ];
     expect(encoded.map((bytes) => Buffer.from(bytes).toString('hex'))).toEqual([

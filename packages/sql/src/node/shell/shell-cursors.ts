@@ -1,6 +1,6 @@
 /** Describes the queries of `cluster sql`, and serves their results in pages. A cursor reads one snapshot, and has no size limit. */
-import { ClusterError, type TimerHandle } from '@cluster/core';
-import { failureOf, formatDuration, refusalFor } from '@cluster/core/support';
+import { ClusterError } from '@cluster/core';
+import { Cursors, failureOf, formatDuration, refusalFor } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
 import { mainParticipant } from '@cluster/transactions/support';
 import { ClusterAccess, type SqlCluster } from '../clients/cluster.ts';
@@ -11,7 +11,6 @@ import { randomId, type SqlPorts } from '../ports.ts';
 interface Cursor {
   readonly client: string | null;
   readonly rows: AsyncIterator<readonly SqlValue[]>;
-  timer?: TimerHandle;
 }
 
 const pageBytes = 512 * 1024;
@@ -21,11 +20,16 @@ const idleMaxMs = 120_000;
 export class ShellCursors {
   readonly #cluster: SqlCluster;
   readonly #ports: SqlPorts;
-  readonly #open = new Map<string, Cursor>();
+  readonly #open: Cursors<Cursor>;
 
   constructor(cluster: SqlCluster, ports: SqlPorts) {
     this.#ports = ports;
     this.#cluster = cluster;
+    this.#open = new Cursors(
+      ports.backgroundClock,
+      idleMaxMs,
+      ({ rows }) => void rows.return?.().catch(() => undefined),
+    );
   }
 
   /** @param client whose permissions apply; null: all. */
@@ -50,7 +54,7 @@ export class ShellCursors {
       const cursor = this.#open.get(id);
       if (cursor?.client !== client) throw closed();
       if (request.kind !== 'close') return await this.#page(id, cursor);
-      this.#close(id);
+      this.#open.close(id);
       return {};
     } catch (error) {
       if (!ClusterError.is(error)) throw error;
@@ -60,35 +64,27 @@ export class ShellCursors {
 
   #begin(sql: string, client: string | null): string {
     const [id, rows] = [randomId(this.#ports.random), this.#cluster.rows?.(sql)[Symbol.asyncIterator]()];
-    if (rows !== undefined) this.#open.set(id, { client, rows });
+    if (rows !== undefined) this.#open.keep(id, { client, rows });
     return id;
   }
 
   async #page(id: string, cursor: Cursor): Promise<CursorResponse> {
-    cursor.timer?.cancel();
-    cursor.timer = this.#ports.backgroundClock.setTimer(idleMaxMs, () => this.#close(id));
+    this.#open.keep(id, cursor);
     const rows: (readonly SqlValue[])[] = [];
     let bytes = 0;
     try {
       while (bytes < pageBytes) {
         const next = await cursor.rows.next();
         // Closing ends the iterator, which must not look like the end of the result.
-        if (!this.#open.has(id)) throw closed();
+        if (this.#open.get(id) === undefined) throw closed();
         if (next.done === true) return { rows };
         rows.push(next.value);
         bytes += bytesOf(next.value);
       }
       return { rows, id };
     } finally {
-      if (bytes < pageBytes) this.#close(id);
+      if (bytes < pageBytes) this.#open.close(id);
     }
-  }
-
-  #close(id: string): void {
-    const cursor = this.#open.get(id);
-    this.#open.delete(id);
-    cursor?.timer?.cancel();
-    cursor?.rows.return?.().catch(() => undefined);
   }
 }
 

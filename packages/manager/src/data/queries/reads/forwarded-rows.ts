@@ -12,19 +12,28 @@ import { handleControl } from '../../../network/messaging/control.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
 import { unlessTooLarge } from '../../../network/messaging/forwarded-calls.ts';
 import { inGroup } from '../../../network/messaging/group-calls.ts';
-import { orThrow, tryControl } from '../../../network/messaging/peer-support.ts';
+import { tryControl } from '../../../network/messaging/peer-support.ts';
 import type { MessengerComponent, PeerContext, SendOptions } from '../../../network/messaging/ports.ts';
 import {
   type RowsPage,
   rowsPage,
   type RowsRequest,
   wideCodec,
+  wideRowsRequest,
 } from '../../../network/messaging/query-wire.ts';
-import { joinParts, ResponseParts } from '../../../network/messaging/response-parts.ts';
+import { ResponseParts } from '../../../network/messaging/response-parts.ts';
 import type { Silence } from '../../../network/messaging/silence.ts';
 import { identityOf } from '../../../network/messaging/writer-wire.ts';
 import { mainGroup } from '../../../replication/durable-state.ts';
-import { type AskPage, idleMs, pagesOf, rowsOf, type RowStreams, type StreamedQuery } from './row-streams.ts';
+import {
+  idleMs,
+  pagesOf,
+  rowsOf,
+  type RowSource,
+  type RowStreams,
+  type StreamedQuery,
+  wholePage,
+} from './row-streams.ts';
 
 export interface Forwarder {
   readonly messenger: Pick<MessengerComponent, 'request'>;
@@ -48,7 +57,12 @@ export function forwardedRows(
   stream: ForwardedStream,
 ): AsyncGenerator<readonly SqlValue[]> {
   return rowsOf(
-    hosts.map((to) => pagesOfHost(forwarder, to, stream, !stream.isRetried && to === hosts.at(-1))),
+    forwarder.messenger,
+    hosts.map((to) => ({
+      to,
+      isWide: stream.client === null,
+      ask: pagesOfHost(forwarder, to, stream, !stream.isRetried && to === hosts.at(-1)),
+    })),
     stream,
   );
 }
@@ -67,26 +81,22 @@ function pagesOfHost(
   to: string,
   { client, deadline, group, priority }: ForwardedStream,
   isLastHost: boolean,
-): AskPage {
+): RowSource['ask'] {
   const plain = pagesOf(group === mainGroup ? messenger : inGroup(messenger, group), to, priority);
   let isPlain = false;
   const ask = async (
     request: RowsRequest,
     call: SendOptions & { readonly timeoutMs: number },
   ): Promise<RowsPage> => {
-    const payload = wideCodec.encode({ kind: 'Query', ...request });
+    const payload = wideRowsRequest.encode(request);
     const body = { group, client, snapshotTimeoutMs: deadline && Math.max(0, deadline.leftMs), payload };
     const part = unlessTooLarge(await tryControl(messenger, to, controlMessages.forwardedRows, body, call));
     isPlain = part === null;
-    if (part === null) return plain(request, call.timeoutMs);
-    const bytes = await joinParts(part, async (rest) =>
-      orThrow(await tryControl(messenger, to, controlMessages.forwardedRowsPart, rest, call)),
-    );
-    return wideCodec.decode('QueryResult', bytes);
+    return part === null ? plain(request, call.timeoutMs) : wholePage(messenger, to, part, call);
   };
   return async (request, timeoutMs) => {
     if (isPlain) return plain(request, timeoutMs);
-    if (request.minIndex !== 0) return ask(request, { timeoutMs, priority, failFast: true });
+    if (request.cursor !== undefined) return ask(request, { timeoutMs, priority, failFast: true });
     deadline?.check('MANAGER_QUERY_TIMEOUT');
     const call = { timeoutMs: Math.ceil(deadline?.leftMs ?? timeoutMs), priority, failFast: true };
     try {
@@ -101,7 +111,7 @@ function pagesOfHost(
 }
 
 /**
- * Serves `forwardedRows`. The sender has checked the permissions of its client, and only nodes can send it.
+ * Serves `forwardedRows`, whose sender is a node that has checked the permissions of its client, and `rowsCursor`.
  * @returns a function that drops the unsent parts.
  */
 export function serveForwardedRows(
@@ -124,17 +134,25 @@ export function serveForwardedRows(
         snapshotTimeoutMs: snapshotTimeoutMs ?? undefined,
         isCancelled: () => isCancelled(peer),
       };
-      const page = await streams.answer(wideCodec.decode('Query', payload), reader, refusalOf(peer, group));
-      return parts.first(peer.from, encoded(page, client));
+      const page = await streams.answer(wideRowsRequest.decode(payload), reader, refusalOf(peer, group));
+      return parts.first(peer.from, encoded(page, client === null));
     },
   );
+  // Only the process that has opened a stream can name it, and its permissions were checked then.
+  handleControl(messenger, controlMessages.rowsCursor, async ({ isWide, ...cursor }, peer) => {
+    const reader = { peer, sender: identityOf(peer.role, peer.from), isCancelled: () => isCancelled(peer) };
+    const page = await streams.answer({ cursor }, reader);
+    return peer.role === 'node'
+      ? parts.first(peer.from, encoded(page, isWide))
+      : { rest: null, payload: encoded(page, false) };
+  });
   handleControl(messenger, controlMessages.forwardedRowsPart, (rest, { from }) => parts.next(from, rest));
   return () => parts.stop();
 }
 
-function encoded(page: RowsPage, client: string | null): Uint8Array {
+function encoded(page: RowsPage, isWide: boolean): Uint8Array {
   try {
-    if (client === null) return wideCodec.encode({ kind: 'QueryResult', ...page });
+    if (isWide) return wideCodec.encode({ kind: 'QueryResult', ...page });
   } catch {
     // The released encoding reports an invalid value as the failure of the page.
   }

@@ -1,19 +1,24 @@
 /**
  * Streams results of any size from a replica to a gateway or client. The reader requests one page at a time, which gives
  * backpressure.
- *
- * A reader that cancels lets its request in flight finish, because only the response names the stream that it has to close.
  */
-import { type CallOptions, type Clock, ClusterError, type TimerHandle } from '@cluster/core';
-import { abortable, aborted, failureOf, formatDuration, Shares, throwIfAborted } from '@cluster/core/support';
+import { type CallOptions, type Clock, ClusterError } from '@cluster/core';
+import { Cursors, failureOf, formatDuration, readPages, Shares, throwIfAborted } from '@cluster/core/support';
 import type { SqlParams, SqlValue, ShardKey } from '@cluster/transactions';
 import { messageTimeoutMs } from '../../../base/deadline.ts';
 import type { Priority } from '../../../base/types.ts';
-import type { MessengerComponent, PeerContext } from '../../../network/messaging/ports.ts';
+import type { MessengerComponent, PeerContext, SendOptions } from '../../../network/messaging/ports.ts';
 import { asClusterError, managerError } from '../../../base/errors.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
 import { orThrow, tryControl } from '../../../network/messaging/peer-support.ts';
-import type { RowsPage, RowsRequest } from '../../../network/messaging/query-wire.ts';
+import {
+  type CursorRequest,
+  type RowsPage,
+  type RowsRequest,
+  wideCodec,
+} from '../../../network/messaging/query-wire.ts';
+import { joinParts, type ResponsePart } from '../../../network/messaging/response-parts.ts';
+import { firstToServe } from '../../../replication/failover.ts';
 import type { OnColumns } from './row-iterator.ts';
 
 /** Options of `rows()`. */
@@ -74,7 +79,7 @@ interface Stream {
 /** The streams that other processes read from this node. */
 export class RowStreams {
   /** The streams that wait for their next page request. */
-  readonly #waiting = new Map<string, { readonly stream: Stream; readonly timer: TimerHandle }>();
+  readonly #waiting: Cursors<Stream>;
   /** The open streams, by their holders. */
   readonly #shares = new Shares(streamsMax);
   /** The same, by holder and database. */
@@ -83,32 +88,37 @@ export class RowStreams {
   readonly #nodeId: string;
   readonly #read: ReadRows;
   #last = 0;
-  #isClosed = false;
 
   constructor(clock: Clock, nodeId: string, read: ReadRows) {
     this.#clock = clock;
     this.#nodeId = nodeId;
     this.#read = read;
+    this.#waiting = new Cursors(clock, idleMs, (stream) => this.#end(stream));
   }
 
   /** Serves one page. @param refusal why the reader may not read. It is sent as the page's failure, which keeps its code. */
-  async answer(request: RowsRequest, reader: Reader, refusal: ClusterError | null = null): Promise<RowsPage> {
-    const { minIndex, routed: isOver } = request;
+  async answer(
+    request: RowsRequest | { readonly cursor: CursorRequest },
+    reader: Reader,
+    refusal: ClusterError | null = null,
+  ): Promise<RowsPage> {
+    const { cursor } = request;
     const page: RowsPage = { nodeId: this.#nodeId, columns: [], rows: [], index: null, failure: null };
     const onColumns: OnColumns = (names) => (page.columns = [...names]);
     try {
       if (refusal !== null) throw refusal;
-      const number = minIndex === 0 ? ++this.#last : minIndex;
+      const number = cursor?.id ?? ++this.#last;
       const name = `${reader.sender} ${number}`;
-      const stream = minIndex === 0 ? this.#begin(request, reader, onColumns) : this.#take(name);
+      const stream =
+        'sql' in request && cursor === undefined ? this.#begin(request, reader, onColumns) : this.#take(name);
       let isKept = false;
       try {
-        if (isOver) return page;
+        if (cursor?.step === 'close') return page;
         const { found, isLast } = await pageOf(stream.rows, this.#clock);
-        isKept = !isLast && !this.#isClosed && reader.isCancelled?.() !== true;
+        isKept = !isLast && reader.isCancelled?.() !== true;
         return { ...page, rows: found, index: isLast ? null : number };
       } finally {
-        if (isKept) this.#keep(name, stream);
+        if (isKept) this.#waiting.keep(name, stream);
         else this.#end(stream);
       }
     } catch (error) {
@@ -118,8 +128,7 @@ export class RowStreams {
 
   /** Ends all streams. */
   close(): void {
-    this.#isClosed = true;
-    for (const name of this.#waiting.keys()) this.#end(this.#take(name));
+    this.#waiting.stop();
   }
 
   #begin(request: RowsRequest, reader: Reader, onColumns: OnColumns): Stream {
@@ -140,20 +149,12 @@ export class RowStreams {
   }
 
   #take(name: string): Stream {
-    const found = this.#waiting.get(name);
-    if (found === undefined)
-      throw managerError(
-        'MANAGER_QUERY_FAILED',
-        `The result stream was closed after ${formatDuration(idleMs, 's')} without a read.`,
-      );
-    found.timer.cancel();
-    this.#waiting.delete(name);
-    return found.stream;
-  }
-
-  #keep(name: string, stream: Stream): void {
-    const timer = this.#clock.setTimer(idleMs, () => this.#end(this.#take(name)));
-    this.#waiting.set(name, { stream, timer });
+    const stream = this.#waiting.take(name);
+    if (stream !== undefined) return stream;
+    throw managerError(
+      'MANAGER_QUERY_FAILED',
+      `The result stream was closed after ${formatDuration(idleMs, 's')} without a read.`,
+    );
   }
 
   #end({ group, holder, rows }: Stream): void {
@@ -187,25 +188,48 @@ export interface StreamedQuery extends CallOptions {
   readonly onColumns?: OnColumns | undefined;
 }
 
-/** Requests one page from a node. */
-export type AskPage = (request: RowsRequest, timeoutMs: number) => Promise<RowsPage>;
+type Requester = Pick<MessengerComponent, 'request'>;
+
+/** A node that may serve a stream. */
+export interface RowSource {
+  readonly to: string;
+  /** Sends the request that opens a stream. */
+  readonly ask: (request: RowsRequest, timeoutMs: number) => Promise<RowsPage>;
+  /** Whether a node reads for its own application, which takes rows of any size. */
+  readonly isWide?: boolean;
+}
 
 /** Uses the message `rows`. */
 export const pagesOf =
-  (messenger: Pick<MessengerComponent, 'request'>, to: string, priority?: Priority): AskPage =>
+  (messenger: Requester, to: string, priority?: Priority): RowSource['ask'] =>
   async (request, timeoutMs) =>
     orThrow(
       await tryControl(messenger, to, controlMessages.rows, request, { timeoutMs, priority, failFast: true }),
     );
 
-/** As `rowsOf`, for a client. */
+/** Requests the remaining parts of a page, and decodes it. */
+export async function wholePage(
+  messenger: Requester,
+  to: string,
+  first: ResponsePart,
+  call: SendOptions,
+): Promise<RowsPage> {
+  const bytes = await joinParts(first, async (rest) =>
+    orThrow(await tryControl(messenger, to, controlMessages.forwardedRowsPart, rest, call)),
+  );
+  return wideCodec.decode('QueryResult', bytes);
+}
+
+/** As `rowsOf`, for a client. @param database sends requests to the database of the query. */
 export const rowsOfNodes = (
-  messenger: Pick<MessengerComponent, 'request'>,
+  messenger: Requester,
+  database: Requester,
   nodes: readonly string[],
   query: StreamedQuery,
 ): AsyncGenerator<Row> =>
   rowsOf(
-    nodes.map((to) => pagesOf(messenger, to, query.priority)),
+    messenger,
+    nodes.map((to) => ({ to, ask: pagesOf(database, to, query.priority) })),
     query,
   );
 
@@ -214,45 +238,52 @@ export const rowsOfNodes = (
  * @throws ClusterError `MANAGER_NO_ENDPOINT`, the database's error, or `MANAGER_QUERY_FAILED` when the node fails meanwhile
  */
 export async function* rowsOf(
-  nodes: Iterable<AskPage>,
-  { sql, params, signal, onColumns, timeoutMs = pageTimeoutMs }: StreamedQuery,
+  messenger: Requester,
+  sources: readonly RowSource[],
+  query: StreamedQuery,
 ): AsyncGenerator<Row> {
-  const request = {
-    sql,
-    params: [...params],
-    minIndex: 0,
-    routed: false,
-    timeoutMs: messageTimeoutMs(timeoutMs),
+  const open = async (source: RowSource): Promise<[RowsPage | void, AsyncGenerator<RowsPage, void>]> => {
+    const pages = pagesAt(messenger, source, query);
+    return [(await pages.next()).value, pages];
   };
-  let failure = managerError('MANAGER_NO_ENDPOINT', 'No replica is known to read from.');
-  for (const ask of nodes) {
-    // The message requires a statement.
-    const later = { ...request, sql: 'next', params: [] };
-    let latest: Promise<RowsPage> | undefined;
-    let hasBegun = false;
-    try {
-      for (let next = request; ;) {
-        const page = await abortable(signal, aborted, () => (latest = ask(next, timeoutMs)));
-        if (page.failure !== null) throw new ClusterError(page.failure);
-        if (!hasBegun) onColumns?.(page.columns);
-        hasBegun = true;
-        for (const row of page.rows) {
-          throwIfAborted(signal);
-          yield row;
-        }
-        if (page.index === null) return;
-        next = { ...later, minIndex: page.index };
+  const [first, pages] = await firstToServe(sources, open, ({ fault }) => fault === 'caller');
+  try {
+    query.onColumns?.(first?.columns ?? []);
+    for (let page = first; page !== undefined; page = (await pages.next()).value)
+      for (const row of page.rows) {
+        throwIfAborted(query.signal);
+        yield row;
       }
-    } catch (error) {
-      failure = asClusterError(error);
-      if (hasBegun || failure.fault === 'caller') throw error;
-    } finally {
-      latest
-        ?.then(({ index }) =>
-          index === null ? null : ask({ ...later, minIndex: index, routed: true }, pageTimeoutMs),
-        )
-        .catch(() => undefined);
-    }
+  } finally {
+    await pages.return();
   }
-  throw failure;
+}
+
+async function* pagesAt(
+  messenger: Requester,
+  { ask, isWide = false, to }: RowSource,
+  { params, priority, signal, sql, timeoutMs = pageTimeoutMs }: StreamedQuery,
+): AsyncGenerator<RowsPage, void> {
+  const request = { sql, params: [...params], timeoutMs: messageTimeoutMs(timeoutMs) };
+  let isOldPeer = false;
+  const proceed = async (cursor: CursorRequest, limitMs: number): Promise<RowsPage> => {
+    const call = { timeoutMs: limitMs, priority, failFast: true };
+    if (!isOldPeer) {
+      const reply = await tryControl(messenger, to, controlMessages.rowsCursor, { ...cursor, isWide }, call);
+      isOldPeer = reply.type === 'unsupported';
+      if (!isOldPeer) return wholePage(messenger, to, orThrow(reply), call);
+    }
+    // 0.10 takes the cursor in the message that has opened it, which requires a statement.
+    return ask({ ...request, sql: 'next', params: [], cursor }, limitMs);
+  };
+  const source = {
+    first: () => ask(request, timeoutMs),
+    cursorOf: ({ index }: RowsPage) => index,
+    next: (id: number) => proceed({ id, step: 'next' }, timeoutMs),
+    close: (id: number) => proceed({ id, step: 'close' }, pageTimeoutMs),
+  };
+  for await (const page of readPages(source, signal)) {
+    if (page.failure !== null) throw new ClusterError(page.failure);
+    yield page;
+  }
 }
