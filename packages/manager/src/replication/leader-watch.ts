@@ -23,6 +23,7 @@ const lateMinMs = 50;
 const headStartMs = 25;
 /** How long a suspect that was not known as the leader, or still is the leader, may be silent, besides twice the recent latency. */
 const silenceMs = 250;
+const deposedMs = 5000;
 const roundPauseMs = { min: 100, max: 1000 };
 /** Among five voters, three witnesses include one of every majority. */
 const witnessesMax = 3;
@@ -105,12 +106,32 @@ export function confirmLeader(
   });
 }
 
+/** The median of three calls that did not overlap, so that neither one slow call nor one failover counts. */
+class RecentLatency {
+  ms = 0;
+  #samples = [0, 0, 0];
+  #endMs = -Infinity;
+
+  add(beganMs: number, endMs: number): void {
+    if (beganMs < this.#endMs) return;
+    const [, a = 0, b = 0] = this.#samples;
+    const c = endMs - beganMs;
+    this.#samples = [a, b, c];
+    this.#endMs = endMs;
+    this.ms = Math.max(Math.min(a, b), Math.min(Math.max(a, b), c));
+  }
+}
+
 export class LeaderWatch {
   readonly #clock: Clock;
   readonly #witnesses: Witnesses;
   readonly #suspects = new Map<string, Suspect>();
-  /** The last three latencies. Their median ignores a single slow call. */
-  readonly #latencies: Record<CallKind, [number, number, number]> = { read: [0, 0, 0], write: [0, 0, 0] };
+  readonly #latencies: Record<CallKind, RecentLatency> = {
+    read: new RecentLatency(),
+    write: new RecentLatency(),
+  };
+  /** The leader that was last found replaced. Load balancing may still send it reads, which need not wait out its silence again. */
+  #deposed = { nodeId: '', untilMs: -Infinity };
 
   constructor(clock: Clock, witnesses: Witnesses) {
     this.#clock = clock;
@@ -133,21 +154,13 @@ export class LeaderWatch {
     this.#checkAt(suspect, this.#lateAtMs(waiter));
     return (hasSucceeded) => {
       if (!suspect.waiters.delete(waiter)) return;
-      if (hasSucceeded) {
-        const [, older, old] = this.#latencies[kind];
-        this.#latencies[kind] = [older, old, this.#clock.nowMs() - waiter.sinceMs];
-      }
+      if (hasSucceeded) this.#latencies[kind].add(waiter.sinceMs, this.#clock.nowMs());
       if (suspect.waiters.size === 0) this.#idle(suspect);
     };
   }
 
-  #latencyMs(kind: CallKind): number {
-    const [a, b, c] = this.#latencies[kind];
-    return Math.max(Math.min(a, b), Math.min(Math.max(a, b), c));
-  }
-
   #lateAtMs({ kind, sinceMs }: Waiter): number {
-    return sinceMs + Math.max(lateMinMs, 2 * this.#latencyMs(kind));
+    return sinceMs + Math.max(lateMinMs, 2 * this.#latencies[kind].ms);
   }
 
   #checkAt(suspect: Suspect, atMs: number): void {
@@ -193,8 +206,11 @@ export class LeaderWatch {
   async #round({ nodeId: suspect, waiters }: Suspect): Promise<Confirmed | null> {
     const witnesses = this.#witnesses;
     if (witnesses.nodes().every((id) => id === suspect)) return null;
-    const wasLeader = witnesses.leader() === suspect || waiters.values().some(({ isAtLeader }) => isAtLeader);
-    const latencyMs = Math.max(this.#latencyMs('read'), this.#latencyMs('write'));
+    const wasLeader =
+      witnesses.leader() === suspect ||
+      (this.#deposed.nodeId === suspect && this.#clock.nowMs() < this.#deposed.untilMs) ||
+      waiters.values().some(({ isAtLeader }) => isAtLeader);
+    const latencyMs = Math.max(this.#latencies.read.ms, this.#latencies.write.ms);
     const silentAtMs = this.#clock.nowMs() + silenceMs + 2 * latencyMs;
     const own = checkLeader(witnesses, suspect, suspect).then(stateOf);
     if ((await this.#within(headStartMs, own)) === 'serving' || waiters.size === 0) return null;
@@ -202,7 +218,10 @@ export class LeaderWatch {
     if (confirmed === null) return null;
     const isReplaced = confirmed.leaderId !== suspect;
     const state = await this.#within(isReplaced && wasLeader ? 0 : silentAtMs - this.#clock.nowMs(), own);
-    return state === 'silent' || (state === 'responsive' && isReplaced) ? confirmed : null;
+    if (state === 'serving' || (state === 'responsive' && !isReplaced)) return null;
+    if (wasLeader && isReplaced)
+      this.#deposed = { nodeId: suspect, untilMs: this.#clock.nowMs() + deposedMs };
+    return confirmed;
   }
 
   #within(waitMs: number, state: Promise<SuspectState>): Promise<SuspectState> {
