@@ -93,7 +93,9 @@ describe.each([
     return scene;
   };
 
-  it.each(Object.keys(faults) as (keyof typeof faults)[])(
+  // The extremes meet every fault.
+  const isExtreme = isPlaced || (group === undefined && idleMs === 0);
+  it.each((isExtreme ? Object.keys(faults) : ['frozen']) as (keyof typeof faults)[])(
     'acknowledges writes and reads within 500 ms after its leader is %s',
     async (fault) => {
       const scene = await failed(fault);

@@ -43,7 +43,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .option('--quick', 'smoke test: short runs with unreliable figures')
     .option(
       '--failover <n>',
-      'raft: number of leaders to kill, and to partition, for ours and etcd',
+      "raft: measure a client's failover instead of the load, with this many leaders killed and frozen",
       integer(0, 1000),
       0,
     )

@@ -35,7 +35,7 @@ it('result streams that wait for one shard leave one for another', async () => {
     if (group === 3) await new Promise(() => undefined);
     yield [1];
   });
-  const request = { sql: 'SELECT', params: [], minIndex: 0, routed: false, timeoutMs: 1000 };
+  const request = { sql: 'SELECT', params: [], timeoutMs: 1000 };
   const open = (group: number) => streams.answer(request, { peer, sender: 'client/app', group });
   for (let i = 0; i < 40; i++) void open(3);
   expect((await open(3)).failure?.code).toBe('MANAGER_OVERLOADED');
