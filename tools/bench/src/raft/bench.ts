@@ -190,7 +190,7 @@ class RaftBench {
     await end();
   }
 
-  /** One client only: concurrent reads share their round trips. A run during which the leader changes is repeated. */
+  /** One client only: concurrent reads share their round trips. A run is repeated if the leader changes, or another server executes a read. */
   async #followerReads(client: RaftClient, name: StoreName, cluster: Cluster): Promise<RaftRunResult> {
     for (let attempt = 0; attempt < followerAttemptsMax; attempt++) {
       const leader = await cluster.leader();
@@ -201,12 +201,10 @@ class RaftBench {
       const result = await measure(client, cluster, load);
       const executed = ((await cluster.reads?.(follower)) ?? Infinity) - readsBefore;
       const succeeded = result.operations - result.failed;
-      if (executed < succeeded)
-        throw new Error(`${name}: follower ${follower} executed only ${executed} of ${succeeded} reads.`);
-      if ((await cluster.leader()) === leader) return result;
+      if (executed >= succeeded && (await cluster.leader()) === leader) return result;
     }
     throw new Error(
-      `${name}: the leader changed in each of ${followerAttemptsMax} runs of reads at a follower.`,
+      `${name}: in each of ${followerAttemptsMax} runs of reads at a follower, the leader changed or another server executed a read.`,
     );
   }
 
