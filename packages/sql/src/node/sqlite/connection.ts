@@ -16,6 +16,7 @@ import {
   type Purpose,
   replicaSpecific,
   statistics,
+  watchTriggerPrefix,
 } from './authorizer.ts';
 import { storedMayNeedSort, withSortedViews } from './view-inlining.ts';
 import { cutAtNul } from './conversions.ts';
@@ -662,7 +663,7 @@ export class Connection {
 
   #insertsAtOnce(sql: string): boolean {
     try {
-      return insertsAtOnce(this.programOf(sql));
+      return insertsAtOnce(this.programOf(sql), watchTriggerPrefix);
     } catch {
       // Its table is gone, or only writes of its version may run it.
       return false;

@@ -6,7 +6,6 @@
  * is no better, and only a dry run detects that.
  */
 import { sqlTokens } from '@cluster/transactions/thread';
-import { watchTriggerPrefix } from './authorizer.ts';
 
 /** A row of EXPLAIN QUERY PLAN. */
 export interface PlanStep {
@@ -195,7 +194,7 @@ const isLastRow = 0x20;
  * Whether a statement inserts one row or nothing, and can fail only before it has changed anything. It may fire only the watch triggers.
  * @param operations see {@link isProportional}
  */
-export function insertsAtOnce(operations: readonly Operation[]): boolean {
+export function insertsAtOnce(operations: readonly Operation[], watchTriggerPrefix: string): boolean {
   const [program = [], ...perRow] = programsOf(operations);
   const first = program.findIndex(({ opcode }) => changesTable.test(opcode));
   const end = program.findIndex(({ opcode }, at) => at > first && opcode === 'Halt');
