@@ -12,13 +12,12 @@ import { checkCount, parseStatements } from './statements.ts';
 
 /** The driver binds larger integers as REAL: 4937380689 would become '4937380689.0' in a TEXT column. */
 const int32Max = 2 ** 31 - 1;
-/** The driver binds positive numbers below this as 0. */
-const positiveFloatMin = Number.EPSILON;
 
 const encoder = new TextEncoder();
 
-export const isTiny = (value: unknown): value is number =>
-  typeof value === 'number' && value > 0 && value < positiveFloatMin;
+/** The driver binds a fraction less than epsilon above an integer as 0: a tiny positive number, or -0.9999999999999999. It keeps its negation. */
+export const isBoundAsZero = (value: unknown): value is number =>
+  typeof value === 'number' && !Number.isInteger(value) && value - Math.floor(value) < Number.EPSILON;
 
 /** @throws ClusterError `SQL_PARAMETER_COUNT`, `SQL_ARGUMENT_INVALID`, or the errors of `parseStatements` */
 export function withExactValues({ sql, params }: Statement): Statement {
@@ -39,8 +38,7 @@ export function withExactValues({ sql, params }: Statement): Statement {
     }
     if (typeof value !== 'number') return value;
     if (Number.isSafeInteger(value)) return Math.abs(value) > int32Max ? BigInt(value) : value;
-    if (!isTiny(value)) return value;
-    // The driver keeps small negative numbers.
+    if (!isBoundAsZero(value)) return value;
     expressions.set(at + 1, () => `(-?${at + 1})`);
     return -value;
   });

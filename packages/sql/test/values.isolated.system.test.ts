@@ -70,6 +70,7 @@ it.each<readonly [SqlValue, string, SqlValue, string | null]>([
   [-6.62607015e-34, 'real', -6.62607015e-34, '-6.62607015e-34'],
   [Number.MIN_VALUE, 'real', Number.MIN_VALUE, '4.9406564584124654e-324'],
   [Number.EPSILON, 'real', Number.EPSILON, '2.2204460492503131e-16'],
+  [-0.9999999999999999, 'real', -0.9999999999999999, '-0.99999999999999989'],
   [Infinity, 'real', Infinity, 'Inf'],
   ['Zürich 漢字 👍', 'text', 'Zürich 漢字 👍', 'Zürich 漢字 👍'],
   [Uint8Array.of(97, 0, 98), 'blob', Uint8Array.of(97, 0, 98), 'a\0b'],

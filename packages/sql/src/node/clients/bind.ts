@@ -2,7 +2,7 @@
 import type { SqlValue, Statement } from '@cluster/transactions';
 import { sqlTokens } from '@cluster/transactions/thread';
 import { splitStatements } from '../../split.ts';
-import { isTiny } from '../../values.ts';
+import { isBoundAsZero } from '../../values.ts';
 import { SqliteError } from './sqlite-error.ts';
 
 /** A REAL without a fraction. The driver would bind the plain number as an INTEGER. */
@@ -67,7 +67,7 @@ export function parameterNames(sql: string): readonly (string | null)[] {
  */
 export function numbered(sql: string, { args = [], named = {} }: GivenValues): BoundStatement {
   const isPlain = (values: readonly GivenValue[]): values is readonly SqlValue[] =>
-    !values.some((value) => value instanceof WholeReal || isTiny(value));
+    !values.some((value) => value instanceof WholeReal || isBoundAsZero(value));
   if (!/[:@$]/.test(sql) && Object.keys(named).length === 0 && isPlain(args)) return { sql, params: args };
   const values = [...args];
   const params: SqlValue[] = [];
@@ -109,7 +109,7 @@ const hasSeveralStatements = (sql: string): boolean => sql.includes(';') && spli
  */
 function exactly(parameter: string, value: GivenValue): readonly [string, SqlValue] {
   if (value instanceof WholeReal) return [`(+CAST(${parameter} AS REAL))`, value.value];
-  return isTiny(value) ? [`(-CAST(${parameter} AS REAL))`, -value] : [parameter, value];
+  return isBoundAsZero(value) ? [`(-CAST(${parameter} AS REAL))`, -value] : [parameter, value];
 }
 
 /** SQLite names a column after its expression. This restores the parameters in such a name as the client wrote them. */
