@@ -5,7 +5,6 @@ import {
   loadExpectations,
   loadRows,
   type RaftSamples,
-  type StoreName,
 } from '../src/raft/rows.ts';
 
 const result = (perSecond: number) => ({

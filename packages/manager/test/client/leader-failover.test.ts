@@ -52,18 +52,23 @@ async function start(group?: number, isPlaced = false): Promise<Scene> {
       await cluster.world.pass(150);
     }
   const { nodeId: leader } = await cluster.world.settle(callers.client.query('ADD k 1', on(group)));
-  return { cluster, leader: leader as string, callers, checks: () => checks };
+  return { cluster, leader, callers, checks: () => checks };
 }
 
 const others = ({ cluster, leader }: Scene): string[] => cluster.world.nodes.filter((id) => id !== leader);
+
+function cutOff({ cluster: { world }, leader }: Scene, from: readonly string[]): void {
+  for (const other of from.filter((id) => id !== leader)) {
+    world.cut(leader, other);
+    world.cut(other, leader);
+  }
+}
 
 const faults = {
   frozen: ({ cluster, leader }: Scene) => cluster.world.pause(leader),
   killed: ({ cluster, leader }: Scene) => cluster.world.crash(leader),
   partitioned: (scene: Scene) => scene.cluster.world.partition([[scene.leader], others(scene)]),
-  'cut off from the other hosts': ({ cluster: { world }, leader }: Scene) => {
-    for (const host of hosts) if (host !== leader) (world.cut(leader, host), world.cut(host, leader));
-  },
+  'cut off from the other hosts': (scene: Scene) => cutOff(scene, hosts),
 };
 
 /** Makes the calls from every caller. @returns the callers whose slowest call took longer than the limit, with that time. */
@@ -122,7 +127,7 @@ it('sends a write to the new leader within 150 ms, if it begins after the electi
 it('goes through a follower if only the link to the leader is broken', async () => {
   const scene = await start();
   const { world } = scene.cluster;
-  for (const caller of ['web', gateway]) (world.cut(caller, scene.leader), world.cut(scene.leader, caller));
+  cutOff(scene, ['web', gateway]);
   for (let round = 0; round < 10; round++) {
     expect(await slowCallers(scene, 500, (caller) => [caller.query('ADD k 1')])).toEqual([]);
     await world.pass(400);

@@ -15,7 +15,7 @@ function laterValue(schema: Schema): unknown {
   if (first !== undefined) return laterValue(first);
   if (schema.enum !== undefined) return 'later';
   if (schema.const !== undefined) return schema.const;
-  switch ([schema.type].flat()[0]) {
+  switch (String([schema.type].flat()[0])) {
     case 'object': {
       const fields = Object.entries(schema.properties ?? {});
       return {
