@@ -74,7 +74,7 @@ export class ClientTargets implements Targets {
   first(nodes: readonly string[], next: string | undefined): string | null {
     const hosts = this.hosts();
     if (hosts === null && next !== undefined && this.#clock.nowMs() >= this.#leaderDueMs)
-      void this.#loadLeader(next);
+      void this.#loadLeader(this.#target?.view.hasFailed(next) === true ? (this.#leader ?? next) : next);
     const leader = (hosts ?? nodes).find((id) => id === this.#leader);
     if (leader === undefined || !this.#target?.view.hasFailed(leader)) return leader ?? null;
     // The other nodes forward the calls until it responds to a ping.
@@ -91,7 +91,9 @@ export class ClientTargets implements Targets {
     this.#leaderDueMs = askedMs + freshMs;
     const call = { timeoutMs: 1000, failFast: true };
     const reply = await tryControl(this.#messenger, from, controlMessages.leader, undefined, call);
-    this.#learn(reply.type === 'response' ? reply.value : null, askedMs);
+    // The failure of a follower says nothing about the leader.
+    if (reply.type === 'response') this.#learn(reply.value, askedMs);
+    else if (from === this.#leader) this.#learn(null, askedMs);
   }
 
   async #loadHosts({ messenger, view }: TargetGroup, group: number, known: readonly string[]): Promise<void> {
