@@ -254,6 +254,26 @@ describe('a reset and a copy follow', () => {
     expect(new Consumer(restored, { from: backup }).summary()).toEqual(['insert t 3']);
   });
 
+  it.each([
+    ['a migration', (to: Watched, v: string) => to.write(`ALTER TABLE t ADD x DEFAULT '${v}'`)],
+    [
+      'enabling a table',
+      (to: Watched, v: string) => (to.write(`INSERT INTO other VALUES ('${v}')`), to.enable('t', 'other')),
+    ],
+  ])('a cursor of a lost branch, if both branches begin with a reset: %s', (_, change) => {
+    using restored = new Watched();
+    restored.write(
+      "CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE); CREATE TABLE other (v); INSERT INTO t VALUES (1, 'a')",
+    );
+    restored.enable('t');
+    change(db, 'wrong');
+    consumer.drain();
+    // A restored Raft log continues at a higher index.
+    restored.write('DELETE FROM other');
+    change(restored, 'fixed');
+    expect(restored.read({ from: consumer.cursor })).toEqual({ status: 'behind' });
+  });
+
   it('disabling and enabling', () => {
     db.enable();
     expect(db.read({ from: consumer.cursor })).toEqual({ status: 'unwatched', tables: [] });

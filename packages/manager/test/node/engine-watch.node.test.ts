@@ -117,6 +117,17 @@ it('the history survives a restart and a snapshot, even of no data, and disablin
   expect((await first.read(cursor)).status).toBe('unwatched');
 });
 
+it('a cursor of a lost branch is unknown, even if both branches begin with a reset', async () => {
+  const resetting = () => open(watchedStore(() => [{ table: 'kv', reset: true }]));
+  const [lost, restored] = [await resetting(), await resetting()];
+  await lost.apply([enableWatchSql, 'kv']);
+  await restored.install(await lost.take());
+  await lost.apply(['PUT', 'a', 'wrong']);
+  await restored.apply(['PUT', 'a', 'fixed']);
+  const { cursor } = await lost.read('snapshot');
+  expect((await restored.read(cursor)).status).toBe('behind');
+});
+
 it("a key cannot be taken for a snapshot's history", async () => {
   const [source, target] = [await open(), await open()];
   await source.apply(['PUT', '\0@cluster/watch history', 1]);

@@ -3,6 +3,8 @@
  *
  * Each transaction's hash covers its predecessor's, back to a random seed. So a sequence and a hash identify one state of the watched
  * tables. After a restore, cursors from before the backup still match, and those of the lost branch or of another database do not.
+ *
+ * A reset has no rows, so its body must identify its Raft log entry. Otherwise two different migrations would have the same hash.
  */
 import type { WatchedRow } from '../ports/database-watch.ts';
 

@@ -1,4 +1,5 @@
 /** The row changes that a storage engine reports, and their form in the history. */
+import { crc32 } from 'node:zlib';
 import { packPlain, unpackPlain } from '@cluster/core';
 import type { WatchedRow } from '@cluster/transactions';
 import { isSqlValue } from '@cluster/transactions/database';
@@ -26,7 +27,14 @@ export type EngineChange =
   | { readonly table: string; readonly reset: true };
 
 type StoredRow = [table: string, key: EngineKey, before: WatchedRow | null, after: WatchedRow | null];
-type Stored = readonly [resets: readonly string[], rows: readonly StoredRow[]];
+/** With resets, it identifies its Raft log entry, for the hash. */
+type Stored = readonly [resets: readonly string[], rows: readonly StoredRow[], entry?: string];
+
+/** A Raft log entry. */
+export interface Entry {
+  readonly index: number;
+  readonly command: object;
+}
 
 const isKey = (key: unknown): key is EngineKey =>
   typeof key === 'string' ? key.isWellFormed() : key instanceof Uint8Array;
@@ -43,14 +51,18 @@ export function keyAt(position: string): EngineKey {
   return position.startsWith('0') ? bytes.toString() : new Uint8Array(bytes);
 }
 
-export const encodeResets = (tables: readonly string[]): Uint8Array =>
-  packPlain([tables, []] satisfies Stored);
+/** The index differs after a restore, and the command also between two clusters that began as copies. */
+export const encodeResets = (
+  tables: readonly string[],
+  { index, command }: Entry,
+  rows: readonly StoredRow[] = [],
+): Uint8Array => packPlain([tables, rows, `${index} ${crc32(packPlain(command))}`] satisfies Stored);
 
 /**
  * The body of a transaction, with the net change of each row; null if no watched table has changed.
  * @throws TypeError for invalid changes
  */
-export function encodeChanges(changes: unknown, watched: readonly string[]): Uint8Array | null {
+export function encodeChanges(changes: unknown, watched: readonly string[], entry: Entry): Uint8Array | null {
   if (!Array.isArray(changes)) throw new TypeError('changes must be an array');
   const resets = new Set<string>();
   const rows = new Map<string, StoredRow>();
@@ -72,9 +84,12 @@ export function encodeChanges(changes: unknown, watched: readonly string[]): Uin
     ([table, , before, after]) => !resets.has(table) && !isSameRow(before, after),
   );
   if (net.length + resets.size === 0) return null;
-  const body = net.length > transactionLimits.rows ? null : packPlain([[...resets], net] satisfies Stored);
-  if (body !== null && body.length <= transactionLimits.bytes) return body;
-  return encodeResets([...new Set([...resets, ...net.map(([table]) => table)])]);
+  if (net.length <= transactionLimits.rows) {
+    const body =
+      resets.size === 0 ? packPlain([[], net] satisfies Stored) : encodeResets([...resets], entry, net);
+    if (body.length <= transactionLimits.bytes) return body;
+  }
+  return encodeResets([...new Set([...resets, ...net.map(([table]) => table)])], entry);
 }
 
 export function decodeChanges(body: Uint8Array): RecordedChanges {

@@ -18,7 +18,7 @@ import {
   toggledTables,
   type WatchSettings,
 } from '@cluster/transactions/thread';
-import { decodeChanges, encodeResets } from './engine-changes.ts';
+import { decodeChanges, encodeResets, type Entry } from './engine-changes.ts';
 
 const tag = 0x77;
 const kinds = { settings: 0, chunk: 1 } as const;
@@ -120,14 +120,14 @@ export class HistoryUpdate {
     this.settings = history.settings;
   }
 
-  enable(settings: WatchSettings, seed: string): void {
+  enable(settings: WatchSettings, seed: string, entry: Entry): void {
     const resets = toggledTables(this.settings.tables, settings.tables);
     if (this.settings.tables.length === 0) this.#builder = new ChunkBuilder(historyOrigin(seed));
     this.settings = settings;
     if (settings.tables.length === 0) {
       this.#builder = null;
       this.#deleted = this.#history.chunks.length;
-    } else if (resets.length > 0) this.append(encodeResets(resets));
+    } else if (resets.length > 0) this.append(encodeResets(resets, entry));
   }
 
   append(body: Uint8Array): void {

@@ -21,6 +21,7 @@ import { encodeChanges, encodeResets, keyAt, toScannedRow } from './engine-chang
 import { EngineHistory, HistoryUpdate, isHistoryValue } from './engine-history.ts';
 
 type Batch = EngineBatch<EngineRequest, EngineResult>;
+type Entry = Batch['entries'][number];
 
 /** The history is in memory. Replicas must agree on these, so changing one needs a new command version. */
 const historyBytes = { default: 4 * 1024 * 1024, max: 256 * 1024 * 1024 } as const;
@@ -43,7 +44,7 @@ const settingsOf = (params: readonly SqlValue[]): WatchSettings | Error => {
     : settings;
 };
 
-const enablesWatch = ({ command }: Batch['entries'][number]): boolean => command.statement === enableWatchSql;
+const enablesWatch = ({ command }: Entry): boolean => command.statement === enableWatchSql;
 
 const cannotScan = (): Error =>
   managerError('MANAGER_WATCH_UNSUPPORTED', 'The storage engine has no scan() method.');
@@ -146,7 +147,7 @@ export class WatchedEngine {
           const next = (update = new HistoryUpdate(this.#history));
           let at = 0;
           const all = batch.entries.map((entry) =>
-            enablesWatch(entry) ? enable(next, entry.command) : this.#record(next, results[at++]),
+            enablesWatch(entry) ? enable(next, entry) : this.#record(next, entry, results[at++]),
           );
           return [...batch.complete(all), ...next.finish()];
         },
@@ -159,20 +160,20 @@ export class WatchedEngine {
   }
 
   /** Never throws, because every replica would stop at the same entry. */
-  #record(update: HistoryUpdate, result: EngineResult): EngineResult {
+  #record(update: HistoryUpdate, entry: Entry, result: EngineResult): EngineResult {
     const { tables } = update.settings;
     if (tables.length === 0 || result instanceof Error) return result;
     // This replica runs a program from before the engine reported its changes.
     if (typeof this.#engine.scan !== 'function') {
-      update.append(encodeResets(tables));
+      update.append(encodeResets(tables, entry));
       return result;
     }
     try {
-      const body = result?.changes === undefined ? null : encodeChanges(result.changes, tables);
+      const body = result?.changes === undefined ? null : encodeChanges(result.changes, tables, entry);
       if (body !== null) update.append(body);
       return result;
     } catch (error) {
-      update.append(encodeResets(tables));
+      update.append(encodeResets(tables, entry));
       return invalidResult(`The storage engine returned an invalid result: ${describeError(error)}.`);
     }
   }
@@ -214,10 +215,11 @@ export class WatchedEngine {
   }
 }
 
-function enable(update: HistoryUpdate, { params: [seed, ...params] }: EngineRequest): EngineResult {
+function enable(update: HistoryUpdate, entry: Entry): EngineResult {
+  const [seed, ...params] = entry.command.params;
   const settings = settingsOf(params);
   if (settings instanceof Error) return settings;
-  update.enable(settings, String(seed));
+  update.enable(settings, String(seed), entry);
   return undefined;
 }
 

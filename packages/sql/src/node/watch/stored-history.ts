@@ -25,8 +25,12 @@ export type StoredTable = readonly [
   primaryKey: Layout['primaryKey'],
   rows: readonly StoredRow[],
 ];
-/** The body of a transaction, as MessagePack. */
-export type StoredChanges = readonly [resets: readonly string[], tables: readonly StoredTable[]];
+/** The body of a transaction, as MessagePack. With resets, it identifies its Raft log entry, for the hash. */
+export type StoredChanges = readonly [
+  resets: readonly string[],
+  tables: readonly StoredTable[],
+  entry?: string,
+];
 
 /** A chunk ends with the batch, or at this size. A reader at the end of the history reads the whole last one. */
 const chunkBytes = 32 * 1024;

@@ -436,8 +436,8 @@ export class SqlEngine {
     try {
       const write = (given: Write): SqlResult => this.#write(given, corrupt.has(at));
       result = enablesWatch(command)
-        ? this.#perform(command, index, (given) => this.#capture.enable(given))
-        : this.#capture.record(this.#vacuumed?.ok === true, () =>
+        ? this.#perform(command, index, (given) => this.#capture.enable(given, index))
+        : this.#capture.record(command, index, this.#vacuumed?.ok === true, () =>
             'transaction' in command
               ? this.#transact(command, index, write)
               : this.#perform(command, index, write),

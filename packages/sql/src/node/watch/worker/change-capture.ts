@@ -17,6 +17,7 @@ import {
   type WatchSettings,
   watchSettingsOf,
 } from '@cluster/transactions/thread';
+import type { SingleCommand } from '../../../commands.ts';
 import { noRows, type SqlFailure, type SqlResult } from '../../../results.ts';
 import type { Statement } from '../../../statements.ts';
 import type { Write } from '../../../write.ts';
@@ -123,7 +124,12 @@ export class ChangeCapture {
    * Runs one transaction of the Raft log, and appends its changes to the history.
    * @param isAfterVacuum whether `VACUUM` has just run for it.
    */
-  record(isAfterVacuum: boolean, transaction: () => SqlResult): SqlResult {
+  record(
+    command: SingleCommand,
+    index: number,
+    isAfterVacuum: boolean,
+    transaction: () => SqlResult,
+  ): SqlResult {
     this.#updateTriggers();
     if (this.#settings.tables.length === 0) return transaction();
     const renumbered = isAfterVacuum
@@ -140,7 +146,8 @@ export class ChangeCapture {
     this.#recording = recording;
     try {
       const result = transaction();
-      if (recording.hasSucceeded && this.#connection.database.isTransaction) this.#finish(recording);
+      if (recording.hasSucceeded && this.#connection.database.isTransaction)
+        this.#finish(recording, command, index);
       // Any other error is that of a generated column, on every replica.
       for (const error of recording.errors) if (isNodeFailure(error)) throw error;
       return result;
@@ -161,7 +168,8 @@ export class ChangeCapture {
   }
 
   /** Applies the command of `enableWatch`. */
-  enable({ params, seed, atMs }: Write): SqlResult {
+  enable(command: Write, index: number): SqlResult {
+    const { params, seed, atMs } = command;
     const connection = this.#connection;
     const settings = watchSettingsOf(params, defaultHistoryBytes);
     if (typeof settings === 'string') return { ok: false, error: settings };
@@ -174,7 +182,7 @@ export class ChangeCapture {
     if (settings.tables.length > 0 && resets.length > 0) {
       const origin = earlier.length === 0 ? historyOrigin(`${seed} ${atMs}`) : undefined;
       this.#history = new HistoryWriter(connection, settings.historyBytes, origin);
-      this.#history.append([resets, []]);
+      this.#history.append([resets, [], identityOf(command, index)]);
     }
     connection.invalidatePlans();
     return noRows;
@@ -243,7 +251,7 @@ export class ChangeCapture {
     return undefined;
   }
 
-  #finish(recording: Recording): void {
+  #finish(recording: Recording, command: SingleCommand, index: number): void {
     this.#updateTriggers();
     const tables: StoredTable[] = [];
     for (const [name, touched] of recording.touched) {
@@ -253,7 +261,10 @@ export class ChangeCapture {
     }
     if (tables.length + recording.resets.size === 0) return;
     this.#history ??= new HistoryWriter(this.#connection, this.#settings.historyBytes);
-    this.#history.append([[...recording.resets], tables]);
+    const resets = [...recording.resets];
+    this.#history.append(
+      resets.length === 0 ? [resets, tables] : [resets, tables, identityOf(command, index)],
+    );
   }
 
   #changedRows(recording: Recording, target: Target, touched: Touched): readonly StoredRow[] {
@@ -343,6 +354,10 @@ export class ChangeCapture {
     }
   }
 }
+
+/** The index differs after a restore, and the rest also between two clusters that began as copies. */
+const identityOf = (command: SingleCommand, index: number): string =>
+  `${index} ${'transaction' in command ? command.transaction.id : `${command.atMs} ${command.seed}`}`;
 
 /** Replaces the changes of a table by a reset. */
 function reset(recording: Recording, table: string): void {
