@@ -11,10 +11,14 @@ const largeBytes = 200;
 
 class Store {
   readonly values = new Map<string, Uint8Array>();
-  readonly sessions = new Sessions(limits);
+  readonly sessions: Sessions;
   writer = new MetadataWriter(noState);
   index = 0;
   #changes: SessionChange[] = [];
+
+  constructor(sessionLimits = limits) {
+    this.sessions = new Sessions(sessionLimits);
+  }
 
   open(): number {
     const index = ++this.index;
@@ -85,6 +89,14 @@ describe('packed results', () => {
       if (batch % 3 === 0) await store.restart();
     }
     expect(store.values.size).toBe(2 + Math.ceil(256 / 61));
+  });
+
+  it('are not overwritten by a late write that only a larger window accepts', async () => {
+    const store = new Store({ ...limits, sessionResultsMax: 1024 });
+    const clientId = store.open();
+    store.apply(writesOf(clientId, 2, 256), true);
+    store.apply(writesOf(clientId, 1, 1), true);
+    expect((await store.restart()).records()[0]?.results).toHaveLength(256);
   });
 
   it.each([1, 2, 3])('restore the session table after any mix of batches, seed %i', async (seed) => {

@@ -215,7 +215,8 @@ export class MetadataWriter {
     const highest = new Map<number, number>();
     const put = (index: number, clientId: number, { sequence, result }: Result, others?: Result[]): void => {
       const key = resultKey(clientId, sequence);
-      if ((written.get(key)?.sequence ?? 0) > sequence) return;
+      const occupant = written.get(key) ?? this.#rings.get(clientId)?.get(sequence % slots);
+      if ((occupant?.sequence ?? 0) > sequence) return;
       changes.set(key, encode(kinds.result, [index, clientId, sequence], result, others));
       written.set(key, { clientId, sequence, isPacked: others !== undefined && others.length > 0 });
       highest.set(clientId, Math.max(sequence, highest.get(clientId) ?? 0));
