@@ -253,6 +253,11 @@ export class TransportEngine {
     return call;
   }
 
+  /** The largest message that both sides accept. For a client, and before the first connection, it is the limit of this side. */
+  messageBytesMax(peer: string): number {
+    return this.#peers.get(peer)?.session.messageBytesMax ?? this.config.messageBytesMax;
+  }
+
   /** Round trip to a peer, in ms. Dials when there is no connection. */
   ping(to: string, timeoutMs: number, done: Done<number>): Call | null {
     const { clock } = this.#local;

@@ -4,7 +4,7 @@
  * A batch has one deadline, priority and route. Each of its calls keeps its own promise and signal.
  */
 import type { ClusterError } from '@cluster/core';
-import { LazySignal, notBegun, onAbort } from '@cluster/core/support';
+import { detached, LazySignal, notBegun, onAbort } from '@cluster/core/support';
 import type { QueryResult } from '@cluster/transactions';
 import type { Deadline } from '../../base/deadline.ts';
 import { callSize, type QueryCall } from '../../network/messaging/query-request.ts';
@@ -96,6 +96,9 @@ export abstract class Batch<Call extends BatchedCall> {
 
   /** Lets an open call continue in another batch. False: it has ended. */
   protected release(call: Call): boolean {
+    if (call.unfollow === null) return false;
+    // The other batch makes it look open again.
+    this.calls.splice(this.calls.indexOf(call), 1);
     return this.#end(call, false);
   }
 
@@ -170,6 +173,7 @@ export class Batcher<Open extends Pick<Batch<BatchedCall>, 'onEnd' | 'open' | 's
   #sendAll(): void {
     const batches = this.open;
     this.open = [];
-    for (const batch of batches) this.sendNow(batch);
+    // Otherwise every batch would have the async context, and so the trace, of the call that has scheduled this.
+    detached(() => batches.forEach((batch) => this.sendNow(batch)));
   }
 }

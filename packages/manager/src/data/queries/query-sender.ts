@@ -4,10 +4,10 @@
  * A node responds with the calls that have finished, so that a slow one does not delay them. The sender then collects the rest.
  */
 import { type Clock, ClusterError } from '@cluster/core';
-import { LazySignal, onAbort } from '@cluster/core/support';
+import { failureOf, LazySignal, onAbort } from '@cluster/core/support';
 import { randomCaller } from '@cluster/sessions/support';
 import { messageTimeoutMs } from '../../base/deadline.ts';
-import { asClusterError, codeOf, managerError } from '../../base/errors.ts';
+import { asClusterError, managerError } from '../../base/errors.ts';
 import { controlTypeIds } from '../../network/messaging/control-messages.ts';
 import type { MessengerComponent } from '../../network/messaging/ports.ts';
 import {
@@ -21,10 +21,12 @@ import type { Exchange, Receiver, SendQueries } from './ports.ts';
 import { assertClientLimits, OlderPeers, receivedOutcome } from './query-translation.ts';
 
 const cancelTimeoutMs = 5000;
+/** What the transport may add to a request: its trace context. */
+const traceBytesMax = 256;
 
 export interface QuerySenderOptions {
   readonly clock: Clock;
-  readonly messenger: Pick<MessengerComponent, 'request'>;
+  readonly messenger: Pick<MessengerComponent, 'messageBytesMax' | 'request'>;
   readonly role: 'node' | 'client';
   /** The only cluster that may run the queries. */
   readonly logId?: () => string | undefined;
@@ -62,6 +64,9 @@ export class QuerySender {
     const id = this.#nextId++;
     const dueMs = clock.nowMs() + timeoutMs;
     const start = encodeStep({ step: 'start', id, request });
+    // The transport's own refusal comes too late: the next batch would overtake these calls.
+    const bytesMax = request.calls.length > 1 ? messenger.messageBytesMax?.(to) : undefined;
+    if (start.length + traceBytesMax > (bytesMax ?? Infinity)) return this.#sendSingly(exchange);
     const isOpen = request.calls.map(() => true);
     const stopCancelling = isOpen.length > 1 ? this.#followCancellations(exchange, id, isOpen) : null;
     const firstResponse = this.#olderPeers.began(to);
@@ -160,7 +165,10 @@ const unexpected = (to: string): ClusterError =>
 
 /** The node has accepted the writes, so no failure to collect their results proves that they were not applied. */
 function inDoubt(error: ClusterError): ClusterError {
-  if (error.retry === 'unsafe' || codeOf(error) === 'TRANSPORT_CLOSED') return error;
+  if (error.retry === 'unsafe') return error;
+  // By this code, the caller knows that no retry can succeed.
+  if (error.code === 'TRANSPORT_CLOSED')
+    return new ClusterError({ ...failureOf(error), retry: 'unsafe', stateChanged: true, cause: error });
   return managerError('MANAGER_PEER_LOST', `The result of the write was lost. ${error.message}`, {
     cause: error,
     retry: 'unsafe',

@@ -51,7 +51,6 @@ export interface QueryServerOptions extends QueryPathsOptions {
 
 /** As the transport limits the error of a handler. */
 const thrownLengthMax = 1024;
-const responseBytesMax = 1024 * 1024;
 
 export class QueryServer implements RequestServer {
   /** Further queries are redirected to other nodes. */
@@ -71,10 +70,8 @@ export class QueryServer implements RequestServer {
     this.#dropParts = serveForwardedRows(context, options.messenger, this.#rowStreams, (peer, group) =>
       this.#refusalOfGroup(peer, group),
     );
-    const messageBytesMax = Number(context.config.messaging['messageBytesMax'] ?? Infinity);
     this.#batches = new ServedBatches({
       ...options,
-      responseBytesMax: Math.min(responseBytesMax, messageBytesMax / 2),
       clock: context.clock,
       nodeId: context.nodeId,
       server: this,

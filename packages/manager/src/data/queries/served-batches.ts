@@ -22,6 +22,8 @@ import type { RequestServer, ServedCalls } from './ports.ts';
 
 /** How long a finished call waits for the others. Collecting them costs a round trip. */
 const lingerMs = 2;
+/** A response ends before it exceeds this size, or half of a message, unless it has only one outcome. */
+const responseBytesMax = 1024 * 1024;
 /** How long a sender has to ask for the next response. */
 const collectTimeoutMs = 10_000;
 /** For the batches that have had a response. The transport limits only the requests that have not. */
@@ -32,11 +34,9 @@ const callBytes = 1024;
 export interface ServedBatchesOptions {
   readonly clock: Clock;
   readonly nodeId: string;
-  readonly messenger: Pick<MessengerComponent, 'handle'>;
+  readonly messenger: Pick<MessengerComponent, 'handle' | 'messageBytesMax'>;
   readonly inFlight: Pick<InFlightCalls, 'begin'>;
   readonly server: RequestServer;
-  /** A response ends before it exceeds this size, unless it has only one outcome. */
-  readonly responseBytesMax: number;
 }
 
 const refuse = (error: ClusterError): Uint8Array => encodeResponse({ refusal: failureOf(error) });
@@ -123,6 +123,8 @@ class ServedBatch implements ServedCalls {
   readonly #accounting: Accounting;
   readonly #isWrite: boolean;
   readonly #isDefault: boolean;
+  readonly #messageBytesMax: number;
+  readonly #responseBytesMax: number;
   readonly #startMs: number;
   readonly #isRunning: boolean[];
   #running: number;
@@ -152,6 +154,8 @@ class ServedBatch implements ServedCalls {
     // A client sends its writes to the leader, whatever the load there.
     if (this.#isWrite && peer.role === 'client') this.load = null;
     this.#isDefault = server.isDefault(request, peer);
+    this.#messageBytesMax = options.messenger.messageBytesMax?.(peer.from) ?? Infinity;
+    this.#responseBytesMax = Math.min(responseBytesMax, this.#messageBytesMax / 2);
     this.#startMs = clock.nowMs();
     this.tickets = request.calls.map(() => new Ticket(clock, peer.priority, undefined, caller));
     this.#isRunning = request.calls.map(() => true);
@@ -192,7 +196,7 @@ class ServedBatch implements ServedCalls {
     this.#finished.push({ at, outcome, bytes });
     this.#finishedBytes += bytes;
     if (this.#respond === null) this.#account();
-    else if (this.#running === 0 || this.#finishedBytes >= this.#options.responseBytesMax) this.#send();
+    else if (this.#running === 0 || this.#finishedBytes >= this.#responseBytesMax) this.#send();
     else this.#timer ??= this.#options.clock.setTimer(lingerMs, () => this.#send());
   }
 
@@ -215,7 +219,7 @@ class ServedBatch implements ServedCalls {
     this.#stopTimer();
     let [count, bytes] = [0, 0];
     for (const one of this.#finished) {
-      if (count > 0 && bytes + one.bytes > this.#options.responseBytesMax) break;
+      if (count > 0 && bytes + one.bytes > this.#responseBytesMax) break;
       bytes += one.bytes;
       count++;
     }
@@ -233,10 +237,19 @@ class ServedBatch implements ServedCalls {
     const tookMs = Math.max(0, clock.nowMs() - this.#startMs - waitedMs);
     const encode = (some: readonly Finished[]): Uint8Array =>
       encodeResponse({ nodeId, isDefault: this.#isDefault, load, waitedMs, tookMs, finished: some });
+    // The transport would fail the whole request, and so the calls that have not finished.
+    const encodeToFit = (some: readonly Finished[]): Uint8Array => {
+      const bytes = encode(some);
+      if (bytes.length <= this.#messageBytesMax) return bytes;
+      throw managerError(
+        'MANAGER_MESSAGE_INVALID',
+        `The result cannot be sent: its ${bytes.length} bytes exceed the messageBytesMax of ${this.#messageBytesMax}.`,
+      );
+    };
     // A result that cannot be sent would be the same on every node, so it becomes the final error of its call.
     const orFailure = (one: Finished): Finished => {
       try {
-        encode([one]);
+        encodeToFit([one]);
         return one;
       } catch (error) {
         const cause = asClusterError(error);
@@ -245,7 +258,7 @@ class ServedBatch implements ServedCalls {
       }
     };
     try {
-      return encode(finished);
+      return encodeToFit(finished);
     } catch {
       return encode(finished.map(orFailure));
     }

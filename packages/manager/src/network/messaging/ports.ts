@@ -59,6 +59,8 @@ export interface MessengerComponent {
   ): void;
   /** Resolves to the remote handler's response. The caller may reuse `bytes` immediately, so a wrapper that sends later must copy them. */
   request(to: string, typeId: number, bytes: Uint8Array, options: SendOptions): Promise<Uint8Array>;
+  /** The size of the largest message to or from this peer, as far as is known now. */
+  readonly messageBytesMax?: ((peer: string) => number) | undefined;
   /** The trace context of the current call, for a sender that sends later. Absent without tracing. */
   readonly traceparent?: (() => string | undefined) | undefined;
   /** Absent: only the methods with promises are used. */

@@ -138,6 +138,7 @@ export function messengerComponent(
       loopback?.handle(typeId, roles, handler);
     },
     request,
+    messageBytesMax: (peer) => engineOf(transport).messageBytesMax(peer),
     direct: {
       errorOf: handlerError,
       request: (to, typeId, bytes, options, done) => {

@@ -1,9 +1,13 @@
 // The queries of one turn travel as one request, and each keeps its own outcome: whole nodes in virtual time.
-import type { ClusterError } from '@cluster/core';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { ClusterError } from '@cluster/core';
+import { makeSystemClock } from '@cluster/core/node/support';
+import { failureOf } from '@cluster/core/support';
 import type { QueryRows, SqlValue } from '@cluster/transactions';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { RemoteHandlerError } from '@cluster/transport';
 import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { managerError } from '../../../src/base/errors.ts';
 import type { PortableClient } from '../../../src/client/client.ts';
 import { controlTypeIds } from '../../../src/network/messaging/control-messages.ts';
 import { messageTypeIds } from '../../../src/network/messaging/messages.ts';
@@ -11,7 +15,9 @@ import type { MessengerComponent } from '../../../src/network/messaging/ports.ts
 import {
   decodeResponse,
   decodeStep,
+  encodeResponse,
   encodeStep,
+  noReport,
   type QueryRequest,
 } from '../../../src/network/messaging/query-request.ts';
 import { Replica } from '../../../src/replication/replica.ts';
@@ -134,6 +140,22 @@ describe('the calls of one turn', () => {
     expect(barrier).toHaveBeenCalledTimes(1);
     barrier.mockRestore();
     expect(await values(times(50, () => gateway.query(`ADD ${key} 1`)))).toEqual(counting(50));
+  });
+
+  it("are not sent in one caller's async context", async () => {
+    // It provides the means to leave a context.
+    makeSystemClock();
+    const [storage, seen] = [new AsyncLocalStorage<number>(), new Set<unknown>()];
+    intercept = (send, ...request) => {
+      if (request[1] === controlTypeIds.queries) seen.add(storage.getStore());
+      return send(...request);
+    };
+    // The second time, they are too many to wait for the end of the turn.
+    for (const count of [2, 40])
+      await values(
+        times(count, (at) => storage.run(at, () => client.query('GET a', { timeoutMs: 1000 + 500 * at }))),
+      );
+    expect([...seen]).toEqual([undefined]);
   });
 
   it('wait for no timer', async () => {
@@ -291,6 +313,52 @@ describe('a batch of writes is applied once and in order', () => {
     expect([sizes(), applied(key)]).toEqual([[30, 30], 31]);
   });
 
+  it('when a node has shed some, and fails before it has responded to the others', async () => {
+    const key = await writeKey(client);
+    const failure = failureOf(managerError('MANAGER_OVERLOADED', 'Shed.'));
+    const finished = [0, 1].map((at) => ({ at, outcome: { failure, nodeId: leader, index: null } }));
+    let count = 0;
+    intercept = async (send, ...request) => {
+      if (request[1] !== controlTypeIds.queries) return send(...request);
+      if (++count === 1)
+        return encodeResponse({ ...noReport, tookMs: 0, nodeId: leader, isDefault: true, finished });
+      if (decodeStep(request[2]).step === 'collect') {
+        await world.wait(5);
+        throw managerError('MANAGER_PEER_LOST', 'The connection was lost.');
+      }
+      // The shed writes are still in flight when the others are retried.
+      if (count === 3) await world.wait(30);
+      return send(...request);
+    };
+    const results = await values(times(4, () => client.query(`ADD ${key} 1`)));
+    expect([results, sizes(), applied(key)]).toEqual([[4, 5, 2, 3], [4, 2, 2], 5]);
+  });
+
+  it('or is reported as in doubt, if the client stops between two responses', async () => {
+    const key = await writeKey(client);
+    intercept = async (send, ...request) => {
+      if (request[1] !== controlTypeIds.queries) return send(...request);
+      if (decodeStep(request[2]).step === 'collect')
+        throw new ClusterError({
+          code: 'TRANSPORT_CLOSED',
+          fault: 'caller',
+          retry: 'safe',
+          message: 'The transport was closed.',
+          advice: '',
+        });
+      const response = decodeResponse(await send(...request));
+      return encodeResponse(
+        'finished' in response ? { ...response, finished: response.finished.slice(0, 1) } : response,
+      );
+    };
+    const outcomes = await world.settle(Promise.allSettled(times(2, () => client.query(`ADD ${key} 1`))));
+    expect(applied(key)).toBe(3);
+    expect(outcomes).toMatchObject([
+      { status: 'fulfilled' },
+      { reason: { code: 'MANAGER_STOPPED', retry: 'unsafe' } },
+    ]);
+  });
+
   it('when its retry goes to a node of 0.10, which gets one message per call', async () => {
     const writer = await connect('upgrading', voters);
     const key = await writeKey(writer);
@@ -327,18 +395,39 @@ describe('a batch of writes is applied once and in order', () => {
   });
 });
 
-it('a batch does not fail for a low messageBytesMax', async () => {
+describe('with a low messageBytesMax', () => {
   const small = new SimulatedCluster('n1', 'gateway');
-  small.hasShard = false;
-  small.createDatabase = () => new ScriptedDatabase();
-  await small.startAll(['n1', 'gateway'], { voters: ['n1'], messaging: { messageBytesMax: 65_536 } });
-  await small.untilReady('n1', 'gateway');
   const query = (sql: string, bytes: number) =>
     small.at('gateway').query(sql, { params: [new Uint8Array(bytes)] });
-  const lengths = times(20, () => query('GET large 20000', 0).then(({ rows }) => rows[0]?.[0]));
-  expect(await small.world.settle(Promise.all(lengths))).toEqual(times(20, () => new Uint8Array(20_000)));
-  const sums = times(20, () => query('ADD a 1', 10_000).then(({ rows }) => rows[0]?.[0]));
-  expect(await small.world.settle(Promise.all(sums))).toEqual(counting(20));
+  const firstValue = ({ rows }: QueryRows): unknown => rows[0]?.[0];
+
+  beforeAll(async () => {
+    small.hasShard = false;
+    small.createDatabase = () => new ScriptedDatabase();
+    await small.startAll(['n1', 'gateway'], { voters: ['n1'], messaging: { messageBytesMax: 65_536 } });
+    await small.untilReady('n1', 'gateway');
+  });
+
+  it('a batch does not fail', async () => {
+    const lengths = times(20, () => query('GET large 20000', 0).then(firstValue));
+    expect(await small.world.settle(Promise.all(lengths))).toEqual(times(20, () => new Uint8Array(20_000)));
+    const sums = times(20, () => query('ADD a 1', 10_000).then(firstValue));
+    expect(await small.world.settle(Promise.all(sums))).toEqual(counting(20));
+  });
+
+  it('a small batch does not overtake one that is too large', async () => {
+    await small.world.settle(query('SET b 0', 0));
+    const sums = times(70, () => query('ADD b 1', 2000).then(firstValue));
+    expect(await small.world.settle(Promise.all(sums))).toEqual(counting(70));
+  });
+
+  it('a result that is too large fails no other', async () => {
+    await small.world.settle(query('SET c 7', 0));
+    const reads = ['GET large 100000', 'GET c'].map((sql) =>
+      query(sql, 0).then(firstValue, ({ code }: ClusterError) => code),
+    );
+    expect(await small.world.settle(Promise.all(reads))).toEqual(['MANAGER_MESSAGE_INVALID', 7]);
+  });
 });
 
 describe('a node', () => {
