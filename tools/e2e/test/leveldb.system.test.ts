@@ -39,6 +39,7 @@ it('GET tells an empty value from a missing key, and SCAN omits the metadata', a
   ];
   await engine.apply({
     entries: pairs.map((params, index) => ({ index, command: { statement: 'PUT', params } })),
+    watchedTables: new Set(),
     complete: () => [['i1', Uint8Array.of(1)]],
   });
   const read = async (statement: string, key: string): Promise<unknown> =>
