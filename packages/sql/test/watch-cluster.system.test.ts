@@ -100,3 +100,12 @@ it("a client's watch continues through a rolling restart, without a reset", asyn
   await client.query("INSERT INTO steps (value) VALUES ('last')");
   expect((await watched).map(({ after }) => after?.value)).toEqual([...names, 'last']);
 });
+
+it("fails once its client's certificate is revoked", async () => {
+  const options = await createWatched('secrets');
+  const items = (await cluster.connect('web')).watch({ ...options, from: 'now' });
+  await items.next();
+  const next = items.next().catch((error: unknown) => error);
+  await cluster.node('a').revoke('client/web');
+  expect(await next).toMatchObject({ code: 'TRANSPORT_CERTIFICATE_REVOKED' });
+});

@@ -2,15 +2,16 @@
 import type { Clock } from '@cluster/core';
 import { remotePages, type RemotePagesOptions } from '../data/watch/remote-pages.ts';
 import { Watches } from '../data/watch/watches.ts';
-import type { ClientReads } from './client-reads.ts';
+import type { ClientReads, ClientRouting } from './client-reads.ts';
 
 interface Parts extends Pick<RemotePagesOptions, 'attemptTimeoutMs' | 'messenger'> {
   readonly queryTimeoutMs: number;
+  readonly routing?: Pick<ClientRouting, 'logger'>;
 }
 
 /** @param hostsOf those of a placed shard, if they are known. */
 export function clientWatches(
-  { attemptTimeoutMs, messenger, queryTimeoutMs }: Parts,
+  { attemptTimeoutMs, messenger, queryTimeoutMs, routing }: Parts,
   clock: Clock,
   { balancer, view }: Pick<ClientReads, 'balancer' | 'view'>,
   hostsOf: (group: number) => readonly string[] | null,
@@ -19,6 +20,7 @@ export function clientWatches(
   return new Watches({
     nodeId: 'client',
     clock,
+    logger: routing?.logger,
     queryTimeoutMs,
     defaultGroup: null,
     sources: (group) => {

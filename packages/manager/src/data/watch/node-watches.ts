@@ -2,6 +2,7 @@
 import { LazySignal } from '@cluster/core/support';
 import { mainParticipant } from '@cluster/transactions/support';
 import type { NodeContext } from '../../base/context.ts';
+import { Deadline } from '../../base/deadline.ts';
 import { askAnother, managerError } from '../../base/errors.ts';
 import { handleControl, settled } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
@@ -9,7 +10,7 @@ import type { Dispatcher } from '../../network/messaging/dispatcher.ts';
 import type { MessengerComponent, PeerContext } from '../../network/messaging/ports.ts';
 import { ResponseParts } from '../../network/messaging/response-parts.ts';
 import { identityOf } from '../../network/messaging/writer-wire.ts';
-import type { CatalogueSource } from '../../replication/catalogue/catalogue.ts';
+import type { Catalogue, CatalogueSource } from '../../replication/catalogue/catalogue.ts';
 import { mainGroup } from '../../replication/durable-state.ts';
 import type { Replica } from '../../replication/replica.ts';
 import type { Replicas } from '../../replication/replicas.ts';
@@ -23,7 +24,7 @@ import { encodePage } from './wire.ts';
 
 export interface NodeWatchesOptions {
   readonly context: NodeContext;
-  readonly catalogue: Pick<CatalogueSource, 'known'>;
+  readonly catalogue: Pick<CatalogueSource, 'get' | 'known'>;
   readonly dispatcher: Pick<Dispatcher, 'hasHandler'>;
   readonly guard: ClientGuard;
   readonly messenger: MessengerComponent;
@@ -63,7 +64,7 @@ export class NodeWatches {
   get reader(): Watches {
     if (this.#watches !== null) return this.#watches;
     const { context, messenger, replicas } = this.#options;
-    const { clock, config, nodeId, tracer } = context;
+    const { clock, config, logger, nodeId, tracer } = context;
     const { attemptTimeoutMs, queryTimeoutMs } = config;
     const locatorOf = (group: number) => (replicas.ids.includes(group) ? replicas.locate(group) : null);
     const remote = remotePages({
@@ -74,6 +75,7 @@ export class NodeWatches {
     });
     return (this.#watches = new Watches({
       clock,
+      logger,
       nodeId,
       tracer,
       queryTimeoutMs,
@@ -100,7 +102,7 @@ export class NodeWatches {
     const { context, dispatcher, isOpen, replicas } = this.#options;
     const isClient = peer.role === 'client';
     if (this.#stopped.aborted || !isOpen()) throw askAnother(context.nodeId);
-    const group = isClient ? this.#authorize(peer, named, from === null) : (named ?? mainGroup);
+    const group = isClient ? await this.#groupOfClient(peer, named, from === null) : (named ?? mainGroup);
     if ((isClient || isForClient) && dispatcher.hasHandler('Query'))
       throw managerError(
         'MANAGER_WATCH_REFUSED',
@@ -118,22 +120,31 @@ export class NodeWatches {
     }
   }
 
-  /** @returns the Raft group. @throws ClusterError `MANAGER_RIGHT_MISSING`, or `MANAGER_GROUP_UNAVAILABLE` if another node has to decide. */
-  #authorize(peer: PeerContext, named: number | null, isEnabling: boolean): number {
+  /** @throws ClusterError `MANAGER_RIGHT_MISSING`, or `MANAGER_GROUP_UNAVAILABLE` if another node has to decide. */
+  async #groupOfClient(peer: PeerContext, named: number | null, isEnabling: boolean): Promise<number> {
     const { catalogue, context, guard, replicas } = this.#options;
-    const shards = [
-      { group: mainGroup, name: mainParticipant },
-      ...replicas.databases,
-      ...(catalogue.known?.shards ?? []),
-    ];
     const usual = guard.databaseOf(identityOf(peer.role, peer.from));
-    const shard = shards.find(({ group, name }) => (named === null ? name === usual : group === named));
-    const refusal = guard.refusal(peer, {
-      to: isEnabling ? 'write' : 'changes',
-      database: shard?.name ?? usual,
-    });
-    if (refusal !== null) throw refusal;
-    if (shard !== undefined) return shard.group;
+    const authorize = (known: Catalogue | null): number | undefined => {
+      const shards = [
+        { group: mainGroup, name: mainParticipant },
+        ...replicas.databases,
+        ...(known?.shards ?? []),
+      ];
+      const shard = shards.find(({ group, name }) => (named === null ? name === usual : group === named));
+      const refusal = guard.refusal(peer, {
+        to: isEnabling ? 'write' : 'changes',
+        database: shard?.name ?? usual,
+      });
+      if (refusal !== null) throw refusal;
+      return shard?.group;
+    };
+    // An unknown shard ends a watch, so the cluster must confirm it. A new gateway knows none.
+    const group =
+      authorize(catalogue.known) ??
+      authorize(
+        await catalogue.get(new Deadline(context.clock, context.config.attemptTimeoutMs, peer.signal)),
+      );
+    if (group !== undefined) return group;
     throw managerError(
       'MANAGER_GROUP_UNAVAILABLE',
       `${context.nodeId} knows no shard ${named === null ? `named ${usual}` : `with Raft group ${named}`}.`,

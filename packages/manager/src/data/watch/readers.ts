@@ -1,5 +1,12 @@
 /** Runs `watch.machine.ts`: reads a page from whichever node serves it. A reader stays with its node from one cursor to the next. */
-import { type Clock, type ClusterError, Driver, type TimerHandle, type Tracer } from '@cluster/core';
+import {
+  type Clock,
+  type ClusterError,
+  Driver,
+  type Logger,
+  type TimerHandle,
+  type Tracer,
+} from '@cluster/core';
 import { LazySignal, onAbort } from '@cluster/core/support';
 import { asClusterError, managerError } from '../../base/errors.ts';
 import { emptyPage, type Page, type ReadPage, type Topic } from './pages.ts';
@@ -8,6 +15,7 @@ import { WatchCore, type WatchEffect, type WatchInput } from './watch-core.ts';
 export interface ReadersOptions {
   readonly nodeId: string;
   readonly clock: Clock;
+  readonly logger: Logger | undefined;
   readonly tracer?: Tracer | undefined;
   /** The nodes that may serve a group, best first. */
   readonly sources: (group: number | null) => readonly string[];
@@ -16,6 +24,8 @@ export interface ReadersOptions {
 
 /** A reader that no watcher has asked for its next page closes after one to two such periods. */
 const idleMs = 1000;
+/** Watchers wait without a limit, so a longer outage is logged. */
+const warnAfterMs = 30_000;
 
 /** Every node would respond alike, or must not be bypassed. */
 const refusals: ReadonlySet<string> = new Set([
@@ -28,10 +38,12 @@ const lastingFailures: ReadonlySet<string> = new Set([
   'MANAGER_GROUP_UNAVAILABLE',
   'MANAGER_WATCH_UNSUPPORTED',
   'MANAGER_WATCH_FAILED',
+  'TRANSPORT_CERTIFICATE_REVOKED',
 ]);
 
 interface Demand {
   readonly from: string | null;
+  readonly sinceMs: number;
   readonly ended: LazySignal;
   readonly resolve: (page: Page) => void;
   readonly reject: (error: unknown) => void;
@@ -60,6 +72,8 @@ export class Readers {
   readonly #readers = new Map<string, Reader>();
   /** By topic and the cursor of their last page. */
   readonly #idle = new Map<string, Reader>();
+  /** The groups whose current outage has been logged. */
+  readonly #warned = new Set<Topic['group']>();
   #timer: TimerHandle | null = null;
   #opened = 0;
   #stopped: ClusterError | null = null;
@@ -91,6 +105,7 @@ export class Readers {
       const unfollow = onAbort(signal, () => this.#driver.dispatch({ type: 'ABANDONED', reader: reader.id }));
       reader.demand = {
         from,
+        sinceMs: this.#options.clock.nowMs(),
         ended: new LazySignal(),
         resolve: (page) => (unfollow(), resolve(page)),
         reject: (error) => (unfollow(), reject(error)),
@@ -129,7 +144,7 @@ export class Readers {
       case 'startRound':
         reader.failed.clear();
         reader.rounds++;
-        return;
+        return this.#warnIfStuck(reader);
       case 'failWatchers':
         return this.#end(reader, reader.error ?? noSource());
       case 'release':
@@ -150,6 +165,13 @@ export class Readers {
     this.#driver.dispatch({ type: 'SOURCES_LISTED', reader: id, untried, mayRetry, rounds });
   }
 
+  #warnIfStuck({ demand, error, topic: { group } }: Reader): void {
+    const { clock, logger } = this.#options;
+    if (demand === null || clock.nowMs() - demand.sinceMs < warnAfterMs || this.#warned.has(group)) return;
+    this.#warned.add(group);
+    logger?.log('warn', 'no node serves a watch; retrying', { group, code: (error ?? noSource()).code });
+  }
+
   #request(reader: Reader): void {
     const { demand, source, topic } = reader;
     if (demand === null || source === null) return;
@@ -164,6 +186,7 @@ export class Readers {
     if (last !== undefined || !page.isLagging) {
       reader.demand = null;
       reader.rounds = 0;
+      this.#warned.delete(reader.topic.group);
       resolve(page.isLagging ? { items: page.items, isLagging: false } : page);
       this.#park(reader, positionOf(reader.topic, last?.cursor ?? from));
     }

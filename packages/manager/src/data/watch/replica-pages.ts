@@ -68,7 +68,11 @@ export class ReplicaPages {
       readAt = this.#appliedIndex;
       const { items, status } = await this.#confirmed(watch, topic, from, signal);
       const cursor = items.at(-1)?.cursor;
-      if (cursor === undefined) continue;
+      if (cursor === undefined) {
+        // Writes to other tables may never pause.
+        if (isLagging || poll.leftMs <= 0) return { items, isLagging };
+        continue;
+      }
       if (this.#ends.size >= endsMax) this.#ends.clear();
       if (status === 'end') this.#ends.set(topic.key, { cursor, index: readAt });
       return { items, isLagging };

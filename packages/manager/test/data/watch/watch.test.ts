@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { KvDatabase } from '@cluster/transactions/testing';
 import { SimulatedCluster } from '../../simulated-cluster.ts';
 import { consume, Stage } from './stage.ts';
+import type { WatchedDatabase } from './watched-database.ts';
 
 it('copies and then follows, and every cursor resumes on a voter, a gateway and a client', async () => {
   const stage = await Stage.start(['n1', 'gateway']);
@@ -37,6 +38,60 @@ it('a gateway without the shard in its settings serves its watchers and its clie
     await stage.world.pass(500);
     expect(seen).toEqual(['reset', 'copy a=1']);
   }
+});
+
+it('a client outlasts the replacement of its only gateway, which knows no shard at first', async () => {
+  const stage = new Stage('n1', 'gateway');
+  stage.createOptions = (name) => (name === 'gateway' ? { shards: [] } : {});
+  await stage.startAll(['n1', 'gateway'], { voters: ['n1'], clients: { web: { changes: true } } });
+  await stage.untilReady('n1', 'gateway');
+  await stage.world.settle(stage.at('n1').enableWatch({ group: 3, tables: ['kv'] }));
+  const consumer = consume((await stage.client(['gateway'])).watch({ group: 3 }));
+  await stage.world.pass(500);
+  for (const name of ['n1', 'gateway']) stage.world.crash(name);
+  stage.wipe('gateway');
+  await stage.start('gateway');
+  await stage.world.pass(10_000);
+  await stage.start('n1');
+  await stage.untilReady('n1', 'gateway');
+  await stage.world.settle(stage.at('n1').query('SET a 1', { group: 3 }));
+  await stage.world.pass(10_000);
+  expect(consumer).toMatchObject({ seen: ['reset', 'insert a=1'], end: null });
+});
+
+it('warns once per outage, however many watchers wait', async () => {
+  const stage = await Stage.start(['n1', 'gateway']);
+  for (const tables of [undefined, ['kv']]) consume(stage.at('gateway').watch({ tables }));
+  const warnings = (): number => stage.warnings.filter((line) => line.includes('watch')).length;
+  for (const outages of [1, 2]) {
+    stage.world.crash('n1');
+    await stage.world.pass(5000);
+    expect(warnings()).toBe(outages - 1);
+    await stage.world.pass(40_000);
+    expect(warnings()).toBe(outages);
+    await stage.start('n1');
+    await stage.world.pass(20_000);
+  }
+});
+
+it('a long poll ends in time, even if other writes are applied during each of its reads', async () => {
+  const stage = await Stage.start(['n1', 'gateway']);
+  let requests = 0;
+  const client = await stage.client(['n1'], (messenger) => ({
+    ...messenger,
+    request: (...request) => (requests++, messenger.request(...request)),
+  }));
+  consume(client.watch());
+  await stage.world.pass(500);
+  stage.setLinks(50);
+  const { watch } = stage.databases.get('n1') as WatchedDatabase;
+  Object.assign(watch, {
+    read: async () => (await stage.at('gateway').query('ADD unwatched 1'), { status: 'end', items: [] }),
+  });
+  const before = requests;
+  await stage.write('n1', 'ADD unwatched 1');
+  await stage.world.pass(7000);
+  expect(requests).toBeGreaterThan(before);
 });
 
 it("'now' starts at the call, and never copies", async () => {
