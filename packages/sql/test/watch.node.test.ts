@@ -224,6 +224,18 @@ describe('a reset and a copy follow', () => {
     }
   });
 
+  it('a trigger that may replace rows on an expression index, but not one that writes another table', () => {
+    watch(`CREATE TABLE w (id INTEGER PRIMARY KEY, email); CREATE UNIQUE INDEX e ON w (lower(email));
+      CREATE TRIGGER latest AFTER INSERT ON w BEGIN REPLACE INTO t SELECT 1, max(email) FROM w; END`);
+    db.write("INSERT INTO w VALUES (1, 'ann')");
+    expect(consumer.summary()).toEqual(['insert w 1']);
+    db.write(`CREATE TABLE queue (v);
+      CREATE TRIGGER outermost AFTER INSERT ON other BEGIN REPLACE INTO "Queue" VALUES (new.v); END;
+      CREATE TRIGGER innermost AFTER INSERT ON QUEUE BEGIN INSERT INTO [W] (email) VALUES (new.v); END`);
+    db.write("INSERT INTO other VALUES ('ANN')");
+    expect(consumer.summary()).toEqual(['reset w', 'copy w 2']);
+  });
+
   it('an expired cursor, and the history stays within its limit', () => {
     db.enable('t', 4096);
     for (let at = 0; at < 200; at++) db.write('UPDATE t SET v = ?', [at]);

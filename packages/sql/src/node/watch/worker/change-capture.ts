@@ -18,6 +18,7 @@ import {
   watchSettingsOf,
 } from '@cluster/transactions/thread';
 import type { SingleCommand } from '../../../commands.ts';
+import { folded } from '../../../identifiers.ts';
 import { noRows, type SqlFailure, type SqlResult } from '../../../results.ts';
 import type { Statement } from '../../../statements.ts';
 import type { Write } from '../../../write.ts';
@@ -36,7 +37,7 @@ import {
   storeWatchSettings,
 } from '../stored-history.ts';
 import { type RowId, WatchedTable } from '../watched-table.ts';
-import { mayReplace, namesCapture, notes, triggersOf } from './watch-triggers.ts';
+import { mayReplace, namesCapture, notes, replacedTables, triggersOf } from './watch-triggers.ts';
 
 /** Replicas must agree on it, so changing it needs a new command version. */
 const defaultHistoryBytes = 64 * 1024 * 1024;
@@ -47,7 +48,7 @@ interface Target {
   /** As given to `enableWatch`. */
   readonly name: string;
   readonly table: WatchedTable;
-  /** Whether its definition or any trigger may replace rows. */
+  /** Whether its definition or a trigger may replace its rows. */
   readonly mayReplace: boolean;
   /** Prepared on first use. */
   readRow: PreparedStatement | null;
@@ -298,16 +299,11 @@ export class ChangeCapture {
   }
 
   #readTargets(): readonly (Target | null)[] {
-    const replacing = this.#connection
-      .all<{ type: string; name: string; sql: string }>(
-        "SELECT type, name, sql FROM main.sqlite_schema WHERE type IN ('table', 'trigger') AND sql LIKE '%replace%'",
-      )
-      .filter(({ sql }) => mayReplace(sql));
+    const replaced = replacedTables(this.#connection);
     return this.#settings.tables.map((name) => {
       const table = WatchedTable.read(this.#connection, name);
       if (typeof table === 'string') return null;
-      const replaces = replacing.some((object) => object.type === 'trigger' || object.name === table.name);
-      return { name, table, mayReplace: replaces, readRow: null };
+      return { name, table, mayReplace: replaced.has(folded(table.name)), readRow: null };
     });
   }
 

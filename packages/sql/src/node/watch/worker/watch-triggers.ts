@@ -5,6 +5,7 @@
  * index. Where those cannot be found, they report that, and a statement that may replace rows then resets the table.
  */
 import { sqlTokens } from '@cluster/transactions/thread';
+import { folded, namesIn } from '../../../identifiers.ts';
 import { noteFunction, watchTriggerPrefix } from '../../sqlite/authorizer.ts';
 import type { Connection } from '../../sqlite/connection.ts';
 import { quotedName } from '../../sqlite/row-ids.ts';
@@ -119,6 +120,29 @@ export function mayReplace(sql: string): boolean {
     isAfterKeyword = end - start === 7 && sql.slice(start, end).toLowerCase() === 'replace';
   }
   return isAfterKeyword;
+}
+
+/** What precedes the table of an insert or update. */
+const beforeTarget = /^(?:into|update|rollback|abort|replace|fail|ignore|\.)$/;
+
+/** The folded names of the tables in which the schema may replace rows, and perhaps other words. */
+export function replacedTables(connection: Connection): ReadonlySet<string> {
+  const objects = connection.all<{ type: string; tbl_name: string; sql: string }>(
+    "SELECT type, tbl_name, sql FROM main.sqlite_schema WHERE type = 'trigger' OR (type = 'table' AND sql LIKE '%replace%')",
+  );
+  const targetsOf = ({ sql }: { sql: string }): readonly string[] =>
+    namesIn(sql).filter((_, at, names) => beforeTarget.test(names[at - 1] ?? ''));
+  const replacing = objects.filter(({ sql }) => mayReplace(sql));
+  const tables = new Set(replacing.flatMap((one) => (one.type === 'trigger' ? targetsOf(one) : [])));
+  const triggers = Map.groupBy(
+    objects.filter(({ type }) => type === 'trigger'),
+    ({ tbl_name: table }) => folded(table),
+  );
+  // The conflict clause of a statement also applies to the triggers that it fires.
+  for (const table of tables)
+    for (const target of triggers.get(table)?.flatMap(targetsOf) ?? []) tables.add(target);
+  for (const { type, tbl_name: table } of replacing) if (type === 'table') tables.add(folded(table));
+  return tables;
 }
 
 /** Whether the SQL names our function or triggers, outside of a string. */
