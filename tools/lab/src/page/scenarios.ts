@@ -61,13 +61,16 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     name: 'A split vote',
-    says: 'The leader crashes, and two followers become candidates in the same term.',
+    says: 'The leader crashes, and two followers that cannot reach each other become candidates in the same term.',
     spec: { world: 'raft', seed: 4, nodes: 5 },
     play(director) {
       const leader = awaitLeader(director);
       director.pass(200);
-      // With long delays, a second node asks for votes before it learns that another one has already asked in this term.
+      const [one = '', other = ''] = othersOf(director, leader);
+      // Two pre-candidates that hear each other break their tie. With long delays, the other voters grant both pre-votes.
       director.do(
+        { type: 'cut', from: one, to: other },
+        { type: 'cut', from: other, to: one },
         { type: 'network', options: { delayMinMs: 90, delayMeanMs: 90 } },
         { type: 'crash', node: leader },
       );
