@@ -44,8 +44,8 @@ interface Contender {
 }
 
 interface DeliveryRun extends Deliveries {
-  readonly serverUs: number;
-  readonly clientUs: number;
+  /** Of the servers and the client. */
+  readonly cpuUs: number;
 }
 
 export async function benchWatch(options: WatchBenchOptions, say: Say): Promise<BenchResult> {
@@ -90,36 +90,45 @@ export async function benchWatch(options: WatchBenchOptions, say: Say): Promise<
   });
 }
 
+async function deliver(contender: Contender, watchers: number, order: DeliveryOrder): Promise<DeliveryRun> {
+  const { client } = contender;
+  const cpuUs = async (): Promise<number> =>
+    (await contender.serverCpuUs()) + (await client.call<number>('cpuUs'));
+  await client.call('watch', watchers);
+  const beforeUs = await cpuUs();
+  const run = await client.call<Deliveries>('deliver', order);
+  return { ...run, cpuUs: (await cpuUs()) - beforeUs };
+}
+
 async function deliveries(
   contenders: ReadonlyMap<string, Contender>,
   count: number,
   { rounds, perSecond, runMs, warmUpMs }: WatchBenchOptions,
   say: Say,
 ): Promise<Measured> {
-  for (const { client } of contenders.values()) {
-    await client.call('watch', count);
-    await client.call('deliver', { perSecond: 10 * perSecond, runMs: warmUpMs / 10 } satisfies DeliveryOrder);
-  }
+  for (const contender of contenders.values())
+    await deliver(contender, count, { perSecond: 10 * perSecond, runMs: warmUpMs / 6 });
   const label = count === 1 ? '1 watcher' : `${count} watchers`;
-  const runs = await inRounds([...contenders.keys()], rounds, async (name): Promise<DeliveryRun> => {
+  const runs = await inRounds([...contenders.keys()], rounds, async (name) => {
     const contender = contenders.get(name) as Contender;
-    const { client } = contender;
-    const [serverUs, clientUs] = [await contender.serverCpuUs(), await client.call<number>('cpuUs')];
-    const run = await client.call<Deliveries>('deliver', { perSecond, runMs } satisfies DeliveryOrder);
+    const run = await deliver(contender, count, { perSecond, runMs });
     say(`${label}, ${name}: ${run.events} events, median ${run.p50Ms.toFixed(1)} ms`);
-    return {
-      ...run,
-      serverUs: (await contender.serverCpuUs()) - serverUs,
-      clientUs: (await client.call<number>('cpuUs')) - clientUs,
-    };
+    // One watcher costs less than the CPU time of the writes varies.
+    const writesUs = count > 1 ? (await deliver(contender, 0, { perSecond, runMs })).cpuUs : undefined;
+    return { ...run, writesUs };
   });
+  const alone = cost<DeliveryRun & { writesUs: number | undefined }>(
+    `${label}: CPU time per event, without the writes`,
+    'µs',
+    ({ cpuUs, events, writesUs = 0 }) => (cpuUs - writesUs) / events,
+  );
   return {
     rows: comparedRows(runs, 'unwatched', [
       cost(`${label}: acknowledgement to delivery, median`, 'ms', ({ afterAckMs }) => afterAckMs),
       cost(`${label}: start of the write to delivery, median`, 'ms', ({ p50Ms }) => p50Ms),
       cost(`${label}: start of the write to delivery, p99`, 'ms', ({ p99Ms }) => p99Ms),
-      cost(`${label}: CPU time of the servers per event`, 'µs', (run) => run.serverUs / run.events),
-      cost(`${label}: the same with the clients`, 'µs', (run) => (run.serverUs + run.clientUs) / run.events),
+      cost(`${label}: CPU time per event, with the writes`, 'µs', ({ cpuUs, events }) => cpuUs / events),
+      ...(count > 1 ? [alone] : []),
     ]),
     expectations: Object.entries(runs).map(([name, all]) => ({
       what: `with ${label}, ${name} delivered every event once and in order`,

@@ -148,7 +148,8 @@ async function deliver({ perSecond, runMs }: DeliveryOrder): Promise<Deliveries>
     await contender.put(++ids);
     acknowledgedMs[at] = performance.now();
   }
-  await Promise.race([complete.promise, sleep(deliveryMaxMs, undefined, { ref: false })]);
+  if (events < expected)
+    await Promise.race([complete.promise, sleep(deliveryMaxMs, undefined, { ref: false })]);
   const since = (times: Float64Array): number[] =>
     ascending(Array.from(deliveredMs, (ms, at) => ms - (times[at % writes] ?? 0)));
   const delaysMs = since(startedMs);
