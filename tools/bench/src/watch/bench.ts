@@ -106,8 +106,10 @@ async function deliveries(
   { rounds, perSecond, runMs, warmUpMs }: WatchBenchOptions,
   say: Say,
 ): Promise<Measured> {
-  for (const contender of contenders.values())
-    await deliver(contender, count, { perSecond: 10 * perSecond, runMs: warmUpMs / 6 });
+  for (const { client } of contenders.values()) {
+    await client.call('watch', count);
+    await client.call('warmUp', warmUpMs);
+  }
   const label = count === 1 ? '1 watcher' : `${count} watchers`;
   const runs = await inRounds([...contenders.keys()], rounds, async (name) => {
     const contender = contenders.get(name) as Contender;

@@ -172,4 +172,9 @@ async function write({ isWatched, callers, runMs }: WriteOrder): Promise<number>
   return (await closedLoop(callers, runMs, () => contender.put(++ids))).perSecond;
 }
 
-serveParent({ useOurs, useEtcd, watch, deliver, write });
+async function warmUp(runMs: number): Promise<void> {
+  onEvent = () => undefined;
+  await closedLoop(1, runMs, () => contender.put(++ids));
+}
+
+serveParent({ useOurs, useEtcd, watch, warmUp, deliver, write });
