@@ -214,7 +214,9 @@ class RunningCall<T> {
       this.#resendAtMs = Math.min(2 * sent.atMs - this.#startMs, this.#deadline.dueMs - attemptTimeoutMs);
     }
     if (leader !== null) targets.failed?.(leader);
-    const movesOn = leader === null || (ended === undefined && leader === next);
+    // A request to a node whose connection is already lost would wait for a new one.
+    const isGone = ended === undefined || ended.error?.code === 'MANAGER_PEER_LOST';
+    const movesOn = leader === null || (isGone && leader === next);
     if (movesOn && this.#rotation.at === at) this.#rotation.at = (all.indexOf(to) + 1) % size;
     const haveAllFailed = ended !== undefined && leader === null && turn % size === 0;
     if (!haveAllFailed) return;

@@ -124,6 +124,20 @@ it('sends a write to the new leader within 150 ms, if it begins after the electi
   expect(await slowCallers(scene, 150, (caller) => [caller.query('ADD k 1')])).toEqual([]);
 });
 
+it('does not retry at a killed leader that has succeeded a frozen one', async () => {
+  const scene = await start();
+  const { world } = scene.cluster;
+  const write = () => world.settle(scene.callers['client']!.query('ADD k 1'));
+  faults.frozen(scene);
+  await write();
+  world.resume(scene.leader);
+  for (let round = 0; round < 8; round++) await write().then(() => world.pass(700));
+  world.crash((await write()).nodeId);
+  const crashedMs = world.nowMs;
+  await write();
+  expect(world.nowMs - crashedMs).toBeLessThan(200);
+});
+
 it('goes through a follower if only the link to the leader is broken', async () => {
   const scene = await start();
   const { world } = scene.cluster;
