@@ -18,6 +18,8 @@ export const coreErrors = {
   DISK_PERMISSION: 'Permission to read or write the path was denied.',
   DISK_TOO_MANY_FILES: 'The process has reached its limit of open files.',
   DISK_PATH_OUTSIDE: 'The path is outside the data directory.',
+  DISK_DESTINATION_REFUSED:
+    'The output path is a directory, an unsuitable device, the input, or a file of a node. Nothing has changed.',
   DISK_LOCKED: 'Another process has locked the directory.',
   DISK_CLOSED: 'The file is already closed.',
   DISK_IO: 'A disk I/O operation failed.',

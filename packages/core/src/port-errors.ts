@@ -33,6 +33,7 @@ const disk = {
     advice: 'Raise the limit of open files (ulimit -n) of this process.',
   },
   DISK_PATH_OUTSIDE: { fault: 'caller', advice: 'Use a relative path inside the data directory.' },
+  DISK_DESTINATION_REFUSED: { fault: 'caller', advice: 'Choose another path for the output.' },
   DISK_LOCKED: {
     fault: 'environment',
     advice: 'Stop the other process, or give this one its own directory.',

@@ -25,6 +25,7 @@ const reportMs = 2000;
 export async function* withProgress(
   bytes: AsyncIterable<Uint8Array>,
   err: Context['err'],
+  onCount?: (bytes: number) => void,
 ): AsyncGenerator<Uint8Array> {
   let count = 0;
   const report = (): void => err(count === 0 ? 'waiting for data\n' : `${(count / 1e6).toFixed(1)} MB\n`);
@@ -32,6 +33,7 @@ export async function* withProgress(
   try {
     for await (const chunk of bytes) {
       count += chunk.length;
+      onCount?.(count);
       yield chunk;
     }
   } finally {
@@ -61,20 +63,17 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
   }
 }
 
-/** @returns the number of bytes. A reader that closes the pipe early has an incomplete file, so that is a failure. */
+/** A reader that closes the pipe early has an incomplete file, so that is a failure. */
 export async function writeToStandardOutput(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-): Promise<number> {
+): Promise<void> {
   // The callback below reports the error.
   process.stdout.on('error', () => undefined);
-  let bytes = 0;
   for await (const chunk of chunks) {
     await new Promise<void>((resolve, reject) =>
       process.stdout.write(chunk, (error) => (error ? reject(error) : resolve())),
     );
-    bytes += chunk.length;
   }
-  return bytes;
 }
 
 export const logsText = (logs: readonly BackupLog[]): string =>

@@ -19,6 +19,7 @@ export type ClusterErrorCode =
   | 'CORE_TASK_FAILED'
   | 'CORE_UNREACHABLE'
   | 'DISK_CLOSED'
+  | 'DISK_DESTINATION_REFUSED'
   | 'DISK_EXISTS'
   | 'DISK_FULL'
   | 'DISK_IO'

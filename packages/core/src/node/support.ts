@@ -1,6 +1,7 @@
 /** @packageDocumentation What the other @cluster packages and the tools use on Node. It is not public API, and may change in any release. */
 export { withoutAsyncContext } from './async-context.ts';
 export { makeSystemClock } from './clock.ts';
+export { type Destination, destinationOf, type DestinationOptions } from './destination.ts';
 export { checkUnlocked, type FolderLock, type FolderLockOptions, lockFolder } from './folder-lock.ts';
 export { HttpConnections } from './http-connections.ts';
 export { listenOptions } from './listen-options.ts';

@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { stringifyInChunks } from '../plain.ts';
 import type { TraceRecord } from '../trace.ts';
 import { systemClock } from './clock.ts';
+import { destinationOf } from './destination.ts';
 import { fromDiskFailure } from './system-error.ts';
 
 const sliceMs = 4;
@@ -37,7 +38,8 @@ export async function dumpRecords(records: Iterable<TraceRecord>, path: string |
     for await (const slice of slicesOf(records)) text += slice;
     return text;
   }
-  await writeFile(path, slicesOf(records), { mode: 0o600 }).catch((error: unknown) => {
+  const flag = destinationOf(path).isStream ? 'a' : 'w';
+  await writeFile(path, slicesOf(records), { mode: 0o600, flag }).catch((error: unknown) => {
     throw fromDiskFailure(error, `Cannot write the trace to ${path}`);
   });
   return path;

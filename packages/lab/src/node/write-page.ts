@@ -5,7 +5,7 @@ import { basename, dirname, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { ClusterError } from '@cluster/core';
-import { fromDiskFailure } from '@cluster/core/node/support';
+import { destinationOf, fromDiskFailure } from '@cluster/core/node/support';
 import { decodeTraceStart, describeError } from '@cluster/core/support';
 import type { Breakpoint } from '../breakpoint.ts';
 import { parseLiveUrl } from '../live-url.ts';
@@ -39,7 +39,7 @@ const fileError = (path: string, reason: string): ClusterError =>
 
 export const isModule = (path: string): boolean => /\.[cm]?[jt]s$/.test(path);
 
-/** @returns the page's URL. @throws ClusterError `LAB_TRACE_REFUSED`, `LAB_NODE_REFUSED`, before anything is written. */
+/** @returns the page's URL. @throws ClusterError `LAB_TRACE_REFUSED`, `LAB_NODE_REFUSED`, `DISK_DESTINATION_REFUSED`, before anything is written. */
 export async function writePage(file: string, source: PageSource, content: PageContent): Promise<string> {
   const { live, breakpoints } = content;
   const files = content.files.map(relativeToCaller);
@@ -51,13 +51,13 @@ export async function writePage(file: string, source: PageSource, content: PageC
     `<script type="application/json" id="options">${options}</script>`,
   ];
   const html = (await source(files.filter(isModule))).replace(pageDataMarker, () => data.join('\n'));
-  const path = resolve(file);
+  const { path, isStream } = destinationOf(file, { inputs: files });
   try {
     mkdirSync(dirname(path), { recursive: true });
     // Traces may contain data, and live URLs contain access tokens, so only the owner may read the file. An existing file would keep its permissions.
     const isPrivate = live.length > 0 || files.length > 0;
-    if (isPrivate) rmSync(path, { force: true });
-    writeFileSync(path, html, isPrivate ? { mode: 0o600 } : {});
+    if (isPrivate && !isStream) rmSync(path, { force: true });
+    writeFileSync(path, html, { flag: isStream ? 'a' : 'w', ...(isPrivate && { mode: 0o600 }) });
   } catch (error) {
     throw fromDiskFailure(error, `Cannot write the page to ${path}`);
   }

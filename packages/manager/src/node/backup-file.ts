@@ -9,7 +9,7 @@ import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { ClusterError } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
-import { renameDurably } from '@cluster/core/node/support';
+import { destinationOf, renameDurably } from '@cluster/core/node/support';
 import { describeError, formatDuration, throwIfAborted, toPromise } from '@cluster/core/support';
 import { type BackupLog, verifyBackup } from '@cluster/raft/node';
 import { asClusterError, managerError } from '../base/errors.ts';
@@ -22,7 +22,8 @@ const mebibyte = 1024 * 1024;
 export const reservedBytes = 32 * mebibyte;
 
 /**
- * Writes to a temporary file first. The backup gets its name only when it is complete and on the disk.
+ * Writes to a temporary file first. The backup gets its name only when it is complete and on the disk. A pipe or a device is
+ * written directly.
  * @param dataDir of a running node. If the file is on the same disk, it must leave that node space for writes.
  */
 export async function writeBackupFile(
@@ -30,9 +31,10 @@ export async function writeBackupFile(
   bytes: AsyncIterable<Uint8Array>,
   dataDir?: string,
 ): Promise<void> {
+  const { path: target, isStream } = destinationOf(path);
   // A unique name, because two backups to the same path would write into the same temporary file.
-  const part = `${path}.${randomBytes(4).toString('hex')}.part`;
-  const file = await open(part, 'w', 0o600).catch((cause: unknown) => {
+  const part = `${target}.${randomBytes(4).toString('hex')}.part`;
+  const file = await open(isStream ? target : part, isStream ? 'a' : 'w', 0o600).catch((cause: unknown) => {
     throw managerError('MANAGER_BACKUP_FAILED', `Cannot write ${path}: ${describeError(cause)}.`, { cause });
   });
   try {
@@ -43,7 +45,7 @@ export async function writeBackupFile(
             ({ dev }) => dev,
             () => null,
           );
-    const isShared = device === (await file.stat()).dev;
+    const isShared = !isStream && device === (await file.stat()).dev;
     let uncheckedBytes = 0;
     for await (const piece of bytes) {
       if (isShared && (uncheckedBytes += piece.length) >= mebibyte) {
@@ -56,12 +58,13 @@ export async function writeBackupFile(
       }
       await file.appendFile(piece);
     }
+    if (isStream) return await file.close();
     await file.sync();
     await file.close();
-    await renameDurably(part, path);
+    await renameDurably(part, target);
   } catch (error) {
     await file.close().catch(() => undefined);
-    await rm(part, { force: true });
+    if (!isStream) await rm(part, { force: true });
     if (ClusterError.is(error)) throw error;
     throw managerError('MANAGER_BACKUP_FAILED', `Cannot write ${path}: ${describeError(error)}.`, {
       cause: error,

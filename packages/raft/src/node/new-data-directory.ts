@@ -37,7 +37,7 @@ export async function writeNewFolder<T>(dataDir: string, write: (folder: string)
     return null;
   });
   if (found?.some((name) => !ignoredNames.has(name))) throw targetInUse(dataDir);
-  const staging = found === null ? `${target}.part` : join(target, stagingName);
+  const staging = found === null ? `${target}${stagingName}` : join(target, stagingName);
   await rm(staging, { recursive: true, force: true });
   await promisify(makeFolder)(staging);
   try {

@@ -1,4 +1,5 @@
 import { statSync } from 'node:fs';
+import { destinationOf } from '@cluster/core/node/support';
 import type { BackupLog } from '@cluster/raft/node';
 import { Command } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
@@ -34,7 +35,7 @@ export const backupCommand: MakeCommand = (context, done) =>
       '<dataDir>',
       'data directory of a local node, in any role (default: CLUSTER_DATA_DIR, or ./cluster-data)',
     )
-    .argument('[file]', 'backup file, which is replaced atomically; - for standard output')
+    .argument('[file]', 'backup file, which is replaced atomically, or a pipe; - for standard output')
     .option(
       '--omit <shards>',
       'comma-separated names or group numbers of shards to leave out, such as a lost one',
@@ -55,7 +56,9 @@ async function backUp(
   { omit: shards = [], stale, timeout, json }: Flags,
   { out, err, terminal }: Context,
 ): Promise<void> {
-  if (file === '-' && terminal !== null)
+  const destination = file === '-' ? null : destinationOf(file);
+  const isStandardOutput = destination?.isStandardOutput ?? true;
+  if (isStandardOutput && terminal !== null)
     throw usageError('A backup is binary: redirect standard output to a file or a pipe', 'backup');
   const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node/support');
   const omit: number[] = [];
@@ -66,6 +69,7 @@ async function backUp(
   let logs: readonly BackupLog[] = [];
   const onVerified = (verified: readonly BackupLog[]): void => void (logs = verified);
   const onWarning = (message: string): void => err(line`Warning: ${message}`);
+  let bytes = 0;
   const backup = (signal?: AbortSignal): AsyncIterable<Uint8Array> =>
     withProgress(
       backupOfRunning(dataDir, {
@@ -78,14 +82,13 @@ async function backUp(
         onWarning,
       }),
       err,
+      (count) => (bytes = count),
     );
-  const bytes =
-    file === '-'
-      ? await writeToStandardOutput(backup())
-      : await interruptible((signal) => writeBackupFile(file, backup(signal), dataDir)).then(
-          () => statSync(file).size,
-        );
-  (file === '-' ? err : out)(
+  if (isStandardOutput) await writeToStandardOutput(backup());
+  // A pipe may block until it is read, and leaves no temporary file to remove.
+  else if (destination?.isStream) await writeBackupFile(file, backup());
+  else await interruptible((signal) => writeBackupFile(file, backup(signal), dataDir));
+  (isStandardOutput ? err : out)(
     json
       ? `${JSON.stringify({ file, bytes, logs, omits })}\n`
       : line`${file}: ${bytes} bytes` + logsText(logs),

@@ -3,7 +3,7 @@ import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { SocketAddress } from 'node:net';
 import { join } from 'node:path';
 import { ClusterError } from '@cluster/core';
-import { readTextFile } from '@cluster/core/node/support';
+import { destinationOf, readTextFile } from '@cluster/core/node/support';
 import type { CertificateAndKey, IssueOptions } from '@cluster/manager/certificates';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
@@ -43,6 +43,10 @@ export const certsCommand: MakeCommand = ({ err }, done) =>
       checkNames([...nodeIds, ...clientIds]);
       const { createAuthority, issueClientCertificate, issueNodeCertificate } =
         await import('@cluster/manager/certificates');
+      // A link to the CA's files would destroy them.
+      const inputs = ['authority.crt', 'authority.key', 'gossip.key'].map((name) => join(folder, name));
+      for (const name of [...nodeIds, ...clientIds].flatMap((id) => [`${id}.crt`, `${id}.key`]))
+        destinationOf(join(folder, name), { inputs, needsFile: true });
       await mkdir(folder, { recursive: true, mode: 0o700 });
       const known = await existing(folder);
       const earlier = await issuedIn(folder);

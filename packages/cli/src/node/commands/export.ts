@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { rm, stat } from 'node:fs/promises';
 import { ClusterError } from '@cluster/core';
-import { renameDurably } from '@cluster/core/node/support';
+import { destinationOf, renameDurably } from '@cluster/core/node/support';
 import type { BackupLog } from '@cluster/raft/node';
 import { Command } from 'commander';
 import type { MakeCommand } from '../context.ts';
@@ -34,6 +34,10 @@ export const exportCommand: MakeCommand = ({ out, err }, done) =>
         );
       if (/\.(?:sql|txt|jsonl?|xlsx?|gz|zip)$/i.test(file))
         err(line`Warning: ${file} will be a SQLite database, despite its extension.`);
+      const { path } = destinationOf(file, { inputs: [source], needsFile: true });
+      // SQLite would apply the journal of the replaced file to the new one.
+      const journals = ['-wal', '-shm', '-journal'].map((suffix) => `${path}${suffix}`);
+      for (const journal of journals) destinationOf(journal, { inputs: [source] });
       const { backupOfRunning, writeBackupFile } = await import('@cluster/manager/node/support');
       const { verifyBackup } = await import('@cluster/raft/node');
       const { snapshotInBackup } = await import('@cluster/raft/node/support');
@@ -48,7 +52,7 @@ export const exportCommand: MakeCommand = ({ out, err }, done) =>
       // A pipe can be read only once.
       const isFile = (await stat(source).catch(() => null))?.isFile() === true;
       if (shard === undefined && isFile) onVerified(await verifyBackup(source, { onPartial }));
-      const temporary = `${file}.${randomBytes(4).toString('hex')}`;
+      const temporary = `${path}.${randomBytes(4).toString('hex')}`;
       try {
         await interruptible((signal) => {
           const backup = isDirectory(source)
@@ -69,9 +73,8 @@ export const exportCommand: MakeCommand = ({ out, err }, done) =>
         });
         if ((await stat(temporary)).size === 0) throw noDatabase(source, group);
         stripInternalTables(temporary);
-        // SQLite would apply the journal of the replaced file to the new one.
-        for (const suffix of ['-wal', '-shm', '-journal']) await rm(`${file}${suffix}`, { force: true });
-        await renameDurably(temporary, file);
+        for (const journal of journals) await rm(journal, { force: true });
+        await renameDurably(temporary, path);
       } finally {
         await rm(temporary, { force: true });
       }

@@ -1,6 +1,7 @@
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { ClusterError } from '@cluster/core';
+import { destinationOf } from '@cluster/core/node/support';
 import { describeError } from '@cluster/core/support';
 import type { CollectedTrace } from '@cluster/manager/node/support';
 import { Command } from 'commander';
@@ -53,6 +54,7 @@ export const traceCommand: MakeCommand = ({ out, err, terminal }, done) =>
       const directory = !target || isArchive ? `cluster-trace-${timestamp(Date.now())}` : target;
       if (!isArchive && (await readdir(directory).catch(() => [])).length > 0)
         throw usageError(`The directory ${directory} is not empty`, 'trace');
+      if (!isArchive) destinationOf(join(directory, 'status.json'));
       const { collectTraces } = await import('@cluster/manager/node/support');
       const collecting = collectTraces(data, 1000 * timeout);
       const { status, traces, problems } = await withElapsedTime('collecting', err, collecting);

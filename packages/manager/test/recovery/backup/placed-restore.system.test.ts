@@ -223,7 +223,7 @@ describe('a restore', () => {
   ])('refuses wrong lists, and leaves nothing: %#', async (options, message) => {
     const dataDir = newPath();
     await expect(restored('n1', { ...options, dataDir })).rejects.toThrow(message);
-    expect([dataDir, `${dataDir}.part`].filter(existsSync)).toEqual([]);
+    expect([dataDir, `${dataDir}.restore.part`].filter(existsSync)).toEqual([]);
   });
 });
 
