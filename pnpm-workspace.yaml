@@ -3,6 +3,7 @@ packages:
   - tools/*
 catalog:
   '@arethetypeswrong/cli': 0.18.6
+  '@aws-sdk/client-s3': ^3.1204.0
   '@chainsafe/libp2p-yamux': ^8.0.1
   '@grpc/grpc-js': ^1.14.7
   '@jest/globals': ^30.5.2

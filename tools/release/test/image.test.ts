@@ -12,7 +12,9 @@ it("the image's lockfile has what a node needs, in the versions that the workspa
   for (const name of packageNames(root)) {
     const directory = join(root, 'packages', name);
     if (name === 'lab' || name === 'sim') continue;
-    for (const dependency of Object.keys(readManifest(directory).dependencies ?? {})) {
+    // The image has the optional S3 client, because its users cannot add it.
+    const optional = name === 'manager' ? ['@aws-sdk/client-s3'] : [];
+    for (const dependency of [...Object.keys(readManifest(directory).dependencies ?? {}), ...optional]) {
       if (dependency.startsWith(scope)) continue;
       const manifest = readFileSync(join(directory, 'node_modules', dependency, 'package.json'), 'utf8');
       needed[dependency] = (JSON.parse(manifest) as { readonly version: string }).version;
