@@ -1,4 +1,5 @@
 /** @packageDocumentation What the other @cluster packages use. It is not public API, and may change in any release. */
+export { decodeEntries, encodeEntries } from './backup/format.ts';
 export { type BackedUpLog, LogCopy } from './backup/log-copy.ts';
 export { backupOfSeed, type LogSeed } from './backup/seed.ts';
 export { raftConfigSchema, walConfigSchema } from './config.ts';

@@ -10,6 +10,7 @@ const layers: readonly (readonly string[])[] = [
   ['replication/coordination/'],
   ['replication/quorum/'],
   ['recovery/backup/'],
+  ['recovery/archive/'],
   ['recovery/shard-recovery/'],
   ['topology/bootstrap/'],
   ['topology/removals/'],

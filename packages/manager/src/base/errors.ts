@@ -103,6 +103,15 @@ export const managerErrors = {
       'The node repairs itself from a healthy replica; check its disk and memory. If there is no healthy replica, restore a backup.',
     retry: 'useless',
   },
+  MANAGER_ARCHIVE_DAMAGED: {
+    fault: 'environment',
+    advice: 'Run `cluster backup verify` on the archive, and restore a time that does not need this object.',
+    retry: 'useless',
+  },
+  MANAGER_POINT_REFUSED: {
+    fault: 'caller',
+    advice: '`cluster backup list` shows the restorable times. Nothing was written.',
+  },
   MANAGER_BACKUP_FAILED: {
     fault: 'environment',
     advice: 'Fix the cause named in the message and retry. An existing backup at this path is unchanged.',

@@ -24,6 +24,11 @@ export class BackupDecoder {
     this.#chunks = this.#chunksOf(input);
   }
 
+  /** How many bytes have been decoded. */
+  get offset(): number {
+    return this.#offset;
+  }
+
   damaged(problem: string): ClusterError {
     return backupDamaged(this.#name, problem);
   }

@@ -44,6 +44,12 @@ export interface BackedUpLog {
   readonly bytes?: number;
 }
 
+/** Where a Raft log is in a backup. */
+export interface ByteRange {
+  readonly start: number;
+  readonly end: number;
+}
+
 const growthBytes = 64 * 1024;
 const backupName = 'The input';
 const logIdOf = (log: number): string => log.toString(16).padStart(13, '0');
@@ -81,9 +87,10 @@ export class LogCopy {
   }
 
   /** Verifies a whole backup, and lists its logs. @throws ClusterError `RAFT_BACKUP_DAMAGED` */
-  static async logsIn(backup: AsyncIterable<Uint8Array>): Promise<readonly BackedUpLog[]> {
+  static async logsIn(backup: AsyncIterable<Uint8Array>): Promise<readonly (BackedUpLog & ByteRange)[]> {
     const source = new BackupDecoder(backup, backupName);
-    const logs: BackedUpLog[] = [];
+    const logs: (BackedUpLog & ByteRange)[] = [];
+    let start = 0;
     for await (const head of source.logs()) {
       let [log, bytes] = [0, head.snapshot?.bytes ?? 0];
       await restoreContents(source, head, {
@@ -97,7 +104,10 @@ export class LogCopy {
         },
       });
       const { groupId, index, isSeed, timeMs = null } = head;
-      if (isSeed !== true) logs.push({ groupId, log: log === 0 ? null : logIdOf(log), index, timeMs, bytes });
+      const end = source.offset;
+      if (isSeed !== true)
+        logs.push({ groupId, log: log === 0 ? null : logIdOf(log), index, timeMs, bytes, start, end });
+      start = end;
     }
     return logs;
   }

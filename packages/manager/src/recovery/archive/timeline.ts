@@ -1,0 +1,121 @@
+/**
+ * What the names of a timeline's objects tell: its chain, and which of its points can be restored.
+ *
+ * Each increment names its predecessor, so they form a tree. A deposed uploader or a late upload adds a side branch, whose points
+ * are real states too. The chain is the branch that has got furthest.
+ */
+import { type BaseName, type IncrementName, parseName, partObject, sequenceOf } from './names.ts';
+import type { ArchivePlace } from './objects.ts';
+import type { ArchiveCallOptions, ArchiveStore } from './store.ts';
+
+const byProgress = (a: IncrementName, b: IncrementName): number =>
+  a.progress - b.progress || a.timeMs - b.timeMs || (a.id < b.id ? -1 : 1);
+
+export class Timeline {
+  readonly id: string;
+  /** The sequence number of each object, by name. */
+  readonly objects: Map<string, number> = new Map();
+  /** Those of all branches that retention has not released, by ID. */
+  readonly increments: Map<string, IncrementName> = new Map();
+  readonly bases: Map<string, BaseName> = new Map();
+  /** Retention has deleted the objects with lower sequence numbers, or is about to. */
+  readonly expiredBelow: number = 0;
+  /** Oldest first. Where an increment is missing, it continues with the best earlier one. */
+  readonly chain: readonly IncrementName[];
+  /** The newest point that names a base, on any branch. It may have lost an object. */
+  readonly latest: IncrementName | null;
+  /** For each increment, the newest one at or before it that is missing or lacks a part. */
+  readonly #breaks = new Map<string, { readonly id: string; readonly what: string }>();
+  readonly #baseLacks = new Map<string, string | null>();
+
+  /** @param names those of other timelines, and those that are not ours, are ignored. */
+  constructor(id: string, names: Iterable<string>) {
+    this.id = id;
+    const increments: IncrementName[] = [];
+    for (const name of names) {
+      const parsed = parseName(name);
+      if (parsed?.timeline !== id) continue;
+      this.objects.set(name, parsed.sequence);
+      if (parsed.kind === 'increment') increments.push(parsed.increment);
+      else if (parsed.kind === 'base') this.bases.set(parsed.base.id, parsed.base);
+      else if (parsed.kind === 'expired') this.expiredBelow = Math.max(this.expiredBelow, parsed.sequence);
+    }
+    for (const base of this.bases.values()) this.#baseLacks.set(base.id, this.#missingPart(base));
+    for (const one of increments.toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
+      if (sequenceOf(one.id) < this.expiredBelow) continue;
+      this.increments.set(one.id, one);
+      const [part, { previous }] = [this.#missingPart(one), one];
+      if (part !== null) this.#breaks.set(one.id, { id: one.id, what: part });
+      else if (previous !== null) {
+        const found = this.increments.has(previous)
+          ? this.#breaks.get(previous)
+          : { id: previous, what: `${id}/log/${previous}_*` };
+        if (found !== undefined) this.#breaks.set(one.id, found);
+      }
+    }
+    const ranked = [...this.increments.values()].toSorted(byProgress);
+    this.latest = ranked.findLast((one) => this.isPoint(one)) ?? null;
+    const chain: IncrementName[] = [];
+    for (let one = ranked.at(-1); one !== undefined;) {
+      chain.push(one);
+      const { previous } = one;
+      const sequence = sequenceOf(previous ?? '0');
+      one =
+        this.increments.get(previous ?? '') ?? ranked.findLast((other) => sequenceOf(other.id) < sequence);
+    }
+    this.chain = chain.toReversed();
+  }
+
+  /** The increment that an uploader continues from. */
+  get tip(): IncrementName | null {
+    return this.chain.at(-1) ?? null;
+  }
+
+  /** Whether the increment had a base, and retention has kept it. */
+  isPoint({ base }: IncrementName): boolean {
+    return base !== null && sequenceOf(base) >= this.expiredBelow;
+  }
+
+  /** An object that a point needs and the store lacks; null if there is none. */
+  missingFor({ id, base }: IncrementName): string | null {
+    if (base === null) return null;
+    const lack = this.#baseLacks.get(base);
+    if (lack !== null) return lack ?? `${this.id}/base/${base}_*`;
+    const found = this.#breaks.get(id);
+    return found !== undefined && sequenceOf(found.id) >= sequenceOf(base) ? found.what : null;
+  }
+
+  /** Whether all objects of the point are listed. Only reading them shows that they are intact. */
+  isRestorable(increment: IncrementName): boolean {
+    return this.isPoint(increment) && this.missingFor(increment) === null;
+  }
+
+  /** The increments that are replayed on the base of a restorable point, oldest first. */
+  pathTo(point: IncrementName): readonly IncrementName[] {
+    const [path, first]: [IncrementName[], number] = [[], sequenceOf(point.base ?? point.id)];
+    let one: IncrementName | undefined = point;
+    for (; one !== undefined && sequenceOf(one.id) >= first; one = this.increments.get(one.previous ?? ''))
+      path.push(one);
+    return path.toReversed();
+  }
+
+  #missingPart({ id, parts }: BaseName): string | null {
+    for (let part = 0; part < parts; part++)
+      if (!this.objects.has(partObject(this.id, id, part))) return partObject(this.id, id, part);
+    return null;
+  }
+}
+
+/** Lists one timeline, which may be empty. */
+export async function readTimeline({ store, timeline, signal }: ArchivePlace): Promise<Timeline> {
+  return new Timeline(timeline, await Array.fromAsync(store.list(`${timeline}/`, { signal })));
+}
+
+/** Lists the whole archive. */
+export async function readTimelines(store: ArchiveStore, options: ArchiveCallOptions): Promise<Timeline[]> {
+  const names = await Array.fromAsync(store.list('', { signal: options.signal }));
+  return [...Map.groupBy(names, (name) => name.slice(0, name.indexOf('/')))]
+    .map(([id, own]) => new Timeline(id, own))
+    .filter(({ objects }) => objects.size > 0)
+    .toSorted((a, b) => (a.tip?.timeMs ?? 0) - (b.tip?.timeMs ?? 0));
+}
