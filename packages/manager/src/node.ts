@@ -1,6 +1,8 @@
 /** @packageDocumentation The manager on Node: `ClusterNetworkManager.create()`, `ClusterClient.connect()`. */
 export { ClusterError, type ClusterErrorCode } from './base/cluster-error.ts';
 export { askRunning } from './node/admin-client.ts';
+export { archiveStore, type OpenArchiveOptions } from './node/archive-store.ts';
+export type { ArchiveCallOptions, ArchiveStore } from './recovery/archive/store.ts';
 export { ClusterClient, type ConnectOptions } from './node/connect.ts';
 export {
   ClusterNetworkManager,

@@ -112,6 +112,12 @@ export const managerErrors = {
     fault: 'caller',
     advice: '`cluster backup list` shows the restorable times. Nothing was written.',
   },
+  MANAGER_BACKUP_STORE_FAILED: {
+    fault: 'environment',
+    advice:
+      'Check that the bucket or directory exists and has space, and that the endpoint, the credentials and the permissions are right.',
+    retry: 'safe',
+  },
   MANAGER_BACKUP_FAILED: {
     fault: 'environment',
     advice: 'Fix the cause named in the message and retry. An existing backup at this path is unchanged.',

@@ -1,5 +1,6 @@
 /** @packageDocumentation What the other @cluster packages and the tools use on Node. It is not public API, and may change in any release. */
 export { queryRunning, restartRunning, watchRunning } from './admin-client.ts';
+export { describeStore } from './archive-store.ts';
 export { backupOfRunning, writeBackupFile } from './backup-file.ts';
 export { givenSettings } from './gathered-settings.ts';
 export { completeAddress } from './short-addresses.ts';
