@@ -35,8 +35,10 @@ import {
 } from './replication/databases.ts';
 import { inMemoryDirectory } from './replication/open-in-memory.ts';
 import { parseManagerConfig } from './base/config.ts';
+import { managerError } from './base/errors.ts';
 import type { ManagerConfigInput } from './generated/options.ts';
 import { PortableManager } from './manager.ts';
+import { type BackupsInput, withoutStore } from './recovery/archive/settings.ts';
 import type { Tracing } from './network/tracing/tracing.ts';
 import type { ReplicaMap } from './base/types.ts';
 
@@ -61,8 +63,8 @@ export interface SimulatedPorts {
 export interface SimulatedOptions<
   Shards extends ShardsSetting = readonly ShardInput[],
 > extends DatabasesInput<Shards> {
-  /** As for `create()`. Settings of certificates, keys and files have no effect. */
-  readonly config?: ManagerConfigInput;
+  /** As for `create()`. Settings of certificates, keys and files have no effect, and `backups.to` must be a store. */
+  readonly config?: Omit<ManagerConfigInput, 'backups'> & { readonly backups?: BackupsInput | undefined };
   /** Instead of a database. */
   readonly stateMachine?: StateMachine;
   /** As for `create()`: the node has no data directory, and loses everything in a restart. Default: false. */
@@ -91,8 +93,8 @@ export function simulatedManager(
   options: SimulatedOptions<ShardsSetting>,
 ): PortableManager {
   const { name: nodeId, host, clock, logger, tracer } = ports;
+  const [input, archiveStore] = withoutStore(options.config ?? {});
   const {
-    config: input = {},
     database,
     inMemory = input.inMemory ?? false,
     participants,
@@ -112,6 +114,8 @@ export function simulatedManager(
     trace: { steps: 0 },
   });
   const config = checkSections(given);
+  if (config.backups !== undefined && archiveStore === undefined)
+    throw managerError('MANAGER_CONFIG_INVALID', 'In a simulation, backups.to must be a store object.');
   const { shards: setting } = options;
   const placement = placementOf(setting, config);
   const [shardCount, listed] = isCounted(setting)
@@ -122,6 +126,7 @@ export function simulatedManager(
   const parts = { nodeId, config, database, shards, participants, stateMachine, replicas, tracing };
   return new PortableManager({
     ...composeNode({ ...parts, shardCount, placement, logger, metrics, tracer }, nodePorts(ports, inMemory)),
+    archiveStore,
     utilization: () => 0,
     readinessHolds: () => [],
     onReadinessHolds: () => undefined,

@@ -70,6 +70,15 @@ export class AppliedLog {
     }
   }
 
+  /** The applied entries of every kind, as they are stored: at least the first one, and further ones up to `bytesMax`. */
+  async entries(from: number, to: number, bytesMax: number): Promise<readonly Entry[]> {
+    this.#checkRetained(from);
+    const { log, appliedIndex } = this.#core;
+    const last = log.endOfSlice(from, Math.min(to, appliedIndex), bytesMax);
+    if (from > log.evictedIndex) return [...this.#inMemory(from, last)];
+    return this.#readEvicted(from, Math.min(last, log.evictedIndex));
+  }
+
   #checkRetained(index: number): void {
     const { firstIndex } = this.#core.log;
     if (index < firstIndex) throw changesGone(this.#groupId, index, firstIndex);

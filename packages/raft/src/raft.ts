@@ -251,6 +251,11 @@ export class Raft {
     return this.#applied.readBack(fromIndex, options.bytesMax ?? 1024 * 1024);
   }
 
+  /** A page of the applied entries of every kind, for an archive of the log. @throws ClusterError as `readApplied` @internal */
+  appliedEntries(from: number, to: number, bytesMax: number): Promise<readonly Entry[]> {
+    return this.#applied.entries(from, to, bytesMax);
+  }
+
   /** The replica continues after a failed read, and a log feed retries it silently. So the first failure is logged. */
   async #readEvicted(from: number, to: number): Promise<readonly Entry[]> {
     const replica = this.#replica;

@@ -354,6 +354,11 @@ export class RaftReplica {
     if (this.#phase === 'running' && this.core.quiescentMs > 0) this.#dispatch({ type: 'STAY_AWAKE' });
   }
 
+  /** Makes compaction retain the entries after this index, while the log is within `logBytesMax`. Null releases them. It is not stored. */
+  retain(index: number | null): void {
+    if (this.#phase === 'running') this.#dispatch({ type: 'RETAIN', index });
+  }
+
   /**
    * Gives a replica with an empty log the voters that bootstrap its group. It has no effect once the log has an entry. All voters
    * must get the same list, and none that has lost the group's log may get it again.

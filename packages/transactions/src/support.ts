@@ -2,7 +2,13 @@
 export { ParticipantRouter, type RemoteParticipants } from './coordinator/participant-router.ts';
 export { TransactionReconciler } from './coordinator/transaction-reconciler.ts';
 export { transactionsErrors } from './errors.ts';
-export { formatTransactionId, parseTransactionId, recordsNameOf, turnOf } from './outcome/transaction-id.ts';
+export {
+  formatTransactionId,
+  parseTransactionId,
+  recordsNameOf,
+  transactionOfTurn,
+  turnOf,
+} from './outcome/transaction-id.ts';
 export { transactionRecord } from './outcome/transaction-record.ts';
 export { CheckedParticipant } from './participant/checked-participant.ts';
 export { HolderSettling } from './participant/holder-settling.ts';

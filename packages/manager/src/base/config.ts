@@ -561,6 +561,25 @@ export const managerConfigSchema = z
     sessions: sessionsConfigSchema
       .optional()
       .meta(meta('Limits on the number and lifetime of sessions.', { advice: 'The same on every node.' })),
+    backups: z
+      .strictObject({
+        to: z
+          .string()
+          .min(1)
+          .meta(meta('The backup store: a directory that all voters share, or `s3://bucket/prefix`.')),
+        everyMs: milliseconds(100, 3_600_000, 5000).meta(
+          meta('Interval between restore points.', { unit: 'ms' }),
+        ),
+        keepMs: milliseconds(1000, 100 * 365 * 86_400_000, 7 * 86_400_000).meta(
+          meta('Retention: how far back the cluster can be restored.', { unit: 'ms' }),
+        ),
+      })
+      .optional()
+      .meta(
+        meta('Continuous backup, for point-in-time recovery. Default: disabled.', {
+          advice: 'Use the same value on every node.',
+        }),
+      ),
     raft: tuning.meta(meta('Settings of Raft: see the `raft` reference.')),
     messaging: tuning.meta(meta('Settings of the transport: see the `transport` reference.')),
     balancer: tuning.meta(meta('Settings of the load balancer: see the `balancer` reference.')),

@@ -202,6 +202,15 @@ export type ManagerConfigInput = {
     /** Where the backup replica of a migrated session goes. Default: to the same datacenter only if it shared the owner's before. `home`: calls stay within the datacenter. `elsewhere`: sessions survive the loss of the datacenter. */
     backupPlacement?: NonNullable<ManagerConfigInputValues['sessions']>['backupPlacement'];
   } | undefined;
+  /** Continuous backup, for point-in-time recovery. Default: disabled. Use the same value on every node. */
+  backups?: {
+    /** The backup store: a directory that all voters share, or `s3://bucket/prefix`. */
+    to: NonNullable<ManagerConfigInputValues['backups']>['to'];
+    /** Interval between restore points. Default `5000` ms, 100 to 3600000. */
+    everyMs?: NonNullable<ManagerConfigInputValues['backups']>['everyMs'];
+    /** Retention: how far back the cluster can be restored. Default `604800000` ms, 1000 to 3153600000000. */
+    keepMs?: NonNullable<ManagerConfigInputValues['backups']>['keepMs'];
+  } | undefined;
   /** Settings of Raft: see the `raft` reference. Default `{}`. */
   raft?: ManagerConfigInputValues['raft'];
   /** Settings of the transport: see the `transport` reference. Default `{}`. */

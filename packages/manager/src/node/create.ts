@@ -33,6 +33,7 @@ import type { ManagerConfig } from '../base/config.ts';
 import { managerError } from '../base/errors.ts';
 import type { ManagerConfigInput } from '../generated/options.ts';
 import { PortableManager } from '../manager.ts';
+import { type BackupsInput, withoutStore } from '../recovery/archive/settings.ts';
 import type { Tracing } from '../network/tracing/tracing.ts';
 import type { ReplicaMap } from '../base/types.ts';
 import { afterCallback, afterTurn } from './event-loop-turns.ts';
@@ -74,9 +75,11 @@ interface SectionOptions {
 /** The options of `create()`. None is required for a node on loopback. */
 export interface CreateOptions
   extends
-    Omit<ManagerConfigInput, keyof SectionOptions | 'trace'>,
+    Omit<ManagerConfigInput, keyof SectionOptions | 'backups' | 'trace'>,
     SectionOptions,
     DatabasesInput<ShardsSetting> {
+  /** Continuous backup, for point-in-time recovery. Use the same value on every node. Default: disabled. */
+  readonly backups?: BackupsInput | undefined;
   /** Executes queries and applies writes. */
   readonly database?: Database;
   /** Applies proposed commands if there is no database. Default: commands are committed and have an empty result. */
@@ -143,12 +146,13 @@ export class ClusterNetworkManager extends PortableManager {
       metrics = new MetricsRegistry(),
       tracing,
       trace,
-      ...input
+      ...settings
     } = {
       ...options,
       ...(more?.logger && { logger: more.logger }),
       ...(more?.metrics && { metrics: more.metrics }),
     };
+    const [input, archiveStore] = withoutStore(settings);
     const problems = new ConfigProblems();
     const given = parseGivenSettings(
       trace === undefined || isSharedTrace(trace) ? input : { ...input, trace },
@@ -257,6 +261,7 @@ export class ClusterNetworkManager extends PortableManager {
         traces.serve(components.messenger);
         return components;
       },
+      archiveStore,
       traceSaver,
       recording,
       admin,
@@ -321,6 +326,7 @@ const withoutSecrets = ({ coordination, ...config }: ManagerConfig): object => (
   ...config,
   tls: undefined,
   gossipKeys: undefined,
+  backups: config.backups && { ...config.backups, to: undefined },
   coordination: coordination && { ...coordination, etcd: undefined },
 });
 

@@ -126,6 +126,23 @@ export interface RosterCall {
   readonly signal: AbortSignal | undefined;
 }
 
+/** A Raft log entry of any kind. */
+interface LogEntry extends AppliedEntry {
+  readonly kind: 'noop' | 'command' | 'openSession' | 'barrier' | 'configuration';
+}
+
+/** The entries of a replica as Raft stores them, for the backup archive. */
+export interface StoredEntries {
+  /** Undefined for an index outside the log. */
+  termAt(index: number): number | undefined;
+  /** The size of the retained entries after this index. */
+  bytesAfter(index: number): number;
+  /** A page of applied entries. @throws ClusterError `RAFT_CHANGES_GONE` */
+  read(from: number, to: number, bytesMax: number): Promise<readonly LogEntry[]>;
+  /** Makes compaction retain the entries after this index, up to `logBytesMax`. Null releases them. */
+  retain(index: number | null): void;
+}
+
 /** A Raft group, as the manager uses it. Only some kinds of group have the optional members. */
 export interface LogPort {
   propose(
@@ -228,6 +245,8 @@ export interface LogPort {
   resumedMs?(): number;
   /** Like `applied`, also for commands that have been evicted from memory. */
   readApplied?(fromIndex: number): Promise<ReturnType<LogPort['applied']>>;
+  /** Direct access to the stored entries; undefined while the replica is closed. */
+  stored?(): StoredEntries | undefined;
   /** The term of the entry at `lastIndex`. */
   lastTerm?(): number;
   /** The log ID in the entries, even if this node does not know that it is committed. */

@@ -2,7 +2,7 @@ import { toPromise } from '@cluster/core/support';
 import type { Raft, RaftEvent, RaftStatus } from '@cluster/raft';
 import type { ReplicaHistory } from '../network/messaging/lineage-schemas.ts';
 import type { LeaderContact } from './leader-contact.ts';
-import type { LogPort, LogStatus, LogChange } from './ports.ts';
+import type { LogPort, LogStatus, LogChange, StoredEntries } from './ports.ts';
 import { pump } from '../base/forward-events.ts';
 
 export type { Epoch, Lineage, MessageHeader, OpenGroup, StoredPosition } from '@cluster/raft/support';
@@ -37,7 +37,9 @@ export function logComponent(
     },
     onError,
   );
+  const stored = storedEntriesOf(raft);
   return {
+    stored: () => stored,
     propose: (command, options) => raft.propose(command, options),
     submit: (command, options, done) => void raft.replica.propose(command, options, done),
     openSession: ({ align, ...options }) => {
@@ -97,6 +99,19 @@ export function logComponent(
     transferLeadership: (to, options) => raft.transferLeadership(to, options),
     onEvent: (listener) => void listeners.push(listener),
     stop: () => raft.stop(),
+  };
+}
+
+function storedEntriesOf(raft: Raft): StoredEntries {
+  const { replica } = raft;
+  let retained: number | null = null;
+  return {
+    termAt: (index) => replica.core.log.termAt(index),
+    bytesAfter: (index) => replica.core.log.bytesAfter(Math.min(index, replica.core.log.lastIndex)),
+    read: (from, to, bytesMax) => raft.appliedEntries(from, to, bytesMax),
+    retain: (index) => {
+      if (index !== retained) replica.retain((retained = index));
+    },
   };
 }
 

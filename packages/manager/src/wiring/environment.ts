@@ -3,6 +3,7 @@ import type { ClusterError, Recording } from '@cluster/core';
 import type { Closers } from './closing.ts';
 import type { Components, OnComponentFailed } from './components.ts';
 import type { NodeContext } from '../base/context.ts';
+import type { ArchiveStore } from '../recovery/archive/store.ts';
 import type { Shard } from '../replication/shard.ts';
 import type { Tracing } from '../network/tracing/tracing.ts';
 
@@ -36,6 +37,8 @@ export interface Environment extends NodeContext {
   readonly admin?: AdminServerPort | undefined;
   /** Absent: no spans are recorded. */
   readonly tracing?: Tracing | undefined;
+  /** The store of the `backups` setting. */
+  readonly archiveStore?: ArchiveStore | undefined;
   /** Filled in by `open`, as each part opens. */
   readonly closers: Closers;
   /** Opens all components. Before it rejects, it closes those that it has opened and not put into `closers`. */

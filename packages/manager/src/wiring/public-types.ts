@@ -139,3 +139,5 @@ export type {
   StorageEvent,
 } from '../base/types.ts';
 export type { ShardRecoveryOptions, ShardRecoveryPlan } from '../recovery/shard-recovery/recovery-plan.ts';
+export type { ArchiveCallOptions, ArchiveStore } from '../recovery/archive/store.ts';
+export type { BackupsInput } from '../recovery/archive/settings.ts';

@@ -98,6 +98,8 @@ export type RaftInput =
   | { readonly type: 'CLOCK_DOUBTED' }
   /** The group must not quiesce any more while this replica runs. */
   | { readonly type: 'STAY_AWAKE' }
+  /** A reader still needs the entries after this index; null: none. */
+  | { readonly type: 'RETAIN'; readonly index: number | null }
   /** The voters of a replica whose log is empty, in place of those in its settings. */
   | { readonly type: 'BOOTSTRAP'; readonly voters: readonly string[] }
   /** Record these annotations in the log, in place of all earlier ones. */

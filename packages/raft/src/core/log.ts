@@ -34,6 +34,8 @@ export interface EvictingLogView extends LogView {
   evictedUpTo?(index: number): number | null;
   /** The last index of a slice from `from` to at most `to`, of at most `bytesMax`, but of at least one entry. */
   endOfSlice(from: number, to: number, bytesMax: number): number;
+  /** Bytes of the entries after this index. */
+  bytesAfter(after: number): number;
   /** Whether the log has an entry with this index, term and size. */
   matches(entry: Entry): boolean;
 }

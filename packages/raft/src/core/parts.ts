@@ -83,7 +83,11 @@ export class Parts {
     });
     this.snapshots = new Snapshots(this.shared, this.applying, this.indexJump, {
       inUse: () => this.sending.inUse,
-      needed: () => [...this.sending.awaited.map(({ index }) => index), ...this.replication.returning],
+      needed: () => [
+        ...this.sending.awaited.map(({ index }) => index),
+        ...this.replication.returning,
+        this.shared.retainedAfter ?? Infinity,
+      ],
       available: (nowMs, out) => this.sending.snapshotAvailable(nowMs, out),
       installed: ({ index, term }, nowMs, out) => {
         this.repair.installed(nowMs, out);

@@ -348,6 +348,9 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       case 'STAY_AWAKE':
         this.#parts.shared.staysAwake = true;
         return this.#parts.quiescence.wakeFollowers(nowMs, out);
+      case 'RETAIN':
+        this.#parts.shared.retainedAfter = input.index;
+        return;
       case 'BOOTSTRAP':
         return this.#bootstrap(input.voters, nowMs, out);
       case 'ANNOTATE':
@@ -700,7 +703,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
 
 /** Whether an input is anything other than a timer, an eviction, a link measurement, a heartbeat response, or a broken connection to a non-member. */
 function isWork(input: RaftInput | TimerInput, { config, peers }: Shared): boolean {
-  if (input.type === 'EVICT') return false;
+  if (input.type === 'EVICT' || input.type === 'RETAIN') return false;
   // The chunk may be for a follower that is down. One that responds keeps the group active, because it has not caught up.
   if (input.type === 'SNAPSHOT_READ') return config.quiescesEagerly !== true;
   if (input.type === 'PEER_LOST') return peers.includes(input.peer);

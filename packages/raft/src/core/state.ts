@@ -85,6 +85,7 @@ export interface SharedCheckpoint {
   readonly holdsProposals: boolean;
   readonly holdsApplying: boolean;
   readonly staysAwake?: true;
+  readonly retainedAfter?: number;
   readonly flushes?: true;
   readonly corruption?: Corruption;
   readonly links?: LinksCheckpoint;
@@ -127,6 +128,8 @@ export class Shared {
   holdsApplying = false;
   /** Code on this node depends on who the leader is, and must learn of a change as early as possible. */
   staysAwake = false;
+  /** Compaction retains the entries after this index for a reader, while the log is within `logBytesMax`. */
+  retainedAfter: number | null = null;
   // Term or vote have changed and are not written yet. Never true between two inputs.
   #hardStateIsNew = false;
   #commitIndex = 0;
@@ -358,6 +361,7 @@ export class Shared {
       holdsProposals: this.isTransferring,
       holdsApplying,
       ...(this.staysAwake && { staysAwake: true }),
+      ...(this.retainedAfter !== null && { retainedAfter: this.retainedAfter }),
       ...(this.flushes && { flushes: true }),
       ...(corruption && { corruption }),
       ...(links && { links }),
@@ -382,6 +386,7 @@ export class Shared {
     this.corruption = from.corruption ?? null;
     this.holdsApplying = from.holdsApplying;
     this.staysAwake = from.staysAwake === true;
+    this.retainedAfter = from.retainedAfter ?? null;
     this.links.restore(from.links);
     this.leaderlessTerms = from.leaderlessTerms ?? 0;
     this.log.restore(from.log);

@@ -54,6 +54,11 @@ export class HolderWatch {
     return this.holder?.id ?? null;
   }
 
+  /** The holder after the last complete batch, and the index at which that batch ended. @internal */
+  get lastApplied(): { readonly index: number; readonly holderId: string | null } {
+    return { index: this.#appliedIndex, holderId: this.#lastId };
+  }
+
   /** The prepared transaction that holds the lock. One that only holds it to write, after `BEGIN IMMEDIATE`, does not count. */
   get preparedId(): string | null {
     const id = this.holderId;

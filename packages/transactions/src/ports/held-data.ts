@@ -54,6 +54,8 @@ export interface DatabaseTransactions {
   isRollback?(error: ClusterError): boolean;
   /** Encodes an entry as a command for the log. Every replica applies it by {@link applyTransactionEntry}. */
   encode(entry: TransactionEntry): Uint8Array;
+  /** The inverse of `encode`; null for any other command. The `backups` setting needs it to keep transactions atomic across shards. */
+  decode?(command: Uint8Array): TransactionEntry | null;
   /**
    * The transaction that holds the lock of this replica. It must be known when `restore`, `apply` or `install` of the state machine
    * completes.

@@ -127,6 +127,7 @@ export class ReplaceableLog {
       isFenced: () => gate.isFenced?.() === true,
       isSuperseded: () => this.#current?.isSuperseded?.() === true,
       commitBarrier: async (options) => current().commitBarrier?.(options),
+      stored: () => this.#current?.stored?.(),
       lastTerm: () => this.#current?.lastTerm?.() ?? 0,
       storedLogId: () => this.#current?.storedLogId?.() ?? null,
       hasFailed: () => this.#current?.hasFailed() ?? false,

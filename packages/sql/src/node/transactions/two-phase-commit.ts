@@ -7,8 +7,9 @@ import { toPromise } from '@cluster/core/support';
 import type { DatabaseTransactions, Statement, StatementResult } from '@cluster/transactions';
 import type { LockOutcome } from '@cluster/transactions/database';
 import { checkClockIndexes } from '../../clock-indexes.ts';
-import { encodeCommand, type Write } from '../../commands.ts';
+import { encodeCommand, readCommand, type Write } from '../../commands.ts';
 import { accepted } from '../../errors.ts';
+import { isPacked } from '../../packed.ts';
 import { initialCounters, type Script } from '../../script.ts';
 import { parseStatements } from '../../statements.ts';
 import { withExactValues } from '../../values.ts';
@@ -114,6 +115,10 @@ export function twoPhaseCommit(options: TwoPhaseCommitOptions): DatabaseTransact
             ? transaction
             : { ...transaction, statements: remainingChanges(transaction.statements).map(exact) },
       }),
+    decode: (bytes) => {
+      const command = isPacked(bytes) ? null : readCommand(bytes);
+      return command !== null && 'transaction' in command ? command.transaction : null;
+    },
     holder,
     lockOutcomes,
   };
