@@ -30,6 +30,7 @@ export interface NodeOptions {
   readonly gossipKey?: string;
   readonly gossipPlaintext?: string;
   readonly data?: string;
+  readonly backupTo?: string;
   readonly shards?: string;
   readonly replicas?: string;
   readonly voters?: string;
@@ -74,6 +75,7 @@ export async function sourcesOf(options: NodeOptions) {
       gossipKeys: await secretIn(gossipKey),
       gossipPlaintext: options.gossipPlaintext,
       dataDir: options.data,
+      'backups.to': options.backupTo,
       shards: options.shards,
       shardReplicas: options.replicas,
       voters: options.voters,

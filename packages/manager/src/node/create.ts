@@ -36,6 +36,7 @@ import { PortableManager } from '../manager.ts';
 import { type BackupsInput, withoutStore } from '../recovery/archive/settings.ts';
 import type { Tracing } from '../network/tracing/tracing.ts';
 import type { ReplicaMap } from '../base/types.ts';
+import { openArchiveStore } from './archive-store.ts';
 import { afterCallback, afterTurn } from './event-loop-turns.ts';
 import { AdminServer } from './admin.ts';
 import { writeBackupFile } from './backup-file.ts';
@@ -152,7 +153,7 @@ export class ClusterNetworkManager extends PortableManager {
       ...(more?.logger && { logger: more.logger }),
       ...(more?.metrics && { metrics: more.metrics }),
     };
-    const [input, archiveStore] = withoutStore(settings);
+    const [input, ownStore] = withoutStore(settings);
     const problems = new ConfigProblems();
     const given = parseGivenSettings(
       trace === undefined || isSharedTrace(trace) ? input : { ...input, trace },
@@ -200,6 +201,9 @@ export class ClusterNetworkManager extends PortableManager {
           hasParticipants,
         ),
       );
+    const to = ownStore ?? config.backups?.to;
+    const archiveStore =
+      to === undefined ? undefined : await problems.checkAsync(openArchiveStore(to, { create: true }));
     problems.throwIfAny();
     const { nodeId, tls, gossipKeys, load } = identity ?? (await developmentIdentityOf(config));
     if (counted && places)

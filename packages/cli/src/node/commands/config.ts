@@ -38,19 +38,20 @@ export const configCommand: MakeCommand = ({ err, out }, done) =>
         return done(0);
       }
       const { settings } = await import('@cluster/manager/node');
-      const { givenSettings } = await import('@cluster/manager/node/support');
+      const { describeStore, givenSettings } = await import('@cluster/manager/node/support');
       const sources = await sourcesOf(config === undefined ? {} : { config });
       // Reports invalid settings as `node` would.
       const { sql, ...given }: NodeConfiguration = await settings({
         ...sources,
         logger: silentLogger,
       });
-      parseManagerConfig(splitShards(given, true).others);
+      // Text sources cannot hold a store object.
+      parseManagerConfig(splitShards(given, true).others as Parameters<typeof parseManagerConfig>[0]);
       const warning = await checkSqlSettings(sql);
       if (warning !== null) err(`Warning: ${warning}\n`);
       const rows = (await givenSettings(sources)).map(({ key, value, from }) => ({
         key,
-        value: redacted(key, value),
+        value: key === 'backups.to' ? describeStore(String(value)) : redacted(key, value),
         from,
       }));
       if (json) out(`${JSON.stringify(rows)}\n`);

@@ -92,6 +92,10 @@ export const nodeCommand =
       )
       .option('--data <directory>', 'data directory')
       .option(
+        '--backup-to <store>',
+        'back up continuously to s3://bucket/prefix, or to a directory that all voters share; identical on every node',
+      )
+      .option(
         '--shards <n>',
         'number of SQL shards beside the main database, 1 to 256; identical on every node, and never changed',
       )
