@@ -10,6 +10,8 @@ export interface Pending {
   readonly call: number;
   return: number | null;
   status: Transaction['status'];
+  /** Whether its writes take effect at a later log entry than the one that carries them. */
+  isTwoPhase?: boolean;
   /** Only for a single statement: whether its caller is still waiting, and so may retry it. */
   isInFlight?: () => boolean;
   /** For a command or a transaction, which are not expected in a change feed: whether the next cluster could still run all of it. */

@@ -60,6 +60,8 @@ const [applied, held] = [1, 2];
 const encode = (value: Contents): Uint8Array => Buffer.from(JSON.stringify(value));
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 export const decodeContents = (bytes: Uint8Array): Contents => JSON.parse(textOf(bytes)) as Contents;
+const decodeEntry = (command: Uint8Array): TransactionEntry | null =>
+  textOf(command).startsWith('{') ? (unpackPlain(command) as TransactionEntry) : null;
 
 function execute(lists: Lists, sql: string, history?: ListHistory): StatementResult {
   const [key, element] = [/\d+/.exec(sql)?.[0] ?? '', elementIn(sql)];
@@ -78,6 +80,7 @@ export class ListDatabase implements Database {
       done({ ok: true, value: statements.map(({ sql }) => execute(lists, sql)) });
     },
     encode: (entry) => packPlain(entry),
+    decode: decodeEntry,
     holder: () => this.#state.holder,
     lockOutcomes: () => this.#lockOutcomes,
   };
@@ -201,7 +204,7 @@ export class ListDatabase implements Database {
 
   #run(command: Uint8Array): number {
     const [state, text] = [this.#state, textOf(command)];
-    const entry = text.startsWith('{') ? (unpackPlain(command) as TransactionEntry) : null;
+    const entry = decodeEntry(command);
     const ofWrite = state.holder === null ? 'write' : 'writeRefused';
     this.#lockOutcomes.push(entry === null ? ofWrite : lockOutcomeOf(entry, state.holder));
     if (entry !== null)

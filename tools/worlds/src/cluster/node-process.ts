@@ -2,8 +2,8 @@
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Disk, DiskFile } from '@cluster/core';
-import type { CountedShards, ManagerConfigInput, ShardInput } from '@cluster/manager';
-import { simulatedManager } from '@cluster/manager/simulated';
+import type { CountedShards, ShardInput } from '@cluster/manager';
+import { simulatedManager, type SimulatedOptions } from '@cluster/manager/simulated';
 import type { NodePorts, World } from '@cluster/sim';
 import { SimulatedPorts, sqliteOn } from '@cluster/sql/internal';
 import type { AppliedEntry, Database } from '@cluster/transactions';
@@ -27,7 +27,7 @@ export const shardName = (group: number): string => (group === 0 ? 'main' : `sha
 export const shardFile = (group: number): string => `${shardName(group)}/lists`;
 
 export interface ProcessOptions {
-  readonly config: ManagerConfigInput;
+  readonly config: NonNullable<SimulatedOptions['config']>;
   /** For `joinCluster()`, which the program retries until it succeeds. */
   readonly seeds: readonly string[];
   /** The main database first. A node without one has no data directory either. */
@@ -45,6 +45,10 @@ export interface ProcessOptions {
   readonly lists?: { readonly flushes: boolean };
   /** Asked before each batch of a shard. False: the batch never completes. */
   readonly survives?: (entries: readonly AppliedEntry[]) => boolean;
+  /** Sees each batch before a database applies it. */
+  readonly onApply?: (entries: readonly AppliedEntry[]) => void;
+  /** How far the manager's wall clock is ahead. */
+  readonly clockOffsetMs?: () => number;
   /** A new directory for its databases. */
   readonly directory: string;
   readonly log: (level: string, message: string) => void;
@@ -132,11 +136,13 @@ export class NodeProcess extends Process<Manager> {
         : new ListDatabase({ world, node, group, dir: name, prng, flushes });
     this.databases.set(group, database);
     if (lists === undefined && counted !== undefined && group !== 0) this.#bindToDisk(database, group);
-    const { survives } = this.options;
+    const { onApply, survives } = this.options;
     const apply = database.stateMachine.apply.bind(database.stateMachine);
-    if (survives !== undefined && group !== 0)
-      database.stateMachine.apply = (batch, done) =>
-        survives(batch.entries) ? apply(batch, done) : undefined;
+    if (survives !== undefined || onApply !== undefined)
+      database.stateMachine.apply = (batch, done) => {
+        onApply?.(batch.entries);
+        if (group === 0 || (survives?.(batch.entries) ?? true)) apply(batch, done);
+      };
     const { snapshots } = database.stateMachine;
     if (group !== 0 || snapshots === undefined) return database;
     const take = snapshots.take.bind(snapshots);
@@ -185,7 +191,7 @@ export class NodeProcess extends Process<Manager> {
   }
 
   async #run(ports: NodePorts): Promise<void> {
-    const { config, databases, log, onExit, onServing, seeds, writeBackup } = this.options;
+    const { clockOffsetMs, config, databases, log, onExit, onServing, seeds, writeBackup } = this.options;
     const database = databases[0] && this.#open(databases[0]);
     const { disk, shards } = this.#withShards(ports.disk);
     const logger: NodePorts['logger'] = {
@@ -194,10 +200,11 @@ export class NodeProcess extends Process<Manager> {
           log(level, fields === undefined ? message : `${message} ${JSON.stringify(fields)}`);
       },
     };
+    const wallClock = { nowMs: () => ports.wallClock.nowMs() + (clockOffsetMs?.() ?? 0) };
     const options = { database, shards, config, writeBackup, inMemory: database === undefined };
     const manager = countingCalls(
       simulatedManager(
-        { ...ports, name: config.nodeId ?? ports.name, clock: this.#managerClock, disk, logger },
+        { ...ports, name: config.nodeId ?? ports.name, clock: this.#managerClock, disk, logger, wallClock },
         options,
       ),
       'manager',

@@ -30,7 +30,7 @@ export async function readList(api: ClientApi, group: number, key: number): Prom
 }
 
 export class Workload {
-  readonly history: History = new History();
+  readonly history: History;
   isActive = false;
   hasTransfers = true;
   readonly #fleet: Fleet;
@@ -45,7 +45,8 @@ export class Workload {
   readonly #abandoned = new Set<number>();
   #operations = 0;
 
-  constructor(fleet: Fleet) {
+  constructor(fleet: Fleet, history: History = new History()) {
+    this.history = history;
     this.#fleet = fleet;
     this.#prng = fleet.world.prng.fork('workload');
     this.#batchPrng = Prng.fromSeed(fleet.world.seed, 'batches');
@@ -275,6 +276,7 @@ export class Workload {
     pending: Pending,
     work: (transaction: Awaited<ReturnType<Manager['transactions']['begin']>>) => Promise<void>,
   ): Promise<void> {
+    pending.isTwoPhase = true;
     const transaction = await manager.transactions.begin();
     try {
       await work(transaction);
