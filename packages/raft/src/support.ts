@@ -2,6 +2,7 @@
 export { decodeEntries, encodeEntries } from './backup/format.ts';
 export { type BackedUpLog, LogCopy } from './backup/log-copy.ts';
 export { backupOfSeed, type LogSeed } from './backup/seed.ts';
+export { backupWithTails } from './backup/tail.ts';
 export { raftConfigSchema, walConfigSchema } from './config.ts';
 export type { Epoch, Lineage } from './core/epochs.ts';
 export { isRestoredFrom } from './core/origin.ts';

@@ -12,7 +12,7 @@ type Target = Pick<NewLogWriter, 'append' | 'beginWith'>;
 
 export async function restoreContents(source: BackupDecoder, head: BackupHead, log: Target): Promise<void> {
   if (head.snapshot !== null) await copySnapshot(source, head, log);
-  else for await (const entries of entriesIn(source, head)) await log.append(entries);
+  for await (const entries of entriesIn(source, head)) await log.append(entries);
   await log.append(closingEntries(head));
 }
 
@@ -27,9 +27,9 @@ const closingEntries = ({ closing = [], index, term }: BackupHead): readonly Ent
 
 export async function* entriesIn(
   source: BackupDecoder,
-  { index }: BackupHead,
+  { index, snapshot }: BackupHead,
 ): AsyncGenerator<readonly Entry[]> {
-  let last = 0;
+  let last = snapshot?.index ?? 0;
   for await (const piece of source.pieces()) {
     const entries = decodeEntries(piece, last);
     if (entries === null) throw source.damaged(`the data after entry ${last} is invalid`);
@@ -54,16 +54,15 @@ async function copySnapshot(
   if (meta?.index !== id.index || meta.term !== id.term)
     throw source.damaged('its snapshot header is invalid');
   let { crc, bytes } = head;
-  let ahead = await take();
   const next = async (): Promise<Uint8Array | null> => {
-    const piece = ahead ?? new Uint8Array(0);
-    ahead = await take();
-    bytes += piece.length;
-    if (ahead !== null) {
+    const piece = await take();
+    bytes += piece?.length ?? 0;
+    if (piece !== null && bytes < id.bytes) {
       crc = crc32c(piece, crc);
       return piece;
     }
-    if (bytes !== id.bytes) throw source.damaged(`its snapshot has ${bytes} bytes instead of ${id.bytes}`);
+    if (piece === null || bytes !== id.bytes)
+      throw source.damaged(`its snapshot has ${bytes} bytes instead of ${id.bytes}`);
     if (crc !== id.crc || decodeTrailer(piece) !== crc)
       throw source.damaged('its snapshot checksum is wrong');
     return null;

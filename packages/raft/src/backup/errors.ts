@@ -44,3 +44,11 @@ export const stateNotRecovered = (dataDir: string, groupId: number, problem: str
     advice: 'Recover from the other data directories, or restore a backup.',
     retry: 'useless',
   });
+
+export const snapshotOutdated = (groupId: number): ClusterError =>
+  new ClusterError({
+    code: 'RAFT_ARGUMENT_INVALID',
+    fault: 'caller',
+    message: `This backup is of a point in time: the snapshot of Raft group ${groupId} lacks the entries that follow it.`,
+    advice: 'Export from the archive, or restore the backup. Nothing was written.',
+  });

@@ -8,6 +8,8 @@
  * The crc (CRC-32C) covers everything from the magic on. A backup without it is incomplete, and is refused as a whole.
  *
  * A head with `omits` has version 2, and comes first. Releases before 0.9 would ignore the field, but they refuse the version.
+ *
+ * In version 3, entries follow the snapshot, up to the head's index. Only a restore to a point in time has them.
  */
 import { ByteReader, ByteWriter } from '../bytes.ts';
 import type { Entry, SnapshotId } from '../core/types.ts';
@@ -15,7 +17,7 @@ import { crc32c } from '../crc32c.ts';
 import { readEntry, writeEntryBody } from '../entry-codec.ts';
 
 const magic = new TextEncoder().encode('CLRFBKUP');
-const versions = { whole: 1, partial: 2 };
+const versions = { whole: 1, partial: 2, withTail: 3 };
 
 /** What the owner of the Raft logs records in a backup. Releases up to 0.3 neither write nor read it. */
 export interface BackupLabel {
@@ -37,7 +39,7 @@ export interface BackupHead extends BackupLabel {
   readonly term: number;
   /** The backup holds everything up to this index. */
   readonly index: number;
-  /** The snapshot that the chunks make up; null if the chunks are entries, from the first one on. */
+  /** The snapshot that the chunks make up; null if the chunks are entries, from the first one on. Entries follow it up to `index`. */
   readonly snapshot: SnapshotId | null;
   /** The log's directory within the node's data directory, as its owner named it; `.` for the data directory itself. */
   readonly folder: string;
@@ -49,7 +51,13 @@ export interface BackupHead extends BackupLabel {
   readonly warning?: string | undefined;
   /** The Raft groups that a partial backup lacks. */
   readonly omits?: readonly number[] | undefined;
+  /** A checksum that identifies the point of an archive. Voters that were restored to different points refuse each other. */
+  readonly point?: number | undefined;
 }
+
+/** Whether entries follow the snapshot. */
+export const hasTail = ({ snapshot, index }: BackupHead): boolean =>
+  snapshot !== null && snapshot.index < index;
 
 /** A chunk can hold the largest possible command. Only a part of a snapshot's head, which is always one chunk, may be larger. */
 export const pieceBytesMax = 257 * 1024 * 1024;
@@ -62,7 +70,8 @@ export class BackupWriter {
   head(head: BackupHead): Uint8Array {
     const writer = new ByteWriter(512);
     writer.raw(magic);
-    writer.u32(head.omits === undefined ? versions.whole : versions.partial);
+    if (hasTail(head)) writer.u32(versions.withTail);
+    else writer.u32(head.omits === undefined ? versions.whole : versions.partial);
     writer.blob(new TextEncoder().encode(JSON.stringify(head)));
     return this.#summed(writer.take());
   }
@@ -108,7 +117,7 @@ export function decodeBackupHead(bytes: Uint8Array): BackupHead | null {
       snapshot === null ||
       (typeof snapshot === 'object' &&
         [snapshot.index, snapshot.term, snapshot.bytes, snapshot.crc].every(isCount) &&
-        snapshot.index === head.index);
+        snapshot.index <= (head.index ?? 0));
     const isNamed = typeof head.nodeId === 'string' && Array.isArray(voters) && isInside(head.folder);
     const { timeMs = 0, logs = 0, closing = [], omits = [] } = head;
     const isLabelled =

@@ -2,6 +2,8 @@
 import { createReadStream } from 'node:fs';
 import { calls } from '../arguments.ts';
 import { BackupDecoder } from '../backup/decoder.ts';
+import { snapshotOutdated } from '../backup/errors.ts';
+import { hasTail } from '../backup/format.ts';
 import { endsHead } from '../snapshots/format.ts';
 
 /** The path of a backup file, or its bytes. */
@@ -54,13 +56,14 @@ export async function verifyBackup(
 /**
  * Streams the state machine's snapshot of one Raft group in a backup. The bytes are valid only if the iteration ends
  * without an error. There are none if the group has no snapshot.
- * @throws ClusterError `RAFT_BACKUP_DAMAGED`
+ * @throws ClusterError `RAFT_BACKUP_DAMAGED`; `RAFT_ARGUMENT_INVALID` if entries follow the snapshot.
  */
 export async function* snapshotInBackup(file: BackupInput, groupId = 0): AsyncGenerator<Uint8Array> {
   calls.check('snapshotInBackup', { file });
   const reader = new BackupReader(file);
   for await (const head of reader.logs()) {
     const isWanted = head.groupId === groupId && head.snapshot !== null;
+    if (isWanted && hasTail(head)) throw snapshotOutdated(groupId);
     // The first chunks are the parts of Raft's snapshot header, and the last one is its trailer.
     let [isImage, previous]: [boolean, Uint8Array | null] = [false, null];
     for await (const piece of reader.pieces()) {

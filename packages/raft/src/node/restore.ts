@@ -62,9 +62,10 @@ export async function restoreBackup(
     const seeds: LogSeed[] = [];
     let share: RestoreShare | null | undefined;
     let checksum: number | undefined;
+    let point: number | undefined;
     const originOf = (groupId: number): number => originOfSeed(checksumOf([checksum, groupId]));
     const ownerOf = (groupId: number): LogOwner | null => {
-      if (!share) return owner;
+      if (!share) return { ...owner, checksum: point };
       const own = share.votersOf(groupId);
       // The origin of group 0 must still tell which log it was restored from.
       return own && { nodeId, voters: own, ...(groupId === 0 ? { checksum } : { logId: originOf(groupId) }) };
@@ -79,6 +80,7 @@ export async function restoreBackup(
         continue;
       }
       if (share === undefined) share = shareOf?.(seeds) ?? null;
+      point ??= head.point;
       checksum ??= checksumOf([head, share?.layout]);
       const own = ownerOf(head.groupId);
       if (own !== null) restored.push(await restoreOne(source, head, folder, own));
