@@ -29,3 +29,9 @@ export type { BootstrapState, LocalLog, Peer } from './topology/bootstrap/survey
 export { AutopilotEngine, type AutopilotPorts, type LeaderView } from './topology/voters/autopilot-engine.ts';
 export { type Change, nextChange } from './topology/voters/plan.ts';
 export { GrowthMarker } from './topology/bootstrap/growth-marker.ts';
+export { openPoint } from './recovery/archive/point-backup.ts';
+export { describeTimeline } from './recovery/archive/points.ts';
+export { readHead } from './recovery/archive/reader.ts';
+export { type ArchiveStore, MemoryArchiveStore } from './recovery/archive/store.ts';
+export { readTimelines } from './recovery/archive/timeline.ts';
+export { verifyArchive } from './recovery/archive/verify.ts';

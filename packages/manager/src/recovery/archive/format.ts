@@ -61,3 +61,12 @@ export const frameHeadBytes = 8;
 /** The group of the frame that holds the head. */
 export const headFrame = 0xffff_ffff;
 export const revokedPrefix = 'revoked/';
+
+/** Whether a base and the chain's entries after it give the state at this point. */
+export function covers(manifest: Manifest, groups: IncrementHead['groups']): boolean {
+  const inBase = new Map(manifest.groups.map((one) => [one.group, one]));
+  return groups.every(({ group, log, since, index }) => {
+    const found = inBase.get(group);
+    return found !== undefined && (found.log ?? log) === log && since <= found.index && found.index <= index;
+  });
+}

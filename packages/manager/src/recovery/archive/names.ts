@@ -43,7 +43,7 @@ export type ObjectName = { readonly timeline: string; readonly sequence: number 
 );
 
 const sequenceDigits = 10;
-const padded = (sequence: number): string => String(sequence).padStart(sequenceDigits, '0');
+export const padded = (sequence: number): string => String(sequence).padStart(sequenceDigits, '0');
 
 export const sequenceOf = (id: string): number => Number(id.slice(0, sequenceDigits));
 

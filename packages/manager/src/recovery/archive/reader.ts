@@ -1,7 +1,8 @@
 /** Reads the objects of increments and bases. */
-import { decodeJson } from '@cluster/core/support';
+import { assert, decodeJson, throwIfAborted } from '@cluster/core/support';
 import type * as z from 'zod';
 import { concatBytes } from '../../replication/snapshot-chunks.ts';
+import { decodeEntries, type LogEntry } from './archive-adapter.ts';
 import {
   frameHeadBytes,
   headFrame,
@@ -27,9 +28,68 @@ export const objectsOf = (timeline: string, name: IncrementName): readonly strin
   incrementObject(timeline, name),
 ];
 
-export interface Frame {
+interface Frame {
   readonly group: number;
   readonly bytes: Uint8Array;
+}
+
+/** Consecutive entries of one group, and their encoding. */
+export interface Batch extends Frame {
+  readonly log: string;
+  readonly entries: readonly LogEntry[];
+}
+
+const getsMax = 16;
+
+/** Downloads objects concurrently, and returns them in order. */
+export class Prefetch implements Disposable {
+  readonly #place: ArchivePlace;
+  readonly #names: Iterator<string, undefined>;
+  readonly #onObject: (bytes: number) => void;
+  readonly #ahead: Promise<Uint8Array>[] = [];
+  readonly #done = new AbortController();
+
+  constructor(place: ArchivePlace, names: readonly string[], onObject: (bytes: number) => void) {
+    const { signal } = this.#done;
+    this.#place = { ...place, signal: place.signal ? AbortSignal.any([place.signal, signal]) : signal };
+    this.#names = names.values();
+    this.#onObject = onObject;
+  }
+
+  async next(): Promise<Uint8Array> {
+    throwIfAborted(this.#place.signal);
+    while (this.#ahead.length < getsMax) {
+      const { value: name } = this.#names.next();
+      if (name === undefined) break;
+      const payload = getObject(this.#place, name);
+      // It is awaited only if the reader gets that far.
+      payload.catch(() => undefined);
+      this.#ahead.push(payload);
+    }
+    const payload = await this.#ahead.shift();
+    assert(payload !== undefined, 'a reader asks only for the objects that it has named');
+    this.#onObject(payload.length);
+    return payload;
+  }
+
+  [Symbol.dispose](): void {
+    this.#done.abort();
+  }
+}
+
+/** Streams a range of the backup in a base. @throws ClusterError `MANAGER_ARCHIVE_DAMAGED` */
+export async function* readBase(
+  place: ArchivePlace,
+  { name, manifest: { partBytes } }: { readonly name: BaseName; readonly manifest: Manifest },
+  { start, end }: { readonly start: number; readonly end: number },
+  onObject: (bytes: number) => void,
+): AsyncGenerator<Uint8Array> {
+  const first = Math.floor(start / partBytes);
+  const length = Math.ceil(end / partBytes) - first;
+  const names = Array.from({ length }, (_, at) => partObject(place.timeline, name.id, first + at));
+  using prefetch = new Prefetch(place, names, onObject);
+  for (let at = first * partBytes; at < end; at += partBytes)
+    yield (await prefetch.next()).subarray(Math.max(0, start - at), end - at);
 }
 
 /** Decodes one increment. @param next resolves to the payload of each of its objects in turn. */
@@ -37,7 +97,7 @@ export async function openIncrement(
   timeline: string,
   name: IncrementName,
   next: () => Promise<Uint8Array>,
-): Promise<{ readonly head: IncrementHead; readonly frames: AsyncIterable<Frame> }> {
+): Promise<{ readonly head: IncrementHead; readonly batches: AsyncIterable<Batch> }> {
   const object = incrementObject(timeline, name);
   let [unread, left]: [Uint8Array, number] = [new Uint8Array(0), name.parts + 1];
   const hasMore = async (): Promise<boolean> => {
@@ -59,12 +119,21 @@ export async function openIncrement(
     const prefix = viewOf(await take(frameHeadBytes));
     return { group: prefix.getUint32(0, true), bytes: await take(prefix.getUint32(4, true)) };
   };
-  async function* frames(): AsyncGenerator<Frame> {
-    while (await hasMore()) yield await frame();
+  async function* batches({ groups }: IncrementHead): AsyncGenerator<Batch> {
+    for (const { group, log, after, index } of groups)
+      for (let last = after; last < index;) {
+        const { group: found, bytes } = await frame();
+        const entries = found === group ? decodeEntries(bytes, last) : null;
+        if (entries === null) throw archiveDamaged(object, `lacks entry ${last + 1} of Raft group ${group}`);
+        last += entries.length;
+        yield { group, log, entries, bytes };
+      }
+    if (await hasMore()) throw archiveDamaged(object, 'has entries after its point');
   }
   const first = await frame();
   if (first.group !== headFrame) throw archiveDamaged(object, 'has no metadata');
-  return { head: parse(incrementHeadSchema, first.bytes, object), frames: frames() };
+  const head = parse(incrementHeadSchema, first.bytes, object);
+  return { head, batches: batches(head) };
 }
 
 /** Usually one GET. @throws ClusterError `MANAGER_ARCHIVE_DAMAGED` */

@@ -8,14 +8,20 @@ export interface RetentionTimes {
   readonly keepMs: number;
 }
 
+/** Even an idle cluster writes an increment every hour. */
+const stepMsMax = 2 * 3_600_000;
+
 /** The lowest sequence number that is still needed. A point needs no object below that of its base. */
 export function firstNeeded(timeline: Timeline, { nowMs, keepMs }: RetentionTimes): number {
   const { chain, expiredBelow, increments, tip } = timeline;
-  const restorable = chain.filter((one) => timeline.isRestorable(one));
-  // A clock that is ahead of the archive expires nothing.
   const horizonMs = Math.min(nowMs, tip?.timeMs ?? 0) - keepMs;
-  // This point serves the oldest time that is kept.
-  const oldest = restorable.findLast(({ isOneCut, timeMs }) => isOneCut && timeMs <= horizonMs);
+  let [ageMs, laterMs] = [0, tip?.timeMs ?? 0];
+  // This point serves the oldest time that is kept. Its age is also summed along the chain, so that a jump of the clock expires little.
+  const oldest = chain.findLast((one) => {
+    ageMs += Math.min(Math.max(0, laterMs - one.timeMs), stepMsMax);
+    laterMs = one.timeMs;
+    return ageMs >= keepMs && one.timeMs <= horizonMs && one.isOneCut && timeline.isRestorable(one);
+  });
   if (oldest === undefined) return expiredBelow;
   // The time of a clock that has since been set back must not hold back retention until it comes.
   const isKept = (timeMs: number): boolean =>

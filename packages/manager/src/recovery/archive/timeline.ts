@@ -4,7 +4,8 @@
  * Each increment names its predecessor, so they form a tree. A deposed uploader or a late upload adds a side branch, whose points
  * are real states too. The chain is the branch that has got furthest.
  */
-import { type BaseName, type IncrementName, parseName, partObject, sequenceOf } from './names.ts';
+import { managerError } from '../../base/errors.ts';
+import { type BaseName, type IncrementName, padded, parseName, partObject, sequenceOf } from './names.ts';
 import type { ArchivePlace } from './objects.ts';
 import type { ArchiveCallOptions, ArchiveStore } from './store.ts';
 
@@ -40,7 +41,9 @@ export class Timeline {
       else if (parsed.kind === 'base') this.bases.set(parsed.base.id, parsed.base);
       else if (parsed.kind === 'expired') this.expiredBelow = Math.max(this.expiredBelow, parsed.sequence);
     }
-    for (const base of this.bases.values()) this.#baseLacks.set(base.id, this.#missingPart(base));
+    for (const base of this.bases.values())
+      if (sequenceOf(base.id) < this.expiredBelow) this.bases.delete(base.id);
+      else this.#baseLacks.set(base.id, this.#missingPart(base));
     for (const one of increments.toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
       if (sequenceOf(one.id) < this.expiredBelow) continue;
       this.increments.set(one.id, one);
@@ -49,7 +52,7 @@ export class Timeline {
       else if (previous !== null) {
         const found = this.increments.has(previous)
           ? this.#breaks.get(previous)
-          : { id: previous, what: `${id}/log/${previous}_*` };
+          : { id: previous, what: this.patternOf(previous) };
         if (found !== undefined) this.#breaks.set(one.id, found);
       }
     }
@@ -69,6 +72,36 @@ export class Timeline {
   /** The increment that an uploader continues from. */
   get tip(): IncrementName | null {
     return this.chain.at(-1) ?? null;
+  }
+
+  /** The highest sequence number of any object. */
+  get sequence(): number {
+    return this.objects.values().reduce((a, b) => Math.max(a, b), 0);
+  }
+
+  /**
+   * The newest increment, if a later object shows that it is lost. Usually none does: the end of an archive that was cut off looks like
+   * that of a cluster that has stopped.
+   */
+  get lostEnd(): string | null {
+    const newest = this.increments.keys().reduce((last, id) => Math.max(last, sequenceOf(id)), 0);
+    return this.sequence > newest + 1 ? this.patternOf(`${padded(this.sequence - 1)}-*`) : null;
+  }
+
+  /** Stands for the name of an increment of which only the ID is known. */
+  patternOf(id: string): string {
+    return `${this.id}/log/${id}_*`;
+  }
+
+  /** Every object that a name refers to, and that is neither listed nor expired. */
+  missing(): readonly string[] {
+    const lost = this.increments.values().flatMap((one) => {
+      const { previous } = one;
+      const isLost = previous && !this.increments.has(previous) && sequenceOf(previous) >= this.expiredBelow;
+      const needed = this.isPoint(one) ? this.missingFor(one) : null;
+      return [isLost ? this.patternOf(previous) : null, this.#missingPart(one), needed];
+    });
+    return [...new Set([...lost, this.lostEnd])].filter((name) => name !== null);
   }
 
   /** Whether the increment had a base, and retention has kept it. */
@@ -108,14 +141,35 @@ export class Timeline {
 
 /** Lists one timeline, which may be empty. */
 export async function readTimeline({ store, timeline, signal }: ArchivePlace): Promise<Timeline> {
-  return new Timeline(timeline, await Array.fromAsync(store.list(`${timeline}/`, { signal })));
+  const [found] = await readTimelines(store, { timeline, signal });
+  return found ?? new Timeline(timeline, []);
 }
 
-/** Lists the whole archive. */
-export async function readTimelines(store: ArchiveStore, options: ArchiveCallOptions): Promise<Timeline[]> {
-  const names = await Array.fromAsync(store.list('', { signal: options.signal }));
-  return [...Map.groupBy(names, (name) => name.slice(0, name.indexOf('/')))]
-    .map(([id, own]) => new Timeline(id, own))
-    .filter(({ objects }) => objects.size > 0)
-    .toSorted((a, b) => (a.tip?.timeMs ?? 0) - (b.tip?.timeMs ?? 0));
+/** Lists the whole archive, or the given timeline. The one that has ended first comes first. */
+export async function readTimelines(
+  store: ArchiveStore,
+  { timeline, signal }: ArchiveCallOptions & { readonly timeline?: string | undefined },
+): Promise<Timeline[]> {
+  if (timeline !== undefined && !/^[\w-]+$/.test(timeline))
+    throw managerError(
+      'MANAGER_ARGUMENT_INVALID',
+      `${JSON.stringify(timeline)} is not the ID of a timeline.`,
+    );
+  const list = (prefix: string): Promise<string[]> => Array.fromAsync(store.list(prefix, { signal }));
+  const names = await list(timeline === undefined ? '' : `${timeline}/`);
+  const timelines: Timeline[] = [];
+  for (const [id, own] of Map.groupBy(names, (name) => name.slice(0, name.indexOf('/')))) {
+    let found = new Timeline(id, own);
+    if (found.missing().length > 0) {
+      // A listing is not atomic: it may have an object, and lack one that was written before. A second one has those.
+      const { objects, sequence } = found;
+      const isOld = (name: string): boolean => {
+        const parsed = parseName(name);
+        return objects.has(name) || (parsed?.sequence ?? 0) < sequence + Number(parsed?.kind !== 'increment');
+      };
+      found = new Timeline(id, (await list(`${id}/`)).filter(isOld));
+    }
+    if (found.objects.size > 0) timelines.push(found);
+  }
+  return timelines.toSorted((a, b) => (a.tip?.timeMs ?? 0) - (b.tip?.timeMs ?? 0));
 }

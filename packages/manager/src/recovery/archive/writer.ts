@@ -3,7 +3,14 @@ import type { Prng } from '@cluster/core';
 import { assert, encodeJson, toBase64 } from '@cluster/core/support';
 import type { CatalogueRecord } from '../../replication/catalogue/catalogue.ts';
 import { encodeEntries, LogCopy, type LogEntry } from './archive-adapter.ts';
-import { frameHeadBytes, headFrame, type IncrementHead, type Manifest, revokedPrefix } from './format.ts';
+import {
+  covers,
+  frameHeadBytes,
+  headFrame,
+  type IncrementHead,
+  type Manifest,
+  revokedPrefix,
+} from './format.ts';
 import {
   type BaseName,
   baseObject,
@@ -70,15 +77,6 @@ const nextId = ({ previous, prng }: WriteOptions): string =>
 const timeAfter = (previousMs: number, nowMs: number): number =>
   previousMs - nowMs > skewMsMax ? Math.max(0, Math.ceil(nowMs)) : Math.max(Math.ceil(nowMs), previousMs + 1);
 
-/** Whether a base and the chain's entries after it give the state at this point. */
-function covers({ manifest }: Base, groups: IncrementHead['groups']): boolean {
-  const inBase = new Map(manifest.groups.map((one) => [one.group, one]));
-  return groups.every(({ group, log, since, index }) => {
-    const found = inBase.get(group);
-    return found !== undefined && (found.log ?? log) === log && since <= found.index && found.index <= index;
-  });
-}
-
 /**
  * Uploads one round. After a failure, call it again with the same `previous`: an upload that still arrives is a side branch.
  * @param options `base`: the last result of `writeBase()` in this chain. The increment names it once it covers the point.
@@ -102,7 +100,7 @@ export async function writeIncrement(
     return { group, log, since, after, index, term, closing: commands };
   });
   const inherited = isAfterGap ? null : (previous?.name.base ?? null);
-  const base = newest !== null && covers(newest, groups) ? newest.name.id : inherited;
+  const base = newest !== null && covers(newest.manifest, groups) ? newest.name.id : inherited;
   const records = round.records
     ? new Map(round.records.map((one) => [one.key, one.value]))
     : previous?.records;
