@@ -25,6 +25,7 @@ export { discoveryMachine } from './topology/bootstrap/discovery.machine.ts';
 export { tombstonesMachine } from './topology/removals/tombstones.machine.ts';
 export { autopilotMachine } from './topology/voters/autopilot.machine.ts';
 export { growthMachine } from './topology/voters/growth.machine.ts';
+export { archiveMachine } from './recovery/archive/archive.machine.ts';
 export { generationMachine } from './recovery/shard-recovery/generation.machine.ts';
 export { shardRecoveryMachine } from './recovery/shard-recovery/shard-recovery.machine.ts';
 export { lifecycleMachine } from './operations/lifecycle/lifecycle.machine.ts';

@@ -76,6 +76,8 @@ export class KvDatabase implements Database {
       done({ ok: true, value: results });
     },
     encode: (entry) => packPlain(entry),
+    decode: (command) =>
+      text.decode(command).startsWith('{') ? (unpackPlain(command) as TransactionEntry) : null,
     holder: () => this.lockHolder,
   };
 

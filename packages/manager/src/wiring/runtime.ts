@@ -40,6 +40,8 @@ import { GatewayChannels } from '../data/transactions/gateway-channels.ts';
 import { SqlStreamChannel } from '../data/transactions/sql-streams.ts';
 import { Removals } from '../topology/removals/removals.ts';
 import { Reconfiguration } from '../topology/reconfiguration/reconfiguration.ts';
+import { NodeArchive } from '../recovery/archive/node-archive.ts';
+import { checkArchivable } from '../recovery/archive/settings.ts';
 import { Backups } from '../recovery/backup/backup.ts';
 import { serveClusterIdentity } from '../topology/bootstrap/cluster-identity.ts';
 import { CommandVersions } from '../replication/command-version.ts';
@@ -94,6 +96,7 @@ export interface RunningNode {
   /** Null if `coordination` is false. */
   readonly restarts: NodeRestarts | null;
   readonly backups: Backups;
+  readonly archive: NodeArchive;
   readonly shardRecovery: ShardRecovery;
   readonly departure: Departure;
 }
@@ -136,6 +139,7 @@ export class Runtime {
 
   constructor(environment: Environment) {
     const { clock, config, database, logger, nodeId, shards, tracer, wallClock } = environment;
+    checkArchivable(shards, config);
     this.#environment = environment;
     this.#context = environment;
     this.metrics = new ManagerMetrics(environment.metrics);
@@ -161,7 +165,10 @@ export class Runtime {
           await this.#started().components.catalogue.checkJoin();
           return answered;
         },
-        leave: () => this.#started().departure.drain(),
+        leave: () => {
+          const { archive, departure } = this.#started();
+          return archive.flush()?.then(() => departure.drain()) ?? departure.drain();
+        },
         drain: () => {
           const { components, replicas } = this.#started();
           components.markDraining(replicas.all.length > 0);
@@ -430,14 +437,27 @@ export class Runtime {
             this.events.transactionSettled(id, participant, outcome),
         }),
       );
-    const backups = this.#own(
-      new Backups({
-        context,
-        catalogue,
-        messenger,
-        replicas,
-        transactions: transactions?.forBackups ?? null,
-        keptRecords: async (isStale) => coordination?.keptRecords(isStale) ?? [],
+    const backupParts = {
+      context,
+      catalogue,
+      messenger,
+      replicas,
+      transactions: transactions?.forBackups ?? null,
+      keptRecords: async (isStale: boolean) => coordination?.keptRecords(isStale) ?? [],
+    };
+    const backups = this.#own(new Backups(backupParts));
+    const archive = this.#own(
+      new NodeArchive({
+        ...backupParts,
+        backups,
+        store: this.#environment.archiveStore,
+        others: () => members.othersAlive(),
+        // This node may not store the shard that has had a write.
+        content: () =>
+          catalogue.replicas !== null || coordination?.isUsed() === true
+            ? 'some'
+            : (components.localLogs?.inspect()?.content ?? 'unknown'),
+        onBug,
       }),
     );
     components.serveBackups((options) => backups.take(options));
@@ -577,6 +597,7 @@ export class Runtime {
       }),
     );
     const monitored = {
+      archive,
       placement,
       components,
       members,

@@ -8,6 +8,7 @@
  */
 import * as z from 'zod';
 import type { PathMatrix } from '../../base/types.ts';
+import * as archive from './archive-schemas.ts';
 import * as backup from './backup-schemas.ts';
 import { entryReportSchema, entryStepSchema } from './hold-schemas.ts';
 import * as recovery from './recovery-schemas.ts';
@@ -731,6 +732,30 @@ export const controlMessages = {
     from: all,
     request: json('part number', index),
     response: responsePart,
+  },
+  /** The positions of a node's replicas, for continuous backup: `recovery/archive/log-sources.ts`. */
+  archiveSurvey: {
+    id: extended(190),
+    since: '0.11',
+    from: nodes,
+    request: json('log survey', archive.logSurveySchema, perGroupBytesMax),
+    response: json('response to a log survey', archive.logViewsSchema, perGroupBytesMax),
+  },
+  /** A page of applied entries of every kind, encoded as in a backup. */
+  archiveEntries: {
+    id: extended(191),
+    since: '0.11',
+    from: nodes,
+    request: json('request for entries', archive.logPageSchema, 4 * kibi),
+    response: result(raw),
+  },
+  /** From the uploader to all nodes: `recovery/archive/node-archive.ts`. */
+  archiveAnnouncement: {
+    id: extended(192),
+    since: '0.11',
+    from: nodes,
+    request: json('archive announcement', archive.archiveAnnouncementSchema, perGroupBytesMax),
+    response: json('archive point', archive.archivePointSchema, 4 * kibi),
   },
 } as const satisfies Record<string, ControlMessage<unknown, unknown>>;
 

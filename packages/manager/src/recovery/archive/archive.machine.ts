@@ -1,0 +1,171 @@
+/**
+ * The uploader of the backup archive, which runs at the leader of the main group. It stores nothing locally: a successor resumes from
+ * the newest increment in the store. Increments and bases are uploaded concurrently, and each backs off on its own.
+ */
+import { effect } from '@cluster/core';
+import { backoffMs, failures } from '@cluster/core/support';
+import { assign, setup } from 'xstate';
+
+export type ArchiveEvent =
+  | { readonly type: 'ELECTED' }
+  | { readonly type: 'DEPOSED' }
+  | { readonly type: 'RESUMED' }
+  /** `isNew`: the round differs from the last increment, or that is an hour old. */
+  | { readonly type: 'COLLECTED'; readonly isNew: boolean; readonly isOneCut: boolean }
+  | { readonly type: 'UPLOADED' }
+  | { readonly type: 'ROUND_FAILED' }
+  /** The node is leaving, and wants its last writes archived. */
+  | { readonly type: 'ROUND_DUE' }
+  | { readonly type: 'BASE_DUE' }
+  | { readonly type: 'BASE_UPLOADED' }
+  | { readonly type: 'BASE_FAILED' }
+  | { readonly type: 'PRUNED' }
+  | { readonly type: 'PRUNE_FAILED' };
+
+interface Context {
+  readonly everyMs: number;
+  /** The rounds since the store was last listed. */
+  readonly rounds: number;
+  readonly wasOneCut: boolean;
+  readonly roundFailures: number;
+  readonly baseFailures: number;
+}
+
+/** How often an idle cluster uploads, and how often the store is listed to notice lost objects. */
+export const checkEveryMs = 3_600_000;
+const backoff = { firstMs: 1000, roundMaxMs: 15_000, baseMaxMs: 600_000, doublings: 10 };
+const oneMore = (count: number): number => Math.min(count + 1, backoff.doublings);
+
+/** Uploads increments and bases to the backup store, and applies the retention. */
+export const archiveMachine = setup({
+  types: { context: {} as Context, events: {} as ArchiveEvent, input: {} as Pick<Context, 'everyMs'> },
+  guards: {
+    isNew: ({ event }) => event.type === 'COLLECTED' && event.isNew,
+    isListingDue: ({ context }) => context.rounds * context.everyMs >= checkEveryMs,
+  },
+  delays: {
+    interval: ({ context }) => Math.min(context.everyMs, context.wasOneCut ? Infinity : backoff.roundMaxMs),
+    roundBackoff: ({ context: { everyMs, roundFailures } }) =>
+      backoffMs(Math.min(everyMs, backoff.firstMs), roundFailures, Math.min(3 * everyMs, backoff.roundMaxMs)),
+    // Each attempt pauses writes.
+    baseBackoff: ({ context }) => backoffMs(backoff.firstMs, context.baseFailures, backoff.baseMaxMs),
+  },
+  actions: {
+    reset: assign({ roundFailures: 0, baseFailures: 0 }),
+    listingDue: assign({ rounds: checkEveryMs }),
+    listed: assign({ rounds: 0 }),
+    collected: assign({ wasOneCut: ({ event }) => event.type === 'COLLECTED' && event.isOneCut }),
+    roundDone: assign({ rounds: ({ context }) => context.rounds + 1, roundFailures: 0 }),
+    roundFailed: assign({ roundFailures: ({ context }) => oneMore(context.roundFailures) }),
+    baseDone: assign({ baseFailures: 0 }),
+    baseFailed: assign({ baseFailures: ({ context }) => oneMore(context.baseFailures) }),
+    resume: effect(),
+    collect: effect(),
+    uploadIncrement: effect(),
+    uploadBase: effect(),
+    prune: effect(),
+  },
+}).createMachine({
+  id: 'manager.archive',
+  meta: failures({
+    what: 'continuous backup failed',
+    code: 'MANAGER_BACKUP_FAILED',
+    on: {
+      ROUND_FAILED: 'the store or a Raft log was unavailable',
+      BASE_FAILED: 'the base could not be taken or uploaded',
+      PRUNE_FAILED: 'expired objects could not be deleted',
+    },
+  }),
+  context: ({ input }) => ({
+    everyMs: input.everyMs,
+    rounds: 0,
+    wasOneCut: true,
+    roundFailures: 0,
+    baseFailures: 0,
+  }),
+  initial: 'standby',
+  states: {
+    standby: {
+      description: 'This node does not lead the main group, or the cluster has had no write yet.',
+      on: { ELECTED: { target: 'active', actions: 'reset' } },
+    },
+    active: {
+      description:
+        'This node is the uploader. A deposed one may still upload, which only adds a side branch.',
+      type: 'parallel',
+      on: { DEPOSED: 'standby' },
+      states: {
+        log: {
+          description: 'Uploads the new entries of all Raft groups, one round at a time.',
+          initial: 'resuming',
+          states: {
+            resuming: {
+              description: 'Lists the store, and reads the positions of the newest increment.',
+              entry: ['listingDue', 'resume'],
+              on: { RESUMED: { target: 'collecting', actions: 'listed' }, ROUND_FAILED: 'backingOff' },
+            },
+            collecting: {
+              description:
+                'Checks that each log continues the archive, runs the read barriers, and chooses the cut.',
+              entry: 'collect',
+              on: {
+                COLLECTED: [
+                  { guard: 'isNew', target: 'uploading', actions: 'collected' },
+                  { target: 'waiting', actions: 'collected' },
+                ],
+                ROUND_FAILED: 'backingOff',
+              },
+            },
+            uploading: {
+              description: 'Streams the entries up to the cut into one increment.',
+              entry: 'uploadIncrement',
+              on: { UPLOADED: 'waiting', ROUND_FAILED: 'backingOff' },
+            },
+            waiting: {
+              description:
+                'The archive has caught up. A new base restores nothing until an increment names it.',
+              entry: 'roundDone',
+              after: { interval: [{ guard: 'isListingDue', target: 'resuming' }, { target: 'collecting' }] },
+              on: { BASE_UPLOADED: 'collecting', ROUND_DUE: 'collecting' },
+            },
+            backingOff: {
+              description:
+                'The last step has failed. The replicas retain their entries meanwhile, up to a limit.',
+              exit: 'roundFailed',
+              after: {
+                roundBackoff: [{ guard: 'isListingDue', target: 'resuming' }, { target: 'collecting' }],
+              },
+            },
+          },
+        },
+        base: {
+          description: 'Takes the full backups that increments are replayed on.',
+          initial: 'idle',
+          states: {
+            idle: {
+              description:
+                'A base is due after a gap, daily, and when the increments have outgrown the last one.',
+              on: { BASE_DUE: 'uploading' },
+            },
+            uploading: {
+              description: 'Takes a backup and uploads it in parts, with its manifest last.',
+              entry: 'uploadBase',
+              on: { BASE_UPLOADED: { target: 'pruning', actions: 'baseDone' }, BASE_FAILED: 'backingOff' },
+            },
+            pruning: {
+              description:
+                'Deletes what no time within `keepMs` needs. After a failure, the next base retries that.',
+              entry: 'prune',
+              on: { PRUNED: 'idle', PRUNE_FAILED: 'idle' },
+            },
+            backingOff: {
+              description: 'The base has failed, and its snapshots are released.',
+              exit: 'baseFailed',
+              after: { baseBackoff: 'idle' },
+            },
+          },
+        },
+      },
+    },
+  },
+});
