@@ -157,3 +157,9 @@ groups:
         for: 1m
         annotations:
           summary: 'A replica at {{ $labels.instance }} may have writes that its shard lacks, as after a start on an old disk. Keep that disk: cluster status says more'
+      - alert: BackupStale
+        # The check follows cluster_backup_age_seconds. Every node reports it, so there is one alert for a cluster.
+        expr: max by (namespace, cluster) (cluster_check_failed{check="backups"}) == 1
+        for: 5m
+        annotations:
+          summary: 'Continuous backup has stalled, so recent writes cannot be restored: cluster status shows why'

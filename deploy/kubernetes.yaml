@@ -114,6 +114,7 @@ spec:
             - { name: CLUSTER_JOIN, value: 'db:7946' }
             - { name: CLUSTER_VOTERS_EXPECT, value: '3' }
             - { name: CLUSTER_DATA_DIR, value: /data }
+            # For continuous backup, set CLUSTER_BACKUPS_TO, and the AWS_ variables from a Secret: see docs/guides/backups.md.
             - { name: CLUSTER_TLS_CA, value: /certs/authority.crt }
             - { name: CLUSTER_TLS_CERT, value: '/certs/$(CLUSTER_NODE_ID).crt' }
             - { name: CLUSTER_TLS_KEY, value: '/certs/$(CLUSTER_NODE_ID).key' }

@@ -174,3 +174,14 @@ it('`status` names a hot shard, and says whose view it is without a majority of 
     '\nthis is the view of a, which reaches 1 of 3 voters and may itself be cut off\n',
   );
 });
+
+it.each([
+  [
+    { pointMs: 0 },
+    'continuous backup by a is 3 s behind, with its newest point at 1970-01-01T00:00:00.000Z\n',
+  ],
+  [{ uploader: null, problem: 'No leader.' }, 'continuous backup has no restore point yet: No leader.\n'],
+])('`status` has a line for continuous backup: %o', (given, text) => {
+  const backups = { ageMs: 3000, everyMs: 5000, pointMs: null, problem: null, uploader: 'a', ...given };
+  expect(statusText({ nodeId: 'a', leaderId: 'a', nodes: [], backups })).toContain(text);
+});

@@ -181,6 +181,7 @@ const alerts: Readonly<
   ],
   RepairStalled: [['cluster_check_failed{check="integrity"}', '1x20', '1x10 0x9']],
   ShardForked: [['cluster_check_failed{check="forks"}', '1x20', '1x10 0x9']],
+  BackupStale: [['cluster_check_failed{check="backups"}', '1x20', '0x17 1x2']],
 };
 
 it('each alert fires for its fault, and not otherwise', async ({ skip }) => {

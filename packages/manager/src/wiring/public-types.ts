@@ -76,6 +76,7 @@ export type { ManagerErrorCode, ManagerErrorDetails } from '../base/errors.ts';
 export type { ManagerConfigInput } from '../generated/options.ts';
 export type { HealthSummary } from '../operations/health/all-metrics.ts';
 export type { ClusterStatus, NodeStatus } from '../operations/health/cluster-status.ts';
+export type { ArchiveStatus } from '../recovery/archive/node-archive.ts';
 export type { DrainStatus } from '../topology/reconfiguration/drain/drains.ts';
 export type { ShardStatus } from '../operations/health/shard-status.ts';
 export type { Survival } from '../operations/health/survival.ts';

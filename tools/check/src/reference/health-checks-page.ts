@@ -70,6 +70,11 @@ const blocks: readonly string[] = [
         'a replica of a placed shard belongs to a [fork](../guides/forked-shards.md), or is set aside with writes that the shard may lack',
       ],
       [
+        '`backups`',
+        'no',
+        '[continuous backup](../guides/backups.md#monitor-it) has had no new restore point for twelve intervals',
+      ],
+      [
         '`eventLoop`',
         'no',
         'the event loop has [stalled](../guides/host-process.md#event-loop-stalls) in the last 30 s',

@@ -1,6 +1,6 @@
 /** Commands sent to a local node through its data directory: `status`, `add`, `remove`, `revoke`, `readmit`. */
 import { setTimeout } from 'node:timers/promises';
-import type { ClusterStatus, NodeStatus, Survival } from '@cluster/manager';
+import type { ArchiveStatus, ClusterStatus, NodeStatus, Survival } from '@cluster/manager';
 import type { NodeActivity } from '@cluster/manager/support';
 import { Command, Option } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
@@ -66,7 +66,14 @@ function roleText({ votes, isLearner, isSpare, health, state }: NodeStatus): str
   return isSpare === true ? 'spare' : 'gateway';
 }
 
-export function statusText({ drains = [], nodeId, nodes, shards = [], survives }: ClusterStatus): string {
+export function statusText({
+  backups,
+  drains = [],
+  nodeId,
+  nodes,
+  shards = [],
+  survives,
+}: ClusterStatus): string {
   const rows = nodes.map((node) => {
     const { id, addr, state, health } = node;
     return [
@@ -84,6 +91,7 @@ export function statusText({ drains = [], nodeId, nodes, shards = [], survives }
     table(head, rows),
     viewLine(nodeId, nodes),
     ...engineLines(nodes),
+    backups === undefined ? '' : backupLine(backups, nodes),
     ...nodes.flatMap((node) => problems(node, (survives?.nodes ?? 0) >= 0)),
     ...warningLines(nodes),
     ...nodes.flatMap(slowLines),
@@ -110,6 +118,18 @@ function engineLines(nodes: readonly NodeStatus[]): readonly string[] {
     (version) =>
       line`${version} runs on ${nodes.flatMap(({ id, engine }) => (engine === version ? id : [])).join(', ')}`,
   );
+}
+
+function backupLine(
+  { ageMs, pointMs, problem, uploader }: ArchiveStatus,
+  nodes: readonly NodeStatus[],
+): string {
+  const state =
+    pointMs === null
+      ? 'has no restore point yet'
+      : `is ${periodText(ageMs)} behind, with its newest point at ${new Date(pointMs).toISOString()}`;
+  const isWarned = nodes.some(({ warnings }) => warnings?.some((text) => text.startsWith('backups: ')));
+  return line`continuous backup${uploader === null ? '' : ` by ${uploader}`} ${state}${problem === null || isWarned ? '' : `: ${problem}`}`;
 }
 
 const namedMax = 3;

@@ -1,5 +1,6 @@
 /** Collects the self-reported health of every node for `status()`. */
 import type { LeadershipStatus } from '../../replication/leadership/leadership.ts';
+import type { ArchiveStatus } from '../../recovery/archive/node-archive.ts';
 import type { Survival } from './survival.ts';
 import type { SlowResource } from '../../base/latency-watch.ts';
 import type { NodeActivity, NodeHealth, StatusSections } from '../../network/messaging/health-schemas.ts';
@@ -48,6 +49,8 @@ export interface ClusterStatus {
   readonly shards?: readonly ShardStatus[];
   /** The hosts that are being removed. Absent unless `shards.replicas` is a number. */
   readonly drains?: readonly DrainStatus[];
+  /** Absent without continuous backup. */
+  readonly backups?: ArchiveStatus;
 }
 
 const checkText = ({ name, detail }: HealthCheck): string => `${name}: ${detail}`;

@@ -57,6 +57,7 @@ const table: readonly ((input: HealthInput) => HealthCheck[])[] = Object.values(
   failedGroupChecks: raft.failedGroupChecks,
   integrityChecks: storage.integrityChecks,
   forkChecks: storage.forkChecks,
+  backupChecks: storage.backupChecks,
   sessionChecks: host.sessionChecks,
   eventLoopChecks: host.eventLoopChecks,
   participantChecks: host.participantChecks,

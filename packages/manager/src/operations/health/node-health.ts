@@ -1,5 +1,5 @@
 /** Health reporting: collects the state of a node's features for `healthCheck()`, and that of all nodes for `status()` and `paths()`. */
-import type { CallOptions } from '@cluster/core';
+import type { CallOptions, Metrics } from '@cluster/core';
 import { askUser } from '@cluster/core/support';
 import { coordinationSettings } from '@cluster/leases/support';
 import { loadOf } from '../../base/database-load.ts';
@@ -11,6 +11,7 @@ import type { Departure } from '../leave/departure.ts';
 import { stuckMs } from '../../replication/containment/apply-guard.ts';
 import { groupName, mainGroupName, shardGroupOf } from '../../replication/fault-tolerance.ts';
 import type { ShardHostComponent } from '../../replication/hosting/ports.ts';
+import type { NodeArchive } from '../../recovery/archive/node-archive.ts';
 import type { Lifecycle } from '../lifecycle/lifecycle.ts';
 import type { KnownVoters } from '../../network/membership/known-voters.ts';
 import { tagNames, unreadyAmong } from '../../network/membership/node-info.ts';
@@ -80,6 +81,7 @@ export interface MonitoredNode {
   readonly knownVoters: KnownVoters;
   readonly reports: VoterReports;
   readonly divergence: { readonly unconfirmed: readonly string[] };
+  readonly archive: Pick<NodeArchive, 'status'>;
   readonly bootstrap: Bootstrap;
   readonly sessions: NodeSessions | null;
   readonly transactions: NodeTransactions | null;
@@ -105,6 +107,16 @@ const lastDatagramsMs = 1000;
 const allSections: readonly SectionName[] = ['health', 'diagnosis', 'engine', 'shards', 'rates'];
 /** Ten seconds. */
 const lossTracedEveryTicks = 40;
+
+/** The metric exists only while continuous backup is on. */
+const backupAgeGauge =
+  (metrics: Metrics) =>
+  (ageMs: number | undefined): void => {
+    if (ageMs === undefined) return metrics.remove?.('backup_age_seconds', {});
+    metrics
+      .gauge('backup_age_seconds', { help: 'Age of the newest restorable point of continuous backup.' })
+      .set(Math.round(ageMs) / 1000);
+  };
 
 export class HealthReporter {
   readonly #options: HealthReporterOptions;
@@ -175,13 +187,15 @@ export class HealthReporter {
 
   /** Takes the samples for which a node has no timer of its own. */
   #sampler(node: MonitoredNode): (delayMs: number, nowMs: number) => void {
-    const { clock, latency, nodeId, tracer } = this.#options.context;
+    const { clock, latency, metrics, nodeId, tracer } = this.#options.context;
     const oneWay = tracer && new OneWayWatch({ node: nodeId, clock, tracer });
     const contacts = this.#contacts(node, []);
     const isLost = (id: string): boolean => id !== nodeId && !node.components.messenger.isConnected(id);
+    const reportBackupAge = backupAgeGauge(metrics);
     let ticks = 0;
     return (delayMs, nowMs) => {
       latency?.observe('eventLoop', delayMs, nowMs);
+      if (ticks % 4 === 0) reportBackupAge(node.archive.status()?.ageMs);
       if (++ticks % 4 === 0 && node.replicas.data !== null)
         oneWay?.check(node.knownVoters.all().filter(isLost), contacts);
       // The probes of a path that stays up soon leave the trace's buffer.
@@ -304,6 +318,7 @@ export class HealthReporter {
       reports,
       hasHeardVoter: node.reports.hasHeardVoter,
       forkProblems: this.#options.forkProblems(),
+      archive: node.archive.status(),
       unconfirmed: node.divergence.unconfirmed,
       recovery,
       isInMemory,
@@ -395,14 +410,16 @@ export class HealthReporter {
       reports: reports.all,
       placement: reports.placement,
     });
-    if (reports.placement === null) return { ...status, survives, shards };
+    const backups = node.archive.status();
+    const common = { ...status, survives, ...(backups && { backups }) };
+    if (reports.placement === null) return { ...common, shards };
     const call = { ...options, timeoutMs: options.timeoutMs ?? surveyTimeoutMs(status.nodes.length) };
     const [drains, moves] = await Promise.all([
       node.reconfiguration.drains.status(call),
       node.placement.status(call),
     ]);
     const activities = status.nodes.flatMap((one) => one.activities ?? []);
-    return { ...status, survives, shards: shards.map((shard) => withMove(shard, moves, activities)), drains };
+    return { ...common, shards: shards.map((shard) => withMove(shard, moves, activities)), drains };
   }
 
   /** Only `status()`, which queries the other nodes, knows their expired certificates and their paths. */

@@ -52,6 +52,7 @@ function assess(overrides: Overrides = {}): HealthReport {
     recovery: null,
     isInMemory: false,
     eventLoopProblem: null,
+    archive: null,
     participantProblems: [],
     advertisedVoters: [],
     isShared: false,

@@ -1,6 +1,7 @@
 import type { ClusterError } from '@cluster/core';
 import { formatDuration } from '@cluster/core/support';
 import { describeDiskProblem, type DiskProblem } from '../../../base/disk-problem.ts';
+import type { ArchiveStatus } from '../../../recovery/archive/node-archive.ts';
 import type { LogStatus } from '../../../replication/ports.ts';
 import { failure, type HealthCheck } from './check.ts';
 
@@ -16,6 +17,8 @@ export interface StorageInput {
   readonly unconfirmed: readonly string[];
   /** The replicas of placed shards that have forked from their shard, or were set aside for lack of a proof that they have not. */
   readonly forkProblems?: readonly string[];
+  /** Null without continuous backup. */
+  readonly archive: ArchiveStatus | null;
 }
 
 /** A paused database still serves reads, and `replica` fails once it lags. */
@@ -60,3 +63,17 @@ export const integrityChecks = ({ corruption, unconfirmed }: StorageInput): Heal
     ),
   ),
 ];
+
+const staleIntervals = 12;
+/** A leader election must not fail the check, however short the interval is. */
+const staleMsMin = 10_000;
+
+/** The detail omits the age, so that all nodes share one line of the status. */
+export function backupChecks({ archive }: StorageInput): HealthCheck[] {
+  const limitMs = Math.max(staleMsMin, staleIntervals * (archive?.everyMs ?? 0));
+  if (archive === null || archive.ageMs <= limitMs) return [];
+  const cause =
+    archive.problem ??
+    `An upload of ${archive.uploader ?? 'the leader'} has not finished. Check that node's connection to the backup store, or wait for a large base backup.`;
+  return failure('backups', `no new restore point for over ${formatDuration(limitMs, 's')}: ${cause}`, false);
+}
