@@ -10,7 +10,7 @@ export type ArchiveEvent =
   | { readonly type: 'ELECTED' }
   | { readonly type: 'DEPOSED' }
   | { readonly type: 'RESUMED' }
-  /** `isNew`: the round differs from the last increment, or that is an hour old. */
+  /** `isNew`: the round differs from the last increment, or that is almost a minute old. */
   | { readonly type: 'COLLECTED'; readonly isNew: boolean; readonly isOneCut: boolean }
   | { readonly type: 'UPLOADED' }
   | { readonly type: 'ROUND_FAILED' }
@@ -31,8 +31,8 @@ interface Context {
   readonly baseFailures: number;
 }
 
-/** How often an idle cluster uploads, and how often the store is listed to notice lost objects. */
-export const checkEveryMs = 3_600_000;
+/** How often the store is listed, to notice lost objects. */
+const checkEveryMs = 3_600_000;
 const backoff = { firstMs: 1000, roundMaxMs: 15_000, baseMaxMs: 600_000, doublings: 10 };
 const oneMore = (count: number): number => Math.min(count + 1, backoff.doublings);
 

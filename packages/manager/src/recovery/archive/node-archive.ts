@@ -17,7 +17,7 @@ import { type RestorablePoint, Uploader, type UploaderOptions } from './uploader
 export interface ArchiveStatus {
   /** How long ago the newest restorable point last had every acknowledged write. Without a point: the time since this node started. */
   readonly ageMs: number;
-  /** The wall-clock time of that point; null if none is known. It does not advance while the cluster is idle. */
+  /** The wall-clock time of that point; null if none is known. */
   readonly pointMs: number | null;
   /** Null if no node has announced anything lately. */
   readonly uploader: string | null;

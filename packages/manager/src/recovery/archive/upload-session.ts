@@ -4,7 +4,6 @@ import { plainEqual, toBase64 } from '@cluster/core/support';
 import type { ManagerConfig } from '../../base/config.ts';
 import { codeOf } from '../../base/errors.ts';
 import type { Backups } from '../backup/backup.ts';
-import { checkEveryMs } from './archive.machine.ts';
 import type { IncrementHead } from './format.ts';
 import { type ArchivePlace, partBytes } from './objects.ts';
 import { readHead } from './reader.ts';
@@ -28,10 +27,10 @@ interface Chain {
   unnamed: Base | null;
   /** The size of the increments since that base. */
   bytes: number;
-  /** When the last round began that found nothing new. */
-  idleUntilMs?: number | undefined;
 }
 
+/** An idle cluster uploads an empty increment within this time. Otherwise a restore could not tell it from a stalled archive. */
+const idlePointMs = 58_000;
 const dayMs = 86_400_000;
 /** Fewer increments than this replay quickly, however small the base is. */
 const replayBytesMin = 128 * 1024 * 1024;
@@ -107,8 +106,7 @@ export class UploadSession {
     });
     this.#round = { ...round, base };
     if (end === null || (base !== null && round.isOneCut) || !isUnchanged(round, end)) return true;
-    if (round.isOneCut) this.#chain.idleUntilMs = round.startedMs;
-    return Math.abs(round.timeMs - end.name.timeMs) >= checkEveryMs;
+    return Math.abs(round.timeMs - end.name.timeMs) + everyMs >= idlePointMs;
   }
 
   async uploadIncrement(): Promise<void> {
@@ -120,18 +118,14 @@ export class UploadSession {
     // Without its former position, the writer records a gap even for a log that has the same length.
     const head = last && { ...last, groups: last.groups.filter(({ group }) => !broken.includes(group)) };
     const previous = chain.end && { ...chain.end, head };
-    const end = await writeIncrement(
-      this.#place,
-      { ...round, idleUntilMs: chain.idleUntilMs },
-      { previous, base, prng },
-    );
+    const end = await writeIncrement(this.#place, round, { previous, base, prng });
     if (broken.length > 0)
       context.logger.log(
         'warn',
         'the backup archive has a gap, because Raft log entries were compacted or replaced; taking a new base',
         { groups: broken.slice(0, 10).join(', ') },
       );
-    Object.assign(chain, { end, bytes: chain.bytes + end.bytes, idleUntilMs: undefined });
+    Object.assign(chain, { end, bytes: chain.bytes + end.bytes });
     if (base !== null && end.name.base === base.name.id)
       Object.assign(chain, {
         base: { timeMs: base.name.timeMs, bytes: base.manifest.bytes },

@@ -2,7 +2,6 @@
 import { fromBase64 } from '@cluster/core/support';
 import { KvDatabase } from '@cluster/transactions/testing';
 import type { ManagerConfigInput } from '../../../src/generated/options.ts';
-import { decodeEntries } from '../../../src/recovery/archive/archive-adapter.ts';
 import type { IncrementName } from '../../../src/recovery/archive/names.ts';
 import { getObject } from '../../../src/recovery/archive/objects.ts';
 import { objectsOf, openIncrement } from '../../../src/recovery/archive/reader.ts';
@@ -101,13 +100,10 @@ export class ArchivedCluster extends PlacedCluster {
       const objects = objectsOf(timeline, name).values();
       const next = (): Promise<Uint8Array> =>
         getObject({ store: this.store, timeline }, objects.next().value ?? '');
-      const { frames, head } = await openIncrement(timeline, name, next);
-      const positions = new Map(head.groups.map(({ group, after }) => [group, after]));
-      for await (const { group, bytes } of frames) {
+      const { batches, head } = await openIncrement(timeline, name, next);
+      for await (const { group, entries } of batches) {
         const database = databases.get(group) as Replay;
-        for (const { command, index, kind, session } of decodeEntries(bytes, positions.get(group) ?? 0) ??
-          []) {
-          positions.set(group, index);
+        for (const { command, index, kind, session } of entries) {
           const mark = session === null ? `${index}` : `${session.clientId} ${session.sequence}`;
           if (kind === 'command' && !database.seen.has(mark)) database.apply(command);
           database.seen.add(mark);

@@ -96,12 +96,13 @@ it('a restart of every node leaves no gap, and a node that leaves archives its l
   expect([gapsOf(cluster), cluster.timeline.bases.size]).toEqual([0, 1]);
 });
 
-it('an idle cluster uploads nothing, and needs no control store', async () => {
+it('an idle cluster uploads one point per minute, and needs no control store', async () => {
   const cluster = await ArchivedCluster.archiving(1, { count: 2 }, { coordination: false });
   await cluster.world.pass(3000);
   const { puts } = cluster.store;
-  await cluster.world.pass(60_000);
-  expect(cluster.store.puts).toBe(puts);
+  await cluster.world.pass(180_000);
+  expect(cluster.store.puts).toBe(puts + 3);
+  expect(cluster.timeline.tip?.timeMs).toBeGreaterThan(cluster.wallClock.nowMs() - 60_000);
 });
 
 it('takes a base every keepMs, and deletes those that no kept time needs', async () => {
