@@ -3,6 +3,16 @@ export { ClusterError, type ClusterErrorCode } from './base/cluster-error.ts';
 export { askRunning } from './node/admin-client.ts';
 export { archiveStore, type OpenArchiveOptions } from './node/archive-store.ts';
 export type { ArchiveCallOptions, ArchiveStore } from './recovery/archive/store.ts';
+export {
+  type ArchivedBackup,
+  backupAt,
+  type BackupAtOptions,
+  databaseAt,
+  type DatabaseAtOptions,
+  type PastDatabase,
+} from './node/backup-at.ts';
+export type { ArchiveProgress, ArchiveReadOptions, RestorePoint } from './recovery/archive/point-backup.ts';
+export type { RestoreTime } from './recovery/archive/points.ts';
 export { ClusterClient, type ConnectOptions } from './node/connect.ts';
 export {
   ClusterNetworkManager,

@@ -40,7 +40,8 @@ export class BackupDecoder {
       for (; await this.#hasMore(); count++) {
         const head = await this.#head();
         expected = Math.max(expected, head.logs ?? 0);
-        isOneCut &&= head.isOneCut === true;
+        // A point of an archive has its own warning.
+        isOneCut &&= head.isOneCut === true || head.point !== undefined;
         if (head.isSeed === true) seeds++;
         if (typeof head.warning === 'string') this.#onWarning?.(head.warning);
         yield head;

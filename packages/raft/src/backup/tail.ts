@@ -20,7 +20,7 @@ export interface LogTail {
 export async function* backupWithTails(
   backup: AsyncIterable<Uint8Array>,
   tails: ReadonlyMap<number, LogTail>,
-  label: Pick<BackupHead, 'isOneCut' | 'logs' | 'point' | 'timeMs'>,
+  { warning, ...label }: Pick<BackupHead, 'isOneCut' | 'logs' | 'point' | 'timeMs' | 'warning'>,
 ): AsyncGenerator<Uint8Array> {
   const source = new BackupDecoder(backup, 'The base');
   const missing = new Map(tails);
@@ -33,7 +33,8 @@ export async function* backupWithTails(
     const { index, term, closingCommands } = tail;
     const closing = closingCommands.length === 0 ? undefined : closingCommands.map(toHex);
     const writer = new BackupWriter();
-    yield writer.head({ ...head, ...label, index, term: Math.max(term, head.term), closing });
+    const once = missing.size === tails.size ? { warning } : {};
+    yield writer.head({ ...head, ...label, ...once, index, term: Math.max(term, head.term), closing });
     for await (const piece of source.pieces()) yield writer.piece(piece);
     for await (const piece of tail.pieces) yield writer.piece(piece);
     yield writer.end();

@@ -81,7 +81,7 @@ export async function restoreBackup(
       }
       if (share === undefined) share = shareOf?.(seeds) ?? null;
       point ??= head.point;
-      checksum ??= checksumOf([head, share?.layout]);
+      checksum ??= checksumOf([point ?? head, share?.layout]);
       const own = ownerOf(head.groupId);
       if (own !== null) restored.push(await restoreOne(source, head, folder, own));
       else for (const pieces = source.pieces(); (await pieces.next()).done !== true;);

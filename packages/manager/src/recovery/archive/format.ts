@@ -70,3 +70,11 @@ export function covers(manifest: Manifest, groups: IncrementHead['groups']): boo
     return found !== undefined && (found.log ?? log) === log && since <= found.index && found.index <= index;
   });
 }
+
+/** The Raft settings that decide which commands are applied, where the cluster has set them. */
+export const sessionLimitsOf = ({ environment }: IncrementHead): Readonly<Record<string, number>> =>
+  Object.fromEntries(
+    ['sessionsMax', 'sessionResultsMax'].flatMap((name) =>
+      name in environment ? [[name, Number(environment[name])]] : [],
+    ),
+  );

@@ -6,7 +6,7 @@ import { describeShards } from '../../replication/catalogue/catalogue.ts';
 import { controlStoreSeed, type GroupSeed } from '../../replication/durable-state.ts';
 import { backupOfSeed } from '../../replication/raft-groups.ts';
 import { backupWithTails, crc32c, encodeEntries } from './archive-adapter.ts';
-import { covers, type IncrementHead, type Manifest } from './format.ts';
+import { covers, type IncrementHead, type Manifest, sessionLimitsOf } from './format.ts';
 import { type BaseName, type IncrementName, incrementObject } from './names.ts';
 import { archiveDamaged, type ArchivePlace } from './objects.ts';
 import { choosePoint, type ChosenPoint, isoOf, parseTime, type RestoreTime } from './points.ts';
@@ -26,6 +26,8 @@ export interface RestorePoint {
   readonly until: string;
   /** False if a shard was unavailable. That shard may lack writes, and its part of a transaction. */
   readonly isOneCut: boolean;
+  /** What has applied the log, such as `SQLite 3.53.4`; null if the database does not say. Restore with the same. */
+  readonly engine: string | null;
 }
 
 /** How far the download from an archive has got. */
@@ -86,7 +88,8 @@ export async function openPoint(
   time: RestoreTime,
   options: PointOptions = {},
 ): Promise<PointBackup> {
-  const { only, onWarning, signal } = options;
+  const warnings = new Set<string>();
+  const { only, onWarning = (message) => void warnings.add(message), signal } = options;
   const at = parseTime(time);
   const timelines = await readTimelines(store, options);
   const chosen = choosePoint(timelines, at, { timeline: options.timeline, needsOneCut: only === undefined });
@@ -96,25 +99,39 @@ export async function openPoint(
   const wanted = whole.catalogue?.shards.find((shard) => shard.name === only)?.group ?? only;
   const head = { ...whole, groups: whole.groups.filter(({ group }) => (wanted ?? group) === group) };
   const { id, isOneCut, timeMs } = name;
-  const point = { id, timeline: timeline.id, time: isoOf(head.startedMs), until: isoOf(timeMs), isOneCut };
+  const engine = head.environment['engine']?.toString() ?? null;
+  const point = {
+    id,
+    timeline: timeline.id,
+    time: isoOf(head.startedMs),
+    until: isoOf(timeMs),
+    isOneCut,
+    engine,
+  };
   if (head.groups.length === 0)
     throw managerError('MANAGER_ARGUMENT_INVALID', `The cluster had no shard ${only} at ${point.time}.`, {
       advice: `Its Raft groups were ${whole.groups.map(({ group }) => group).join(', ')}.`,
     });
   if (!isOneCut)
-    onWarning?.('A shard was unavailable at this point. It may lack writes, and its part of a transaction.');
+    onWarning('A shard was unavailable at this point. It may lack writes, and its part of a transaction.');
   if (asked?.next !== undefined && asked.timeMs - timeMs > lagMsMax) {
     const idleUntilMs = (await headIfIntact(place, asked.next))?.idleUntilMs ?? timeMs;
     if (asked.timeMs - idleUntilMs > lagMsMax)
-      onWarning?.(
+      onWarning(
         `The point is ${formatDuration(asked.timeMs - timeMs)} before the time. Writes in between are in the next point, at ${isoOf(asked.next.timeMs)}.`,
       );
   }
   if (at === 'latest' && timeline.tip !== null && timeline.tip.base === null)
-    onWarning?.(
-      `The cluster ran until ${isoOf(timeline.tip.timeMs)} or later, but had no complete base then.`,
+    onWarning(`The cluster ran until ${isoOf(timeline.tip.timeMs)} or later, but had no complete base then.`);
+  for (const [setting, value] of only === undefined ? Object.entries(sessionLimitsOf(head)) : [])
+    onWarning(
+      `Start the restored nodes with raft.${setting} = ${value}, as the cluster had, or the replay may lose or repeat writes.`,
     );
-  return { point, head, [Symbol.asyncIterator]: () => bytesOf(place, chosen, head, options) };
+  return {
+    point,
+    head,
+    [Symbol.asyncIterator]: () => bytesOf(place, chosen, head, { ...options, onWarning }, warnings),
+  };
 }
 
 async function* bytesOf(
@@ -122,6 +139,7 @@ async function* bytesOf(
   chosen: ChosenPoint,
   head: IncrementHead,
   options: PointOptions,
+  warnings: ReadonlySet<string>,
 ): AsyncGenerator<Uint8Array> {
   const { point, timeline } = chosen;
   const base = timeline.bases.get(point.base ?? '') as BaseName;
@@ -149,6 +167,7 @@ async function* bytesOf(
       timeMs: head.startedMs,
       logs: count,
       isOneCut: point.isOneCut,
+      warning: [...warnings].join(' ') || undefined,
       point: crc32c(encodeJson([timeline.id, point.id]), checksum),
     });
   } finally {

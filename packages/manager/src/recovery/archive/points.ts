@@ -25,6 +25,8 @@ export interface ArchivedTimeline {
   readonly points: number;
   /** Oldest first. */
   readonly ranges: readonly ArchiveRange[];
+  /** One sentence for each object that is missing or, after a verification, corrupt. */
+  readonly problems: readonly string[];
 }
 
 interface Span {
@@ -106,6 +108,7 @@ export function describeTimeline(timeline: Timeline): ArchivedTimeline {
     bases: timeline.bases.size,
     points: timeline.chain.filter((one) => timeline.isRestorable(one)).length,
     ranges: ranges.map(({ fromMs, toMs, state }) => ({ from: isoOf(fromMs), to: isoOf(toMs), state })),
+    problems: timeline.missing().map((name) => archiveDamaged(name, 'is missing').message),
   };
 }
 

@@ -1,6 +1,5 @@
 /** Reads every object of an archive, and checks its checksums and that each increment continues its predecessor. */
 import { ClusterError } from '@cluster/core';
-import { managerError } from '../../base/errors.ts';
 import { LogCopy } from './archive-adapter.ts';
 import { covers, type IncrementHead, type Manifest } from './format.ts';
 import { incrementObject, sequenceOf } from './names.ts';
@@ -11,38 +10,32 @@ import { objectsOf, openIncrement, Prefetch, readBase, readManifest } from './re
 import type { ArchiveStore } from './store.ts';
 import { readTimeline, readTimelines, type Timeline } from './timeline.ts';
 
-export interface VerifiedTimeline extends ArchivedTimeline {
-  /** Empty if the timeline is intact. */
-  readonly problems: readonly string[];
-}
+/** Reads no object, and yet finds those that are missing. */
+export const listArchive = async (
+  store: ArchiveStore,
+  options: ArchiveReadOptions = {},
+): Promise<readonly ArchivedTimeline[]> => (await readTimelines(store, options)).map(describeTimeline);
 
-/** @throws ClusterError `MANAGER_POINT_REFUSED` if there is nothing to verify, or the store's error. */
 export async function verifyArchive(
   store: ArchiveStore,
   options: ArchiveReadOptions = {},
-): Promise<readonly VerifiedTimeline[]> {
+): Promise<readonly ArchivedTimeline[]> {
   const timelines = await readTimelines(store, options);
   const all = timelines.flatMap(({ bases, increments }) => [...bases.values(), ...increments.values()]);
   const onObject = progressOf(
     all.reduce((sum, { parts }) => sum + parts + 1, 0),
     options,
   );
-  const verified: VerifiedTimeline[] = [];
+  const verified: ArchivedTimeline[] = [];
   for (const timeline of timelines) {
     const place = { store, timeline: timeline.id, signal: options.signal };
     const found = await problemsIn(place, timeline, onObject);
     // Retention may have deleted objects meanwhile.
     const { expiredBelow } = found.length === 0 ? timeline : await readTimeline(place);
-    const problems = [
-      ...timeline.missing().map((name) => archiveDamaged(name, 'is missing').message),
-      ...found.filter(({ id }) => sequenceOf(id) >= expiredBelow).map(({ message }) => message),
-    ];
-    verified.push({ ...describeTimeline(timeline), problems: [...new Set(problems)] });
+    const corrupt = found.filter(({ id }) => sequenceOf(id) >= expiredBelow).map(({ message }) => message);
+    const listed = describeTimeline(timeline);
+    verified.push({ ...listed, problems: [...new Set([...listed.problems, ...corrupt])] });
   }
-  if (verified.every(({ points, problems }) => points === 0 && problems.length === 0))
-    throw managerError('MANAGER_POINT_REFUSED', 'The archive has no restorable point.', {
-      advice: 'Check its location and the timeline, and that the first base is complete.',
-    });
   return verified;
 }
 
