@@ -42,10 +42,17 @@ export async function* withProgress(
 }
 
 /** Reports every two seconds that the work continues. */
-export async function withElapsedTime<T>(what: string, err: Context['err'], work: Promise<T>): Promise<T> {
+export async function withElapsedTime<T>(
+  what: string | (() => string),
+  err: Context['err'],
+  work: Promise<T>,
+): Promise<T> {
   const startMs = performance.now();
   const timer = setInterval(
-    () => err(`${what}: ${Math.round((performance.now() - startMs) / 1000)} s\n`),
+    () =>
+      err(
+        `${typeof what === 'string' ? what : what()}: ${Math.round((performance.now() - startMs) / 1000)} s\n`,
+      ),
     reportMs,
   );
   return work.finally(() => clearInterval(timer));

@@ -9,3 +9,4 @@ export {
   ShellConnection,
   type ShellResult,
 } from './shell/shell-connection.ts';
+export { sqliteVersion } from './sqlite/driver.ts';

@@ -1,7 +1,7 @@
-import { statSync } from 'node:fs';
 import { destinationOf } from '@cluster/core/node/support';
 import type { BackupLog } from '@cluster/raft/node';
 import { Command } from 'commander';
+import { type ArchiveFlags, isDirectory, isUrl, timelineOption } from '../archive.ts';
 import type { Context, MakeCommand } from '../context.ts';
 import { localDataDir } from '../database.ts';
 import { line } from '../safe-output.ts';
@@ -16,21 +16,19 @@ import {
   writeToStandardOutput,
 } from '../transfer.ts';
 import { usageError } from '../usage.ts';
+import { inspectArchive } from './backup-archive.ts';
 
-interface Flags extends BackupFlags {
+interface Flags extends BackupFlags, Pick<ArchiveFlags, 'timeline'> {
   readonly omit?: readonly ShardFlag[];
 }
 
-export const isDirectory = (path: string): boolean =>
-  statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
-
-/** Backs up a running node, or verifies a backup. */
+/** Backs up a running node, verifies a backup or an archive, or lists an archive. */
 export const backupCommand: MakeCommand = (context, done) =>
   withBackupFlags(new Command('backup'))
     .description(
-      'write a verified backup of a running node, with every acknowledged write; `backup verify <file>` checks one',
+      'write a verified backup of a running node, with every acknowledged write; `backup verify` checks one or an archive, and `backup list` shows the restorable times of an archive',
     )
-    .usage('[options] [dataDir] <file> | verify <file>')
+    .usage('[options] [dataDir] <file> | verify <file or archive> | list <archive>')
     .argument(
       '<dataDir>',
       'data directory of a local node, in any role (default: CLUSTER_DATA_DIR, or ./cluster-data)',
@@ -41,8 +39,26 @@ export const backupCommand: MakeCommand = (context, done) =>
       'comma-separated names or group numbers of shards to leave out, such as a lost one',
       shardList,
     )
+    .addOption(timelineOption())
     .action(async (first: string, second: string | undefined, flags: Flags) => {
       const [dataDir, file] = second === undefined ? [localDataDir(), first] : [first, second];
+      const action = isDirectory(first)
+        ? undefined
+        : (['list', 'verify'] as const).find((one) => one === first);
+      if (action === 'list' && second === undefined)
+        throw usageError('Missing the directory or URL of the archive', 'backup');
+      if (
+        action !== undefined &&
+        second !== undefined &&
+        (action === 'list' || isUrl(file) || isDirectory(file))
+      )
+        return done(await inspectArchive(action, file, flags, context));
+      if (flags.timeline !== undefined) throw usageError('--timeline is only for an archive', 'backup');
+      if (isUrl(file))
+        throw usageError(
+          'A backup is written to a file. For an archive, pass --backup-to to `cluster node`',
+          'backup',
+        );
       if (isDirectory(file) || (second === undefined && first === 'verify'))
         throw usageError('Missing the name of the backup file', 'backup');
       if (dataDir === 'verify' && !isDirectory(dataDir)) await verify(file, flags, context);
