@@ -29,7 +29,10 @@ interface Job extends Omit<FileWrite, 'bytes'> {
 }
 
 /** The number of bytes written, or the error. */
-type Response = number | Pick<NodeJS.ErrnoException, 'message' | 'code' | 'errno' | 'syscall'>;
+type Response =
+  | number
+  | { readonly fileError?: Pick<NodeJS.ErrnoException, 'message' | 'code' | 'errno' | 'syscall'> }
+  | null;
 
 /** Shared memory that holds the job of a thread. */
 interface Mailbox {
@@ -58,7 +61,7 @@ for (;;) {
     } catch {}
     parentPort.postMessage(written);
   } catch ({ message, code, errno, syscall }) {
-    parentPort.postMessage({ message, code, errno, syscall });
+    parentPort.postMessage({ fileError: { message, code, errno, syscall } });
   }
 }`;
 
@@ -98,10 +101,13 @@ class FileThreads {
       this.#runNext(thread);
     });
     worker.on('message', (response: Response) => {
+      const result = typeof response === 'number' ? response : response?.fileError;
+      // Node posts messages of its own, for example under `--watch`.
+      if (result === undefined) return;
       const job = this.#threads.get(thread);
       this.#runNext(thread);
-      if (typeof response !== 'number') job?.done(Object.assign(new Error(response.message), response), 0);
-      else job?.done(null, response, response === job.bytes?.length && fittingNext(job) !== undefined);
+      if (typeof result !== 'number') job?.done(Object.assign(new Error(result.message), result), 0);
+      else job?.done(null, result, result === job.bytes?.length && fittingNext(job) !== undefined);
     });
     worker.on('error', (error: Error) => {
       const job = this.#threads.get(thread);

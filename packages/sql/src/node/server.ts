@@ -3,7 +3,7 @@ import { createServer, IncomingMessage, type ServerOptions } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import { formatAddress } from '@cluster/core';
-import { listenOptions } from '@cluster/core/node/support';
+import { listenOptions, withoutAsyncContext } from '@cluster/core/node/support';
 import { calls } from '../arguments.ts';
 import { drainDefaults, serverDefaults } from '../defaults.ts';
 import { hostOf, type SqlCluster } from './clients/cluster.ts';
@@ -132,7 +132,7 @@ export async function serveSql(manager: SqlCluster, options: ServeSqlOptions = {
   await new Promise<void>((resolve, reject) => {
     // The listener stays: a later failure to accept a connection must not end the node.
     server.on('error', reject);
-    server.listen({ ...listenOptions({ host, port }), backlog }, resolve);
+    withoutAsyncContext(() => server.listen({ ...listenOptions({ host, port }), backlog }, resolve));
   });
   const { port: bound } = server.address() as AddressInfo;
   const { logger, metrics } = hostOf(manager) ?? {};

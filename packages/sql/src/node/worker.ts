@@ -1,8 +1,9 @@
 /** The entry point of a database's worker threads, and of the dry-run process. */
 import { parentPort, resourceLimits, Worker, workerData } from 'node:worker_threads';
 import { compileStackMb } from './sqlite/depth/limits.ts';
+import { enveloped, onEnveloped } from './threads/envelope.ts';
 import { useGate } from './threads/exit-gate.ts';
-import type { Reply, Request, WritersRequest, WritersData, ThreadData } from './threads/messages.ts';
+import type { Request, WritersRequest, WritersData, ThreadData } from './threads/messages.ts';
 import { parentSignals } from './threads/parent-signals.ts';
 import { serve } from './threads/worker/serve.ts';
 import { serveWriters } from './threads/worker/serve-writers.ts';
@@ -15,10 +16,13 @@ if (parentPort !== null) {
   if (data.gate !== undefined) useGate(data.gate);
   if (data.purpose === 'writers') {
     const handle = serveWriters(data, portsFor(data));
-    port.on('message', (request: WritersRequest) => {
-      port.postMessage(handle(request));
-      if (request.kind === 'exit') port.close();
-    });
+    port.on(
+      'message',
+      onEnveloped((request: WritersRequest) => {
+        port.postMessage(enveloped(handle(request)));
+        if (request.kind === 'exit') port.close();
+      }),
+    );
   } else
     run(data, {
       send: (reply) => port.postMessage(reply),
@@ -36,8 +40,8 @@ if (parentPort !== null) {
 } else throw new Error('This program runs as a thread or a process of @cluster/sql.');
 
 interface Port {
-  readonly send: (reply: Reply) => void;
-  readonly onRequest: (take: (request: Request) => void) => void;
+  readonly send: (envelope: object) => void;
+  readonly onRequest: (take: (envelope: unknown) => void) => void;
   readonly close: () => void;
 }
 
@@ -48,10 +52,12 @@ function portsFor({ purpose }: ThreadData | WritersData): WorkerPorts {
 
 function run(data: ThreadData, { send, onRequest, close }: Port): void {
   const handle = serve(data, portsFor(data));
-  onRequest((request) => {
-    send(handle(request));
-    if (request.call === 'close') close();
-  });
+  onRequest(
+    onEnveloped((request: Request) => {
+      send(enveloped(handle(request)));
+      if (request.call === 'close') close();
+    }),
+  );
 }
 
 /**

@@ -4,8 +4,10 @@ import { EventEmitter } from 'node:events';
 import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
+import { withoutAsyncContext } from '@cluster/core/node/support';
 import type { SharedWriterPorts } from '../ports.ts';
 import { compileStackMb, threadStackMb } from '../sqlite/depth/limits.ts';
+import { enveloped, onEnveloped } from './envelope.ts';
 import { startGated } from './gated-threads.ts';
 import { inheritedOptions } from './inherited-flags.ts';
 import type { Reply, Request, WritersData, ThreadData } from './messages.ts';
@@ -25,7 +27,22 @@ export const sharedWriters = (program: URL): SharedWriterPorts => ({
   startThread: (data) => startWorker(program, data),
 });
 
-const startWorker = (program: URL, data: ThreadData | WritersData): Worker =>
+/** Its events must not keep the async context of the request that first needed it. */
+function startWorker<Sent, Received>(
+  program: URL,
+  data: ThreadData | WritersData,
+): ThreadPort<Sent, Received> {
+  const worker = withoutAsyncContext(() => newWorker(program, data));
+  return {
+    postMessage: (request) => worker.postMessage(enveloped(request)),
+    on: (event: string, listener: (given: never) => void) =>
+      worker.on(event, event === 'message' ? onEnveloped(listener) : (listener as () => void)),
+    ref: () => worker.ref(),
+    unref: () => worker.unref(),
+  };
+}
+
+const newWorker = (program: URL, data: ThreadData | WritersData): Worker =>
   startGated(
     (gate) =>
       new Worker(program, {
@@ -71,7 +88,7 @@ class ProcessPort extends EventEmitter implements ThreadPort {
   postMessage(request: Request): void {
     this.#unserved?.push(request);
     // A process that has not started, for lack of file descriptors, has no `send`. It emits an error.
-    if (this.#child.pid !== undefined) this.#child.send(request, () => undefined);
+    if (this.#child.pid !== undefined) this.#child.send(enveloped(request), () => undefined);
   }
 
   ref(): void {
@@ -92,13 +109,16 @@ class ProcessPort extends EventEmitter implements ThreadPort {
   }
 
   #start(): ChildProcess {
-    const child = this.#fork();
+    const child = withoutAsyncContext(this.#fork);
     if (child.pid !== undefined) lowerPriority(child.pid);
     return child
-      .on('message', (reply) => {
-        this.#unserved = null;
-        this.emit('message', reply);
-      })
+      .on(
+        'message',
+        onEnveloped((reply) => {
+          this.#unserved = null;
+          this.emit('message', reply);
+        }),
+      )
       .on('error', (error) => this.emit('error', error))
       .on('exit', (_code, signal) => {
         if (this.#unserved === null || signal === null || !parentSignals.includes(signal)) this.emit('exit');
