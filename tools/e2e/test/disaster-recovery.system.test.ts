@@ -93,7 +93,7 @@ it('every row that was acknowledged before a backup survives the loss of all thr
   await processes.killAll();
   for (const n of numbers) rmSync(join(project.directory, `n${n}`), { recursive: true, maxRetries: 5 });
 
-  await processes.run(...wordsOf(linesOf('cluster backup verify')[0]));
+  await processes.run(...wordsOf(linesOf('cluster backup verify monday')[0]));
   const [restore = ''] = linesOf('cluster restore monday shop');
   await Promise.all(
     numbers.map((n) => processes.run(...wordsOf(restore.replace('shop --id n1', `n${n} --id n${n}`)))),
