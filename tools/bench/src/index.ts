@@ -3,6 +3,7 @@ export { measure } from './measure.ts';
 export { withTable, writeBenchPage } from './page.ts';
 export { type BenchResult, type BenchRow, ratioToLimit, renderBench } from './result.ts';
 export { pairedRatio, quantile, summarize } from './statistics.ts';
+export { archiveCases, archiveDefaults, archiveQuick, benchArchive } from './archive/bench.ts';
 export { balancerDefaults, balancerOf, balancerQuick, benchBalancer } from './balancer/bench.ts';
 export { benchCluster, clusterDefaults, clusterQuick } from './cluster/bench.ts';
 export { benchSim, simDefaults, simQuick } from './sim/bench.ts';

@@ -16,15 +16,24 @@ export interface Hosts {
   readonly growTo: (size: number) => Promise<unknown>;
 }
 
-/** Starts one node for each replica of a shard. @param program the bundled `node-program.ts`. */
-export async function startHosts(place: Workplace, program: string, shards: number): Promise<Hosts> {
+/**
+ * Starts one node for each replica of a shard.
+ * @param program the bundled `node-program.ts`.
+ * @param archive a directory for continuous backup.
+ */
+export async function startHosts(
+  place: Workplace,
+  program: string,
+  shards: number,
+  archive?: string,
+): Promise<Hosts> {
   const [credentials, home] = [new Credentials('bench'), await place.directory('hosts')];
   const nodes: Remote[] = [];
   let added = 0;
   const addNode = async (seeds: string[]): Promise<Required<NodeAddresses>> => {
     const name = `n${++added}`;
     const identity = await credentials.node(name);
-    const config: HostConfig = { ...identity, dataDir: join(home, name), shards, join: seeds };
+    const config: HostConfig = { ...identity, dataDir: join(home, name), shards, join: seeds, archive };
     const node = place.start(name, program, { config });
     nodes.push(node);
     return node.call('addresses');

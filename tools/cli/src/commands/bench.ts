@@ -37,7 +37,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .description('benchmark the packages against a baseline and other projects, in one run')
     .argument(
       '[benchmarks...]',
-      'stepper, balancer, transport, raft, groups, manager, sql, placement, shards, routing, priority, watch, swim, swim-join, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
+      'stepper, balancer, transport, raft, groups, manager, sql, placement, shards, routing, priority, watch, archive, swim, swim-join, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
     )
     .option('--rounds <n>', 'number of rounds for each contender', integer(1, 1000))
     .option('--quick', 'smoke test: short runs with unreliable figures')
@@ -93,7 +93,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--seconds <n>',
-      'sim-cost: how long that pool runs (60); swim-join: time limit for each pool (45); cluster: how long readiness and idle cost are watched (30); groups: the same for idle cost (5); placement: length of each warm-up and measurement (30); shards: length of a measurement (5); raft: a fixed length for the two warm-up loads, instead of waiting for a steady rate',
+      'sim-cost: how long that pool runs (60); swim-join: time limit for each pool (45); cluster: how long readiness and idle cost are watched (30); groups: the same for idle cost (5); placement: length of each warm-up and measurement (30); shards: length of a measurement (5); archive: the same (10); raft: a fixed length for the two warm-up loads, instead of waiting for a steady rate',
       integer(1, 3600),
     )
     .option(
@@ -112,6 +112,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
       '--cases <list>',
       'transport: only these of one-way, in-flight-64, in-flight-1, bulk-64KiB, bulk-1MiB, mixed, cold, large-heap, idle, stopped-reader; ' +
         'raft: only these of memory, leveldb; ' +
+        'archive: writes-1, writes-256, requests, restore-10MB, restore-100MB or restore-1GB; ' +
         'groups: only these of default, tuned; ' +
         'manager: only these of calls, failover, idle, memory, messages, proposals, replacement, transactions, watched; ' +
         'sql: only these of insert, read, query, execute, execute-insert, read-light, read-http, insert-light, insert-http, join, batch, batch-http, transaction, transaction-spread, transaction-http; ' +
@@ -131,7 +132,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--dir <directory>',
-      'raft, groups, manager, sql, placement, shards, priority, cluster: directory for the Raft logs; balancer: directory for the plot',
+      'raft, groups, manager, sql, placement, shards, priority, archive, cluster: directory for the Raft logs; balancer: directory for the plot',
       tmpdir(),
     )
     .option(
@@ -248,6 +249,10 @@ function benchmarks(
     },
     watch: () =>
       bench.benchWatch(override(base(bench.watchDefaults, bench.watchQuick), { rounds, profile }), say),
+    archive: () => {
+      const given = { rounds, seconds: flags.seconds, folder, cases: cases(bench.archiveCases) };
+      return bench.benchArchive(override(base(bench.archiveDefaults, bench.archiveQuick), given), say);
+    },
     sim: () => {
       const own = base(bench.simDefaults, bench.simQuick);
       const chosen = cases(['pools', 'slow', 'deaths', ...Object.keys(bench.troubleCases)]);
