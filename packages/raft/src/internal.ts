@@ -14,3 +14,6 @@ export { decodeStorages, encodeStorages } from './storages-codec.ts';
 export { raftView } from './view.ts';
 export type { FlushPurpose } from './wal/flushing.ts';
 export { decodeMessage, encodeMessage, type Envelope } from './wire.ts';
+export { backupOf } from './backup/backup.ts';
+export { restoreContents } from './backup/contents.ts';
+export { BackupDecoder } from './backup/decoder.ts';

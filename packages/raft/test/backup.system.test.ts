@@ -11,10 +11,13 @@ import {
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { toPromise } from '@cluster/core/support';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { HeldState } from '../src/backup/backup.ts';
 import { batchesOf } from '../src/backup/batches.ts';
+import { encodeEntries } from '../src/backup/format.ts';
+import { backupWithTails } from '../src/backup/tail.ts';
 import type { Entry } from '../src/core/types.ts';
 import { isRestoredFrom } from '../src/core/origin.ts';
 import type { Raft, RaftChannel, StateMachine } from '../src/index.ts';
@@ -143,6 +146,28 @@ describe.each([
       .toEqual([['z'], ['x', 'y']]);
     expect(z.status()).toMatchObject({ leaderId: null, log: null });
     expect(ofZ.lines).not.toContain('new');
+  });
+
+  it('is extended to a point in time, whose voters refuse those of another point with the same entries', async () => {
+    const source = await new Cluster(takesImages).start('a', ['a'], new Ledger());
+    await source.propose(text('base'));
+    const base = await source.backup();
+    const bytes = await Array.fromAsync(base);
+    const [index, { term }] = [base.index + 1, source.status()];
+    const tail = encodeEntries([{ index, term, kind: 'command', session: null, command: text('tail') }]);
+    const voters = ['x', 'y', 'z'];
+    for (const nodeId of voters) {
+      const extended = { index, term, closingCommands: [text('closing')], pieces: Readable.from([tail]) };
+      const label = { point: nodeId === 'z' ? 2 : 1 };
+      const backup = backupWithTails(Readable.from(bytes), new Map([[0, extended]]), label);
+      await restoreBackup(backup, { dataDir: join(folder, nodeId), nodeId, voters });
+    }
+    const [next, ledger] = [new Cluster(takesImages), new Ledger()];
+    const x = await next.start('x', voters, ledger);
+    for (const nodeId of ['y', 'z']) await next.start(nodeId, voters, new Ledger());
+    await x.barrier({ timeoutMs: 60_000 });
+    expect(ledger.lines).toEqual(['base', 'tail', 'closing']);
+    await expect.poll(() => x.status().strangers, { timeout: 60_000 }).toMatchObject([{ nodeId: 'z' }]);
   });
 
   it('is rejected if a byte is corrupt or missing, and leaves no files behind', async () => {

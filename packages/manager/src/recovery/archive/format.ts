@@ -14,8 +14,6 @@ const records = z.array(z.tuple([z.string(), z.string()])).readonly();
 export const incrementHeadSchema = z.object({
   /** The point has every write that was acknowledged before this time. */
   startedMs: z.number(),
-  /** The last time at which a round found nothing new after the previous increment. */
-  idleUntilMs: z.number().optional(),
   groups: z
     .array(
       z.object({

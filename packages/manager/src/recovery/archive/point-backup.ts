@@ -70,7 +70,8 @@ export function progressOf(
   return (more) => onProgress?.({ objects: ++objects, objectsTotal, bytes: (bytes += more) });
 }
 
-const lagMsMax = 60_000;
+/** Even an idle cluster has a point every minute. */
+const lagMsMax = 90_000;
 
 /** For an increment after the point, whose corruption must not prevent the restore. */
 const headIfIntact = (place: ArchivePlace, name: IncrementName): Promise<IncrementHead | null> =>
@@ -114,13 +115,10 @@ export async function openPoint(
     });
   if (!isOneCut)
     onWarning('A shard was unavailable at this point. It may lack writes, and its part of a transaction.');
-  if (asked?.next !== undefined && asked.timeMs - timeMs > lagMsMax) {
-    const idleUntilMs = (await headIfIntact(place, asked.next))?.idleUntilMs ?? timeMs;
-    if (asked.timeMs - idleUntilMs > lagMsMax)
-      onWarning(
-        `The point is ${formatDuration(asked.timeMs - timeMs)} before the time. Writes in between are in the next point, at ${isoOf(asked.next.timeMs)}.`,
-      );
-  }
+  if (asked?.next !== undefined && asked.timeMs - timeMs > lagMsMax)
+    onWarning(
+      `The point is ${formatDuration(asked.timeMs - timeMs)} before the time. Writes in between are in the next point, at ${isoOf(asked.next.timeMs)}.`,
+    );
   if (at === 'latest' && timeline.tip !== null && timeline.tip.base === null)
     onWarning(`The cluster ran until ${isoOf(timeline.tip.timeMs)} or later, but had no complete base then.`);
   for (const [setting, value] of only === undefined ? Object.entries(sessionLimitsOf(head)) : [])

@@ -47,7 +47,7 @@ export interface ChosenPoint {
   readonly asked?: { readonly timeMs: number; readonly next: IncrementName | undefined };
 }
 
-/** An idle cluster writes an increment every hour, so its newest point may be this old. */
+/** How long after a point its cluster is taken to be still running, with the same clock. */
 const idleMsMax = 65 * 60_000;
 
 export const isoOf = (timeMs: number): string => new Date(timeMs).toISOString();

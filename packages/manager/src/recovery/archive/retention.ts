@@ -8,7 +8,7 @@ export interface RetentionTimes {
   readonly keepMs: number;
 }
 
-/** Even an idle cluster writes an increment every hour. */
+/** A longer time between two increments is an outage, or a jump of the clock. */
 const stepMsMax = 2 * 3_600_000;
 
 /** The lowest sequence number that is still needed. A point needs no object below that of its base. */

@@ -10,7 +10,7 @@ import type { ArchivePlace } from './objects.ts';
 import type { ArchiveCallOptions, ArchiveStore } from './store.ts';
 
 const byProgress = (a: IncrementName, b: IncrementName): number =>
-  a.progress - b.progress || a.timeMs - b.timeMs || (a.id < b.id ? -1 : 1);
+  a.progress - b.progress || (a.id < b.id ? -1 : 1);
 
 export class Timeline {
   readonly id: string;

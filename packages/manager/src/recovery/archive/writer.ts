@@ -37,7 +37,7 @@ export interface RoundGroup {
 }
 
 /** What the uploader has collected. */
-export interface Round extends Pick<IncrementHead, 'startedMs' | 'idleUntilMs' | 'environment'> {
+export interface Round extends Pick<IncrementHead, 'startedMs' | 'environment'> {
   /** The wall clock after the last barrier, whereas `startedMs` is read before the first. */
   readonly timeMs: number;
   readonly isOneCut: boolean;
@@ -109,7 +109,6 @@ export async function writeIncrement(
   const all = [...(records ?? [])];
   const head: IncrementHead = {
     startedMs: round.startedMs,
-    idleUntilMs: round.idleUntilMs,
     groups,
     catalogue: round.catalogue,
     revocations: records
