@@ -64,9 +64,6 @@ catalog:
   xstate-newest: npm:xstate@^5.33.5
   xstate-oldest: npm:xstate@5.20.0
   zod: ^4.7.4
-# Adapters of ORMs depend on several versions of it, each with a database of its own.
-overrides:
-  '@libsql/client': 'catalog:'
 allowBuilds:
   '@parcel/watcher': false
   '@photostructure/sqlite': false

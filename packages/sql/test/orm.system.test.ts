@@ -242,7 +242,10 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
 
   it('serves Kysely: migrations, the schema and transactions', async () => {
     const db = new Kysely<{ pets: { id: Generated<number>; name: string } }>({
-      dialect: new LibsqlDialect({ client }),
+      // Over HTTP, the dialect uses the older @libsql/client that it installs.
+      dialect: new LibsqlDialect(
+        name === 'over HTTP' ? { url: server.url, authToken: token } : { client: libsqlClient(manager) },
+      ),
     });
     const up = async (schema: Kysely<never>): Promise<void> =>
       schema.schema
