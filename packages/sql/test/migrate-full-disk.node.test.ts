@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { diskFull } from '../src/errors.ts';
 import { mayGrow } from '../src/growth.ts';
 import { migrate, type Querying } from '../src/node/import/migrate.ts';
+import { shapeSql } from '../src/node/import/migration-table.ts';
 
 const [first, second] = ['CREATE TABLE a (x)', 'CREATE TABLE b (x)'];
 
@@ -9,7 +10,7 @@ const [first, second] = ['CREATE TABLE a (x)', 'CREATE TABLE b (x)'];
 const stopped: Querying = {
   query: async (sql, options) => {
     if (mayGrow(sql, options?.params)) throw diskFull('data');
-    return { columns: ['sql'], rows: [[first]], rowsAffected: 0 };
+    return { columns: ['sql'], rows: sql === shapeSql ? [[0, 1, 1, 1]] : [[first]], rowsAffected: 0 };
   },
 };
 

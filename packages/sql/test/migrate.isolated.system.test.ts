@@ -9,6 +9,7 @@ import { readCommand } from '../src/commands.ts';
 import { Connection } from '../src/node/sqlite/connection.ts';
 import { SqliteDatabase } from '../src/node/database.ts';
 import { migrate, type Querying } from '../src/node/import/migrate.ts';
+import { importSql } from '../src/node/import/import.ts';
 import { type LoggedEntry, Replica } from './support/replica.ts';
 
 /** Handles a statement as a manager does. */
@@ -193,6 +194,121 @@ describe('schema migrations', () => {
     );
     await expect(node.rows('SELECT * FROM half')).rejects.toThrow(/no such table/);
     expect(await migrate(node, [first, 'CREATE TABLE half (a)'])).toBe(1);
+  });
+});
+
+describe('the script language', () => {
+  it('is that of an import', async () => {
+    const script = `PRAGMA journal_mode = WAL; SAVEPOINT s; CREATE TABLE t (a); RELEASE s; PRAGMA user_version = 2;
+      PRAGMA application_id = 7; PRAGMA foreign_key_check; PRAGMA optimize; VACUUM; PRAGMA wal_checkpoint(TRUNCATE);`;
+    expect(await migrate(node, [script, 'PRAGMA optimize'])).toBe(2);
+    expect(await node.rows('SELECT * FROM pragma_user_version, pragma_application_id')).toEqual([[2, 7]]);
+    for (const refused of ['PRAGMA recursive_triggers = ON', 'BEGIN; ROLLBACK', "VACUUM INTO 'x'"]) {
+      const error = { code: 'SQL_NOT_ALLOWED', message: expect.stringContaining('Line 1') as string };
+      await expect(migrate(node, [script, 'PRAGMA optimize', refused])).rejects.toMatchObject(error);
+      await expect(importSql(node, refused)).rejects.toMatchObject(error);
+    }
+  });
+
+  it('sets `user_version` atomically with a rebuild', async () => {
+    const losing = rebuild.replace('FROM people', 'FROM people WHERE id = 2');
+    await expect(migrate(node, [first, `PRAGMA user_version = 3; ${losing}`])).rejects.toMatchObject({
+      code: 'SQL_REJECTED',
+    });
+    expect(await node.rows('SELECT * FROM pragma_user_version')).toEqual([[0]]);
+    await migrate(node, [first, `PRAGMA user_version = 3; ${rebuild}`]);
+    expect(await node.rows(`${counts}, user_version FROM pragma_user_version`)).toEqual([[2, 3, 1, 3]]);
+  });
+
+  it('defers foreign keys, and still cascades', async () => {
+    const deferring = `PRAGMA defer_foreign_keys = ON; INSERT INTO keys VALUES (3); INSERT INTO people VALUES (3, 'cy');
+      DELETE FROM people WHERE id = 1`;
+    await expect(migrate(node, [first, deferring.replace('(3)', '(4)')])).rejects.toThrow(/FOREIGN KEY/);
+    await migrate(node, [first, deferring]);
+    expect(await node.rows(counts)).toEqual([[2, 1, 2]]);
+  });
+
+  it('has contentless full-text tables', async () => {
+    expect(await migrate(node, ["CREATE VIRTUAL TABLE words USING fts5(a, content='')"])).toBe(1);
+  });
+});
+
+describe("a user's own schema_migrations", () => {
+  const theirs =
+    'CREATE TABLE IF NOT EXISTS "schema_migrations" (version varchar PRIMARY KEY);\nINSERT INTO schema_migrations (version) VALUES (\'2024\');';
+  const counting = ['CREATE TABLE IF NOT EXISTS runs (n); INSERT INTO runs VALUES (1)'];
+
+  it.each([
+    theirs,
+    'CREATE TABLE Schema_Migrations (version uint64, dirty bool); INSERT INTO schema_migrations VALUES (3, 0)',
+    "CREATE TABLE schema_migrations (version, sql); INSERT INTO schema_migrations VALUES (1, 'other')",
+  ])('is left alone, and may be dropped later: %s', async (schema) => {
+    await node.query(schema);
+    const before = await node.rows('SELECT * FROM schema_migrations');
+    await Promise.all([migrate(node, counting), migrate(node, counting)]);
+    expect(await node.rows('SELECT * FROM schema_migrations')).toEqual(before);
+    expect(await migrate(node, [...counting, 'DROP TABLE schema_migrations'])).toBe(1);
+    expect(await migrate(node, counting)).toBe(0);
+    expect(await node.rows('SELECT * FROM runs')).toEqual([[1]]);
+  });
+
+  it('may come from a migration', async () => {
+    expect(await migrate(node, [theirs, ...counting])).toBe(2);
+    expect(await node.rows('SELECT * FROM schema_migrations')).toEqual([['2024']]);
+  });
+
+  it('does not split the history if it is dropped while a call chooses its table', async () => {
+    await node.query(theirs);
+    const slow: Querying = {
+      query: async (sql, options) => {
+        if (sql.startsWith('CREATE')) {
+          await node.query('DROP TABLE schema_migrations');
+          await migrate(node, counting);
+        }
+        return node.query(sql, options);
+      },
+    };
+    expect(await migrate(slow, counting)).toBe(0);
+  });
+
+  it('never displaces ours, and the error names a remedy that works', async () => {
+    await migrate(node, counting);
+    const remedy = 'ALTER TABLE schema_migrations RENAME TO cluster_schema_migrations';
+    const clash = { advice: expect.stringContaining(remedy) as string };
+    await expect(importSql(node, theirs)).rejects.toMatchObject(clash);
+    for (const change of [theirs, `DROP TABLE schema_migrations; ${theirs}`, 'DELETE FROM schema_migrations'])
+      await expect(migrate(node, [...counting, change])).rejects.toMatchObject(clash);
+    await node.query(remedy);
+    await importSql(node, theirs);
+    expect(await migrate(node, counting)).toBe(0);
+  });
+});
+
+it('waits for a quorum until its signal aborts, and says why', async () => {
+  let failures = 3;
+  const starting: Querying = {
+    query: (sql, options) =>
+      failures-- > 0
+        ? Promise.reject(
+            new ClusterError({
+              code: 'MANAGER_NO_LEADER',
+              fault: 'environment',
+              message: 'No leader.',
+              advice: 'Wait.',
+            }),
+          )
+        : node.query(sql, options),
+  };
+  expect(await migrate(starting, [first])).toBe(1);
+  failures = Infinity;
+  const cancel = new AbortController();
+  const waiting = migrate(starting, [first], {
+    signal: cancel.signal,
+    onProgress: ({ reason }) => reason?.includes('No leader') && cancel.abort(),
+  });
+  await expect(waiting).rejects.toMatchObject({
+    code: 'MANAGER_ABORTED',
+    message: expect.stringContaining('No leader') as string,
   });
 });
 

@@ -39,6 +39,7 @@ export function selectorIn(call: string, options: Selector): Selector | null {
 export async function selectedManager(
   cluster: DatabaseManager,
   { participant: name, ...selector }: Selector,
+  signal?: AbortSignal,
 ): Promise<DatabaseManager> {
   if (selector.shardKey === undefined && selector.group === (cluster.shard?.group ?? 0)) return cluster;
   if (cluster.shardOf === undefined || cluster.forShard === undefined)
@@ -46,5 +47,8 @@ export async function selectedManager(
       'SQL_ARGUMENT_INVALID',
       'the options group and shardKey need a ClusterNetworkManager',
     );
-  return cluster.forShard((await cluster.shardOf({ ...selector, ...(name !== undefined && { name }) })).name);
+  return cluster.forShard(
+    (await cluster.shardOf({ ...selector, ...(name !== undefined && { name }), ...(signal && { signal }) }))
+      .name,
+  );
 }

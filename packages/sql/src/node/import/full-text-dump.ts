@@ -28,13 +28,19 @@ export class FullTextDump {
   readonly #tables = new Map<string, FullTextTable>();
   /** The ordinary tables of the script. After a VACUUM, a dump lists shadow tables before their FTS5 table. */
   readonly #created = new Set<string>();
+  readonly #keepsCreates: boolean;
+
+  /** @param keepsCreates whether a table of `CREATE VIRTUAL TABLE` is left to the script, which may then populate it as it likes. */
+  constructor(keepsCreates = false) {
+    this.#keepsCreates = keepsCreates;
+  }
 
   /** @returns the statements to run in place of this one. @throws ClusterError `SQL_NOT_ALLOWED` */
   take(given: string, line: number): readonly string[] {
     const declared = inSchema.exec(given)?.[1]?.replaceAll("''", "'");
     const sql = declared ?? given;
     const [head, created] = create.exec(sql) ?? [];
-    if (head !== undefined && created !== undefined) {
+    if (head !== undefined && created !== undefined && (declared !== undefined || !this.#keepsCreates)) {
       const table = tableOf(unquoted(created), sql.slice(head.length), declared !== undefined, line);
       return this.#create(unquoted(created).toLowerCase(), table, sql);
     }

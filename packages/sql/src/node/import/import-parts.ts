@@ -5,16 +5,10 @@
  */
 import type { SqlValue } from '@cluster/transactions';
 import { sqlTokens } from '@cluster/transactions/thread';
-import { headerPragmas, type PragmaStep } from '../../script.ts';
-import {
-  beginsWithControl,
-  type ControlStatement,
-  controlStatement,
-  isSameName,
-  type Pragma,
-} from '../sqlite/control-statements.ts';
-import { FullTextDump, unquoted } from './full-text-dump.ts';
+import { isSameName } from '../sqlite/control-statements.ts';
+import { unquoted } from './full-text-dump.ts';
 import { invalidScript } from './import-errors.ts';
+import { type ScriptAction, ScriptLanguage } from './script-language.ts';
 import { isIgnoredCommand, type ScriptStatement } from './script-reader.ts';
 
 export interface ImportPart {
@@ -39,32 +33,15 @@ export const literalInsertHead =
   /^INSERT INTO (?:"(?:[^"]|"")+"|[^\s"(]+)(?:\s*\([^()]*\))?\s*VALUES(?=\s*\()/i;
 /** The words with which dumps write values. */
 const literalWords = /^(?:null|x|replace|char|unistr|cast|as|text)$/i;
-/** They change what later statements do, and the cluster does not have them. Other unknown PRAGMAs only tune a connection. */
-const unsupportedPragmas = new Set([
-  'case_sensitive_like',
-  'query_only',
-  'recursive_triggers',
-  'reverse_unordered_selects',
-]);
-/** SQLite creates `sqlite_sequence` only together with an AUTOINCREMENT column. */
-const createSequence = /^CREATE\s+TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?["']?sqlite_sequence\b/i;
-const sequenceStatements = [
-  'CREATE TABLE sql_imports_sequence (id INTEGER PRIMARY KEY AUTOINCREMENT)',
-  'DROP TABLE sql_imports_sequence',
-];
-/** Statements without an effect on the data: the planner's samples, whose format depends on the build of SQLite, and VACUUM. */
-const skipped = /^(?:INSERT\s+INTO\s+"?sqlite_stat[2-4]\b|VACUUM$)/i;
 
 /** The settings of a part that runs without foreign keys. */
 export const keysOff = 'PRAGMA foreign_keys = OFF; PRAGMA foreign_key_check = OFF;\n';
 
 /** Takes the statements of a script, and returns the parts that are complete. Both methods throw `SQL_NOT_ALLOWED`. */
 export class ImportParts {
-  /** The values of `user_version` and `application_id` that the script has set. */
-  readonly header = new Map<PragmaStep['name'], number>();
+  readonly language = new ScriptLanguage('import');
   /** The tables and views whose definition the script may have changed, in lower case, among other words. */
   readonly defined = new Set<string>();
-  readonly #fullText = new FullTextDump();
   /** The defaults are those of `sqlite3`. */
   readonly #flags = { foreign_keys: false, legacy_alter_table: false };
   /** The open transaction of the script, and the savepoint that began it, if one did. */
@@ -98,7 +75,7 @@ export class ImportParts {
         `the script ends before the COMMIT of the transaction on line ${this.#transaction.line}, so it is truncated.`,
         'Get the complete script.',
       );
-    for (const sql of this.#fullText.end()) this.#append(sql);
+    for (const sql of this.language.end()) this.#append(sql);
     this.#finish();
     return this.#complete.splice(0);
   }
@@ -109,22 +86,15 @@ export class ImportParts {
       const { sql, line } = statement;
       this.#line = line;
       for (const name of definedNames(sql)) this.defined.add(name);
-      if (skipped.test(sql)) this.#statements++;
-      else if (beginsWithControl(sql)) this.#control(sql);
-      else {
-        for (const one of createSequence.test(sql)
-          ? sequenceStatements
-          : this.#fullText.take(sql, this.#line))
-          this.#append(one);
-        this.#statements++;
-      }
+      const action = this.language.translate(statement);
+      if (action.kind === 'run') for (const one of action.statements) this.#append(one);
+      this.#statements++;
+      this.#control(action, line);
     }
   }
 
   /** Each part is a transaction already, so the script's own are only checked for completeness. */
-  #control(sql: string): void {
-    const [line, control] = [this.#line, this.#parsed(sql)];
-    this.#statements++;
+  #control(control: ScriptAction, line: number): void {
     switch (control.kind) {
       case 'begin':
         if (this.#transaction !== null)
@@ -144,46 +114,17 @@ export class ImportParts {
       case 'commit':
         this.#transaction = null;
         return;
-      case 'abort':
-      case 'rollback':
-        throw invalidScript(
-          line,
-          'ROLLBACK cannot be imported.',
-          'At the end of a dump it means that the dump failed: create it again, or repair the old database first (`.recover`).',
-        );
-      case 'pragma':
-        return this.#pragma(control);
-      case 'vacuum':
-    }
-  }
-
-  #parsed(sql: string): ControlStatement {
-    let reason = 'the statement is not supported';
-    try {
-      const control = controlStatement(sql);
-      if (control !== null) return control;
-    } catch (error) {
-      reason = (error as Error).message;
-    }
-    throw invalidScript(this.#line, `${reason}.`, 'Correct or remove the statement.');
-  }
-
-  #pragma({ name, value }: Pragma): void {
-    if (value === null) return;
-    const isOn = /^(?:on|yes|true|0*[1-9]\d*)$/i.test(value);
-    const field = headerPragmas.find((one) => one === name);
-    const number = Number.parseInt(value);
-    if (field !== undefined) this.header.set(field, (number | 0) === number ? number : 0);
-    else if (isOn && unsupportedPragmas.has(name))
-      throw invalidScript(
-        this.#line,
-        `PRAGMA ${name} is not supported.`,
-        'Run the script in sqlite3, and import the database file.',
-      );
-    // As in SQLite, `foreign_keys` cannot change inside a transaction.
-    else if (name === 'legacy_alter_table' || (name === 'foreign_keys' && this.#transaction === null)) {
-      this.#finish();
-      this.#flags[name] = isOn;
+      case 'flag':
+        // As in SQLite, `foreign_keys` cannot change inside a transaction.
+        if (
+          control.name === 'defer_foreign_keys' ||
+          (control.name === 'foreign_keys' && this.#transaction !== null)
+        )
+          return;
+        this.#finish();
+        this.#flags[control.name] = control.isOn;
+        return;
+      default:
     }
   }
 

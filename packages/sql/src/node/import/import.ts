@@ -6,6 +6,7 @@ import { decodeText, type TextInput } from './decode-text.ts';
 import { type ImportPart, ImportParts } from './import-parts.ts';
 import { schemaWarnings } from './import-warnings.ts';
 import { type Querying, selectedDatabase } from './migrate.ts';
+import { namesTable, shapeSql, withNameClash } from './migration-table.ts';
 import { type ImportOptions, type ImportResult, PartLoader } from './part-loader.ts';
 import { LineEndings, ScriptReader } from './script-reader.ts';
 import { StatementLimit } from './statement-limit.ts';
@@ -39,10 +40,15 @@ export async function importSql(
       for (const { partial } of [current, ...earlier]) await limit.check(partial);
     }
   }
+  const explain = async (error: unknown): Promise<never> => {
+    const shape = namesTable(error) ? await cluster.query(shapeSql).catch(() => null) : null;
+    const [, , isOurs] = shape?.rows[0] ?? [];
+    throw Number(isOurs) === 1 ? withNameClash(error) : error;
+  };
   return loader.reporting(async () => {
-    const used = await loader.load(text(), [current, ...earlier]);
-    const { header, defined } = (used instanceof ScriptParts ? used : current).parts;
-    await loader.setHeader(Array.from(header, ([name, value]) => ({ kind: 'pragma', name, value })));
+    const used = await loader.load(text(), [current, ...earlier]).catch(explain);
+    const { language, defined } = (used instanceof ScriptParts ? used : current).parts;
+    await loader.setHeader(language.header);
     return loader.end(used.statements, schemaWarnings(cluster, defined));
   });
 }

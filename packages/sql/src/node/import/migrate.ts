@@ -1,19 +1,27 @@
 /** Applies schema migrations, each exactly once in the cluster. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClusterError } from '@cluster/core';
-import { onAbort } from '@cluster/core/support';
+import { ClusterError, type Logger } from '@cluster/core';
+import { onAbort, throwIfAborted, withReason } from '@cluster/core/support';
 import type { DatabaseManager, QueryResult, SqlValue } from '@cluster/transactions';
 import { calls } from '../../arguments.ts';
-import { dropsTable } from '../../declared-settings.ts';
+import { accepted } from '../../errors.ts';
+import { readOutcome, scriptKind } from '../../script.ts';
+import { vacuumSql } from '../apply/vacuum.ts';
+import { hostOf, type SqlCluster } from '../clients/cluster.ts';
 import { selectedManager, selectorIn, type ShardOptions } from '../clients/selected-database.ts';
 import { localReplicas } from '../transactions/local-replica.ts';
-import { controlStatement } from '../sqlite/control-statements.ts';
 import { decodeText } from './decode-text.ts';
-import { joined } from './import-parts.ts';
-import { invalidScript } from './import-errors.ts';
-import { createTable, recordVersion, table } from './migration-table.ts';
-import { isIgnoredCommand, LineEndings, ScriptReader, type ScriptStatement } from './script-reader.ts';
-import { isVacuum, vacuumSql } from '../apply/vacuum.ts';
+import { reworded } from './import-errors.ts';
+import {
+  alternateTable,
+  createAlternate,
+  createsTable,
+  createTable,
+  shapeSql,
+  table,
+  withNameClash,
+} from './migration-table.ts';
+import { migrationWrite } from './migration-write.ts';
 
 /** A manager or a client. */
 export interface Querying {
@@ -32,10 +40,11 @@ export async function selectedDatabase(
   call: string,
   cluster: Querying,
   options: ShardOptions,
+  signal?: AbortSignal,
 ): Promise<Querying> {
   const selector = selectorIn(call, options);
   if (selector === null) return cluster;
-  if ('forShard' in cluster) return selectedManager(cluster as DatabaseManager, selector);
+  if ('forShard' in cluster) return selectedManager(cluster as DatabaseManager, selector, signal);
   return { query: (sql, given) => cluster.query(sql, { ...given, ...selector }) };
 }
 
@@ -46,19 +55,21 @@ export interface MigrationProgress {
   /** How many were passed to `migrate()`. */
   readonly total: number;
   /**
-   * - `waiting`: for another long write, such as the same migration from another node.
+   * - `waiting`: for a quorum, or for another long write, such as the same migration from another node.
    * - `dry-run`: checking that a statement ends. Only a replica reports it; a gateway or client says `applying`.
    * - `applying`: the replicas execute it.
    * - `done`: it is applied, by this call or by another.
    */
   readonly phase: 'waiting' | 'dry-run' | 'applying' | 'done';
+  /** While it waits: the error of the last attempt. */
+  readonly reason?: string;
   /** Since this call began to work on this migration. */
   readonly elapsedMs: number;
 }
 
 /** Options of `migrate()`. */
 export interface MigrateOptions extends ShardOptions {
-  /** Ends the call, and a dry run. A migration that is already in the Raft log is still applied. */
+  /** Ends the call, which has no timeout, and a dry run. A migration that is already in the Raft log is still applied. */
   readonly signal?: AbortSignal | undefined;
   /** Called when a migration begins and ends, and every second in between. */
   readonly onProgress?: ((progress: MigrationProgress) => void) | undefined;
@@ -66,10 +77,24 @@ export interface MigrateOptions extends ShardOptions {
 
 const retryMs = 100;
 const progressMs = 1000;
+/** The cluster is starting, has lost its quorum, or is busy. */
+const passingCodes: ReadonlySet<string> = new Set([
+  'MANAGER_NO_ENDPOINT',
+  'MANAGER_NO_LEADER',
+  'MANAGER_OVERLOADED',
+  'MANAGER_PEER_LOST',
+  'MANAGER_QUERY_TIMEOUT',
+  'MANAGER_REPLICA_BEHIND',
+  'MANAGER_WRITES_BLOCKED',
+  'MANAGER_WRITE_PENDING',
+]);
+
+/** The table of the migrations with their scripts, or the SQL that creates it. */
+type History = { readonly name: string; readonly applied: readonly string[] } | { readonly create: string };
 
 /**
  * Applies the pending schema migrations in order, each atomically, however long they take. Call it on every node after startup; the first
- * node applies them, and the others wait. Append new migrations, and never edit an applied one. Line endings, a byte order mark and
+ * node applies them, and the others wait. Without a quorum, it waits until `signal` aborts. Append new migrations, and never edit an applied one. Line endings, a byte order mark and
  * trailing whitespace are ignored.
  *
  * A migration that drops a table runs with foreign keys off, so it can rebuild the table. All foreign keys are checked at its end. A
@@ -84,21 +109,18 @@ export async function migrate(
   options: MigrateOptions = {},
 ): Promise<number> {
   calls.check('migrate', { changes }, options);
-  const run = new MigrationRun(
-    await selectedDatabase('migrate', cluster, options),
-    await Promise.all(changes.map(textOf)),
-    options,
-  );
+  const run = new MigrationRun(cluster, await Promise.all(changes.map(textOf)), options);
   const timer = setInterval(() => run.report(), progressMs);
   try {
-    return await run.applyAll();
+    return await run.applyAll(options);
   } finally {
     clearInterval(timer);
   }
 }
 
 class MigrationRun {
-  readonly #cluster: Querying;
+  #cluster: Querying;
+  readonly #logger: Logger | undefined;
   readonly #changes: readonly string[];
   readonly #onProgress: MigrateOptions['onProgress'];
   /** Aborts with the caller's signal, and with the error of `onProgress`. */
@@ -106,25 +128,31 @@ class MigrationRun {
   readonly #signal: AbortSignal | undefined;
   #migration = 0;
   #phase: MigrationProgress['phase'] = 'waiting';
+  #reason: string | undefined;
   #sinceMs = performance.now();
 
   constructor(cluster: Querying, changes: readonly string[], { onProgress, signal }: MigrateOptions) {
     this.#cluster = cluster;
+    this.#logger = hostOf(cluster as SqlCluster)?.logger;
     this.#changes = changes;
     this.#onProgress = onProgress;
     this.#signal = signal;
   }
 
-  async applyAll(): Promise<number> {
+  async applyAll(shard: ShardOptions): Promise<number> {
     const changes = this.#changes;
     const stopListening = onAbort(this.#signal, () => this.#cancel.abort(this.#signal?.reason));
     try {
-      await this.#ensureTable();
-      let made = 0;
-      for (let known = await this.#versions(); ; known = await this.#versions()) {
-        checkUnchanged(known, changes);
-        if (known.length >= changes.length) return made;
-        made += Number(await this.#apply(known.length + 1));
+      this.#cluster = await this.#whenAvailable(() =>
+        selectedDatabase('migrate', this.#cluster, shard, this.#cancel.signal),
+      );
+      for (let made = 0; ;) {
+        const history = await this.#history();
+        const applied = 'applied' in history ? history.applied : [];
+        checkUnchanged(applied, changes);
+        if (applied.length >= changes.length) return made;
+        if ('create' in history) await this.#create(history.create);
+        else made += Number(await this.#apply(history.name, applied.length + 1));
       }
     } finally {
       stopListening();
@@ -139,6 +167,7 @@ class MigrationRun {
         migration: this.#migration,
         total: this.#changes.length,
         phase: phase === 'applying' && local?.checksMigration === true ? 'dry-run' : phase,
+        ...(phase === 'waiting' && this.#reason !== undefined && { reason: this.#reason }),
         elapsedMs: Math.round(performance.now() - this.#sinceMs),
       });
     } catch (error) {
@@ -146,67 +175,86 @@ class MigrationRun {
     }
   }
 
-  /** A database that rejects writes for lack of space must not keep the application from starting, if no migration is pending. */
-  async #ensureTable(): Promise<void> {
+  async #create(sql: string): Promise<void> {
     try {
-      await this.#write(createTable);
+      await this.#query(sql);
     } catch (error) {
-      if (!ClusterError.is(error) || error.code !== 'SQL_DISK_FULL') throw error;
-      await this.#versions(false).catch(() => Promise.reject(error));
+      if (this.#cancel.signal.aborted) throw error;
+      const now = await this.#history();
+      if ('create' in now && now.create === sql) throw error;
     }
   }
 
-  /** @returns false if another node has applied it. */
-  async #apply(version: number): Promise<boolean> {
-    const given = this.#changes[version - 1] as string;
-    let vacuums = false;
+  /** @returns false if another node has applied it, or the table has changed. */
+  async #apply(name: string, version: number): Promise<boolean> {
+    const script = this.#changes[version - 1] as string;
     [this.#migration, this.#sinceMs] = [version, performance.now()];
     this.report('applying');
-    let isMine = true;
+    let [isMine, vacuums] = [true, false];
     try {
-      const statements = statementsOf(given);
-      vacuums = statements.some(({ sql }) => isVacuum(sql));
-      const sql = joined(statements.filter((one) => !isVacuum(one.sql)));
-      const text = `${dropsTable(sql) ? 'PRAGMA foreign_keys = OFF; ' : ''}${recordVersion} ${sql}`;
-      await this.#write(text, [version, given]);
+      const write = migrationWrite(script, version, name);
+      const result = await this.#query(write.sql, { params: write.params });
+      if (scriptKind(write.sql) !== null) for (const step of readOutcome(result).results) accepted(step);
+      ({ vacuums } = write);
     } catch (error) {
       if (this.#cancel.signal.aborted) throw error;
-      if ((await this.#versions()).length < version) throw migrationError(error, version);
+      const now = await this.#history();
+      if ('create' in now || now.name !== name) return false;
+      if (now.applied.length < version)
+        throw migrationError(name === table ? withNameClash(error) : error, version);
       isMine = false;
     }
-    if (vacuums && isMine) await this.#write(vacuumSql);
+    if (vacuums) await this.#query(vacuumSql);
     this.report('done');
     this.#phase = 'waiting';
     return isMine;
   }
 
-  /** Waits for as long as another long write blocks it. */
-  async #write(sql: string, params: readonly SqlValue[] = []): Promise<void> {
-    const phase = this.#phase;
+  async #history(): Promise<History> {
+    const read = async (sql: string): Promise<QueryResult['rows']> =>
+      (await this.#query(sql, { consistency: 'linearizable' })).rows;
+    const [hasAlternate, exists, isOurs, isUsable] = ((await read(shapeSql))[0] ?? []).map(Number);
+    if (hasAlternate || isUsable) {
+      const name = hasAlternate ? alternateTable : table;
+      const applied = (await read(`SELECT sql FROM ${name} ORDER BY version`)).map(([sql]) => String(sql));
+      // 0.10 also recorded its migrations in a user's table that had these columns.
+      if (hasAlternate || isOurs || (applied.length > 0 && plain(applied[0]) === plain(this.#changes[0])))
+        return { name, applied };
+    }
+    const isFree = !exists && !this.#changes.some(createsTable);
+    return { create: isFree ? createTable(table) : createAlternate(exists === 1) };
+  }
+
+  #query(sql: string, options: Parameters<Querying['query']>[1] = {}): ReturnType<Querying['query']> {
+    return this.#whenAvailable(() => this.#cluster.query(sql, { ...options, signal: this.#cancel.signal }));
+  }
+
+  /** Every call may be repeated: a migration that is recorded fails. */
+  async #whenAvailable<T>(call: () => Promise<T>): Promise<T> {
+    const [phase, { signal }] = [this.#phase, this.#cancel];
     for (;;) {
       try {
         this.#phase = phase;
-        await this.#cluster.query(sql, { params, signal: this.#cancel.signal });
-        return;
+        throwIfAborted(signal);
+        const result = await call();
+        this.#reason = undefined;
+        return result;
       } catch (error) {
-        if (!ClusterError.is(error) || error.code !== 'MANAGER_WRITES_BLOCKED') throw error;
+        if (!ClusterError.is(error)) throw error;
+        if (error.code === 'MANAGER_ABORTED' && this.#reason !== undefined)
+          throw withReason(
+            reworded(error, { message: `${error.message} migrate() was waiting: ${this.#reason}` }),
+            signal,
+          );
+        if (!passingCodes.has(error.code)) throw error;
+        if (this.#reason === undefined && error.code !== 'MANAGER_WRITES_BLOCKED')
+          this.#logger?.log('warn', 'migrate() waits until the database has a quorum and a leader', {
+            reason: error.message,
+          });
+        this.#reason = error.line;
         this.report('waiting');
         await sleep(retryMs);
       }
-    }
-  }
-
-  async #versions(mayRetry = true): Promise<readonly string[]> {
-    const options = { consistency: 'linearizable', signal: this.#cancel.signal } as const;
-    try {
-      const { rows } = await this.#cluster.query(`SELECT sql FROM ${table} ORDER BY version`, options);
-      return rows.map(([sql]) => String(sql));
-    } catch (error) {
-      if (!ClusterError.is(error) || error.fault === 'caller' || !mayRetry) throw error;
-      // While a replica is down, reads wait for a long write. A write distinguishes that from an unavailable cluster.
-      const startMs = performance.now();
-      await this.#write(createTable);
-      return this.#versions(performance.now() - startMs > progressMs);
     }
   }
 }
@@ -223,36 +271,10 @@ async function textOf(change: string | Uint8Array, at: number): Promise<string> 
   return text;
 }
 
-/** The statements of a migration, without its `BEGIN` and `COMMIT`: it is one transaction anyway. */
-function statementsOf(script: string): readonly ScriptStatement[] {
-  if (script.includes('\0'))
-    throw invalidScript(
-      script.slice(0, script.indexOf('\0')).split('\n').length,
-      'it contains a NUL character.',
-      'If the file is UTF-16, pass its bytes instead of a string.',
-    );
-  // A released program's migration must store the same strings on a new cluster as it did on an old one.
-  const reader = new ScriptReader(new LineEndings('keep'));
-  return [...reader.add(script), ...reader.end()].filter(
-    (one) => !isIgnoredCommand(one) && !isBeginOrCommit(one.sql),
-  );
-}
-
-function isBeginOrCommit(sql: string): boolean {
-  try {
-    return /^(?:begin|commit)$/.test(controlStatement(sql)?.kind ?? '');
-  } catch {
-    // The write reports the malformed statement.
-    return false;
-  }
-}
-
 /** Adds the number of the failed migration to the error. */
 function migrationError(error: unknown, version: number): unknown {
   if (!ClusterError.is(error)) return error;
-  const { code, fault, advice, stateChanged, retry } = error;
-  const message = `Schema migration ${version} failed: ${error.message}`;
-  return new ClusterError({ code, fault, message, advice, stateChanged, retry, cause: error });
+  return reworded(error, { message: `Schema migration ${version} failed: ${error.message}` });
 }
 
 /** Editors and git save the same script in several forms. */

@@ -10,6 +10,7 @@ import { storedSchemaOf } from '../sqlite/depth/stored-schema.ts';
 import { DatabaseFile } from '../sqlite/driver.ts';
 import { quotedName } from '../sqlite/row-ids.ts';
 import { progressTables, quotedText } from './progress-store.ts';
+import { openSource } from './source-database.ts';
 
 const chunkLength = 64 * 1024;
 
@@ -24,14 +25,13 @@ const unusable = (path: string, cause: unknown): ClusterError =>
 
 /**
  * Streams a consistent dump of a SQLite database file, for `importSql()`. Unlike `.dump` of `sqlite3`, it keeps rowids, `user_version`, and
- * text that is not valid UTF-8.
+ * text that is not valid UTF-8. It never changes the file: a hot journal is rolled back in a temporary copy.
  * @throws ClusterError `SQL_ARGUMENT_INVALID`
  */
 export async function* dumpSqlite(path: string): AsyncGenerator<string> {
-  let database: DatabaseFile | null = null;
+  await using cleanup = new AsyncDisposableStack();
   try {
-    database = new DatabaseFile(path, { readOnly: true, timeout: 5000 });
-    database.exec('BEGIN');
+    const database = await openSource(path, cleanup);
     for (const [object, depth] of storedSchemaOf(database).graph.tooDeep) throw storedTooDeep(object, depth);
     let text = '';
     for (const statement of statementsOf(database)) {
@@ -43,8 +43,6 @@ export async function* dumpSqlite(path: string): AsyncGenerator<string> {
     yield text;
   } catch (cause) {
     throw unusable(path, cause);
-  } finally {
-    database?.close();
   }
 }
 
