@@ -5,10 +5,12 @@ import {
   checkedOnlyBeforeDrain,
   crashesDuringDrains,
   firstReportDecides,
+  newRequestResumes,
   permitNeverExpires,
   quorumIgnored,
 } from '../src/manager/planned-stops-mutants.ts';
 import { quorumInvariant } from '../src/manager/planned-stops.ts';
+import { newRequestInvariant } from '../src/manager/restarts-part.ts';
 
 /** The first invariant that the seeds up to `last` break. */
 function brokenBy(mutant: ManagerMutant, last: number): string | null {
@@ -24,6 +26,7 @@ function brokenBy(mutant: ManagerMutant, last: number): string | null {
 
 test.each([
   { mutant: checkedOnlyBeforeDrain, invariant: quorumInvariant },
+  { mutant: newRequestResumes, invariant: newRequestInvariant },
   { mutant: permitNeverExpires, invariant: quorumInvariant },
   { mutant: quorumIgnored, invariant: quorumInvariant },
   { mutant: firstReportDecides, invariant: 'every member supports the command version in use' },

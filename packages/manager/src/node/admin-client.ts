@@ -220,6 +220,8 @@ export interface RestartCalls {
   readonly onProgress: (progress: RestartProgress) => void;
   readonly delayMs?: number;
   readonly soakMs?: number;
+  /** `false` restarts every node, whatever an unfinished restart has done. */
+  readonly resume?: false;
 }
 
 const pollMs = 500;
@@ -239,11 +241,22 @@ const nodeDownCodes: ReadonlySet<string> = new Set([
  */
 export async function restartRunning(dataDir: string, calls: RestartCalls): Promise<void> {
   let isBackByMs = -Infinity;
+  let resume: boolean | null | undefined = calls.resume ?? null;
   for (;;) {
     try {
-      if ((await restartThrough(dataDir, calls)) === 'done') return;
+      if ((await restartThrough(dataDir, calls, resume)) === 'done') return;
+      resume = true;
       isBackByMs = performance.now() + returnMsMax;
     } catch (error) {
+      // A node of 0.10 refuses `resume`, and always resumes.
+      if (ClusterError.is(error) && error.message.includes('Unrecognized key: "resume"')) {
+        if (resume === false)
+          throw managerError('MANAGER_ARGUMENT_INVALID', 'The node runs 0.10, which cannot start anew.', {
+            advice: 'Run the command at an upgraded node, or call rollingRestart({ abandon: true }) first.',
+          });
+        resume = undefined;
+        continue;
+      }
       const isAway = ClusterError.is(error) && nodeDownCodes.has(error.code);
       if (!isAway || performance.now() > isBackByMs) throw error;
     }
@@ -252,13 +265,17 @@ export async function restartRunning(dataDir: string, calls: RestartCalls): Prom
 }
 
 /** @returns `gone` when the queried node has itself been restarted. */
-async function restartThrough(dataDir: string, calls: RestartCalls): Promise<'done' | 'gone'> {
+async function restartThrough(
+  dataDir: string,
+  calls: RestartCalls,
+  resume: boolean | null | undefined,
+): Promise<'done' | 'gone'> {
   const { restart, onProgress, ...options } = calls;
   const { nodeId: own } = JSON.parse(
     await askRunning(dataDir, '/status', undefined, { timeoutMs: responseMs }),
   ) as ClusterStatus;
   let restarted: string | null = null;
-  const { lines, send, close } = await talkToRunning(dataDir, '/restart', options);
+  const { lines, send, close } = await talkToRunning(dataDir, '/restart', { ...options, resume });
   try {
     for await (const line of lines) {
       const said = JSON.parse(line) as {

@@ -69,7 +69,11 @@ const bodies = {
     offset: z.int().min(0),
     timeoutMs: timeoutMs.unwrap(),
   }),
-  restart: z.strictObject({ delayMs: z.number().min(0).optional(), soakMs: z.number().min(0).optional() }),
+  restart: z.strictObject({
+    delayMs: z.number().min(0).optional(),
+    soakMs: z.number().min(0).optional(),
+    resume: z.boolean().nullish(),
+  }),
 };
 
 const restartAnswer = z.looseObject({ failed: z.string().optional() });
@@ -246,20 +250,28 @@ async function restart(
   };
   const say = (line: object): void => void response.write(`${JSON.stringify(line)}\n`);
   try {
-    const options = parsed(bodies.restart, await next());
+    const { resume, ...options } = parsed(bodies.restart, await next());
     response.writeHead(200, { 'content-type': 'application/x-ndjson' });
     response.flushHeaders();
-    await manager.rollingRestart({
-      ...given(options),
-      signal: gone.signal,
-      onProgress: (progress) => say({ progress }),
-      restart: async ({ id }, { epoch }) => {
-        say({ restart: id, epoch });
-        const { failed } = parsed(restartAnswer, await next());
-        if (failed !== undefined)
-          throw managerError('MANAGER_RESTART_HALTED', `${id} was not restarted: ${failed}`);
-      },
-    });
+    let hasProgressed = false;
+    const run = (resume: boolean | undefined): Promise<void> =>
+      manager.rollingRestart({
+        ...given({ ...options, resume }),
+        signal: gone.signal,
+        onProgress: (progress) => {
+          hasProgressed = true;
+          say({ progress });
+        },
+        restart: async ({ id }, { epoch }) => {
+          say({ restart: id, epoch });
+          const { failed } = parsed(restartAnswer, await next());
+          if (failed !== undefined)
+            throw managerError('MANAGER_RESTART_HALTED', `${id} was not restarted: ${failed}`);
+        },
+      });
+    // The command of 0.10 sends no `resume`, not even null. It repeats its request once this node is back, which must not start anew.
+    await run(resume === undefined ? true : (resume ?? undefined));
+    if (resume === undefined && !hasProgressed) await run(false);
     say({ done: true });
   } catch (error) {
     say({ failure: failureOf(asClusterError(error)) });

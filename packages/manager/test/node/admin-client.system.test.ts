@@ -18,11 +18,12 @@ const restarted: string[] = [];
 const restart = async (id: string): Promise<void> => void restarted.push(id);
 /** What the node does at each call of `rollingRestart`. */
 let answers: Restart[] = [];
+const resumes: (boolean | undefined)[] = [];
 let state = 'running.member';
 let status: () => Promise<object>;
 
 beforeEach(async () => {
-  restarted.length = 0;
+  restarted.length = resumes.length = 0;
   status = async () => ({ nodeId: 'a' });
   dataDir = mkdtempSync(join(tmpdir(), 'admin-client-'));
   const node = {
@@ -52,6 +53,7 @@ const restarting =
   (ids: readonly string[], end: () => Promise<void>): Restart =>
   async (options) => {
     if (!('restart' in options)) return;
+    resumes.push(options.resume);
     for (const id of ids) await options.restart({ id } as never, { epoch: 1 } as never);
     await end();
   };
@@ -79,6 +81,7 @@ it('continues after the node that it queries has restarted', async () => {
   await restartRunning(dataDir, { restart, onProgress: () => undefined });
   expect(restarted).toEqual(['b', 'c', 'a']);
   expect(answers).toEqual([]);
+  expect(resumes).toEqual([undefined, true, true]);
 });
 
 it('ends when another node did not come back', async () => {

@@ -17,8 +17,9 @@ const mutant = (name: string, change: PlannedStopsMutant): ManagerMutant => ({
 const calmRestarts = (
   name: string,
   restartParts: NonNullable<PlannedStopsMutant['restartParts']>,
+  alwaysResumes = false,
 ): ManagerMutant => ({
-  ...mutant(name, { restartParts }),
+  ...mutant(name, { restartParts, alwaysResumes }),
   records: { lateRate: 0 },
   weights: {
     crash: 0,
@@ -36,6 +37,12 @@ const calmRestarts = (
 });
 
 export const crashesDuringDrains = calmRestarts('voters crash during drains', (parts) => parts);
+
+export const newRequestResumes = calmRestarts(
+  'a new request finishes an old restart',
+  (parts) => parts,
+  true,
+);
 
 export const checkedOnlyBeforeDrain = calmRestarts(
   'a rolling restart does not check the cluster again after the drain',

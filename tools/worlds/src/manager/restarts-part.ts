@@ -20,8 +20,12 @@ import { QuorumChecker } from './planned-stops.ts';
 /** A planted bug. Every seed then has the kind of planned stop that it concerns. */
 export interface PlannedStopsMutant {
   readonly restartParts?: (parts: RollingRestartParts) => RollingRestartParts;
+  /** Whether the coordinator loses `resume: false`. */
+  readonly alwaysResumes?: boolean;
   readonly leaves?: LeavesMutant;
 }
+
+export const newRequestInvariant = 'a new request counts only the nodes that it has restarted';
 
 export const restartsWith = (mutant: PlannedStopsMutant): PartKind => ({
   name: 'restarts',
@@ -82,6 +86,7 @@ class RestartsPart implements Part {
   readonly #down = new Set<string>();
   /** The latest epoch with which a hook was called. */
   #epoch = 0;
+  #requests = 0;
 
   constructor(frame: Frame, prng: Prng, mutant: PlannedStopsMutant) {
     this.#frame = frame;
@@ -172,11 +177,20 @@ class RestartsPart implements Part {
         }),
       onBug: (error) => world.fail('no core throws', `${name}: ${String(error)}`),
     };
+    const isNew = ++this.#requests % 3 === 0;
+    const restarted = new Set<string>();
     const restart = new RollingRestart(this.#mutant.restartParts?.(parts) ?? parts, {
       ...times,
       delayMs: 0,
-      restart: (victim, { epoch }) => this.#restart(victim, epoch, node),
-      onProgress: () => undefined,
+      resume: isNew && this.#mutant.alwaysResumes !== true ? false : undefined,
+      restart: (victim, { epoch }) => {
+        restarted.add(victim);
+        return this.#restart(victim, epoch, node);
+      },
+      onProgress: ({ done }) => {
+        const skipped = done.filter((other) => !restarted.has(other));
+        if (isNew && skipped.length > 0) world.fail(newRequestInvariant, `${name} skips ${skipped.join()}`);
+      },
     });
     restart.begin((outcome) => {
       if (outcome.ok) world.counters.add('rollingRestarts');

@@ -11,6 +11,7 @@ interface Options {
   readonly data: string;
   readonly run: string;
   readonly soak?: number;
+  readonly anew?: boolean;
   readonly json?: boolean;
 }
 
@@ -29,13 +30,22 @@ export const restartCommand: MakeCommand = ({ out, err }, done) =>
       'how long a node must be healthy before the next one is restarted',
       integer(0, 86_400),
     )
-    .action(async ({ data, run, soak, json }: Options) => {
+    .option('--anew', 'restart every node, instead of resuming an unfinished restart')
+    .action(async ({ anew, data, run, soak, json }: Options) => {
       const { restartRunning } = await import('@cluster/manager/node/support');
+      let isFirst = true;
       await restartRunning(data, {
+        ...(anew === true && { resume: false }),
         ...(soak === undefined ? {} : { soakMs: 1000 * soak }),
         restart: (nodeId, epoch) =>
           withElapsedTime(`restarting ${nodeId}`, err, restartOne(run, nodeId, epoch)),
         onProgress: (progress) => {
+          const skipped = [...progress.done, ...(progress.step === 'returning' ? [progress.nodeId] : [])];
+          if (isFirst && skipped.length > 0)
+            err(
+              line`Warning: resuming an earlier restart. Pass --anew to restart ${skipped.join(', ')} too.`,
+            );
+          isFirst = false;
           if (json) out(`${JSON.stringify(progress)}\n`);
           else err(line`${progress.step}${progress.nodeId === null ? '' : ` ${progress.nodeId}`}`);
         },

@@ -8,6 +8,7 @@ import type { Clock, TimerHandle } from '@cluster/core';
 import type { Cancellable, NodeLease, RecordsView } from '@cluster/leases';
 import { type RestartRecord, restartRecord } from '@cluster/leases/support';
 import type { GroupReport, NodeReport } from '../../network/messaging/control-schemas.ts';
+import { isComplete } from './progress.ts';
 
 /** A Raft group on this node. */
 export interface RestartGroup {
@@ -33,6 +34,8 @@ export interface RestartAgentOptions {
 }
 
 const pauseMs = 500;
+/** For so long after the last node is back, a call on another node still belongs to that restart. */
+const closeAfterMs = 60_000;
 
 /** Performs this node's part of the rolling restart that the control store records. */
 export class RestartAgent {
@@ -41,6 +44,7 @@ export class RestartAgent {
   #need: Cancellable | null = null;
   #needsLease = false;
   #timer: TimerHandle | null = null;
+  #closeTimer: TimerHandle | null = null;
   #isLeaving = false;
   #attempts = 0;
   #seenRevision = 0;
@@ -76,6 +80,7 @@ export class RestartAgent {
   stop(): void {
     this.#watch.cancel();
     this.#timer?.cancel();
+    this.#closeTimer?.cancel();
     this.#need?.cancel();
   }
 
@@ -84,6 +89,8 @@ export class RestartAgent {
     const held = records.get(restartRecord);
     if ((held?.revision ?? 0) !== this.#seenRevision) {
       this.#seenRevision = held?.revision ?? 0;
+      this.#closeTimer?.cancel();
+      if (held?.value.node === this.#options.nodeId) this.#closeLater();
       onProgress(held?.value ?? null);
     }
     this.#needLease(held !== undefined);
@@ -91,6 +98,18 @@ export class RestartAgent {
     if (isLeaving === this.#isLeaving) return;
     this.#isLeaving = isLeaving;
     this.#transferLeadership();
+  }
+
+  /** The last node removes the record of a complete restart, so that no later request is taken for its end. */
+  #closeLater(): void {
+    const { clock, isDeparting, lease, records } = this.#options;
+    this.#closeTimer = clock.setTimer(closeAfterMs, () => {
+      this.#closeLater();
+      const held = records.get(restartRecord);
+      if (held === undefined || !isComplete(held.value, records) || isDeparting?.() === true) return;
+      const key = restartRecord.key();
+      lease.commit({ if: [{ key, revision: held.revision }], put: [], remove: [key] }, () => undefined);
+    });
   }
 
   #needLease(isNeeded: boolean): void {

@@ -1,4 +1,5 @@
 /** The progress of a rolling restart, as its record shows it. */
+import type { RecordsView } from '@cluster/leases';
 import type { RestartRecord } from '@cluster/leases/support';
 import type { RestartProgress } from '../../base/types.ts';
 
@@ -8,3 +9,17 @@ export const progressOf = ({ step, node, done, order, halted }: RestartRecord): 
   done,
   left: order.filter((id) => !done.includes(id)),
 });
+
+/** Whether the hook has stopped the node in the record. That node is coming back, and must not be restarted again. */
+export const hasStopped = ({ step, life }: RestartRecord, records: RecordsView): boolean =>
+  ['restarting', 'returning', 'soaking'].includes(step) && !records.stands(life);
+
+/**
+ * Whether every node has been restarted, and the record remains only because the last one took the coordinator with it. A halt by that
+ * very process does not count: stopping a node often kills its hook, or aborts its signal.
+ */
+export function isComplete(record: RestartRecord, records: RecordsView): boolean {
+  const { by, done, halted, life, order } = record;
+  const isUnattended = halted === null ? !records.stands(by) : by === life;
+  return isUnattended && done.length === order.length - 1 && hasStopped(record, records);
+}

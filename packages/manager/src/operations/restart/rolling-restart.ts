@@ -47,7 +47,7 @@ import {
   stopObstacle,
   votersIn,
 } from './preflight.ts';
-import { progressOf } from './progress.ts';
+import { hasStopped, isComplete, progressOf } from './progress.ts';
 import { RollingRestartCore, type RollingRestartEffect } from './rolling-restart-core.ts';
 
 /** Ports of {@link RollingRestart}. */
@@ -55,7 +55,7 @@ export interface RollingRestartParts {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly tracer: Tracer | undefined;
-  /** Receives a warning when the restart halts. */
+  /** Receives a warning when the restart halts, or resumes an earlier one unasked. */
   readonly logger?: Logger | undefined;
   readonly lease: NodeLease;
   readonly records: RecordsView;
@@ -85,6 +85,8 @@ export interface RollingRestartPlan {
     node: string,
     context: { readonly epoch: number; readonly signal: AbortSignal },
   ) => PromiseLike<void>;
+  /** As in `RollingRestartOptions`. */
+  readonly resume?: boolean | undefined;
   readonly delayMs: number;
   readonly soakMs: number;
   readonly stepTimeoutMs: number;
@@ -200,9 +202,11 @@ export class RollingRestart {
   }
 
   #createOrResume(id: string, held: Held<RestartRecord> | undefined): void {
-    const { records } = this.#parts;
-    if (held === undefined) return this.#askNodes((situation) => this.#create(id, situation));
-    const { by, halted, life: oldLease, step } = held.value;
+    const { clock, logger, nodeId, records } = this.#parts;
+    const { resume, rejoinTimeoutMs } = this.#plan;
+    if (held === undefined && resume === true) return this.#end({ ok: true, value: undefined });
+    if (held === undefined) return this.#create(id, held, Infinity);
+    const { by, done, halted, node } = held.value;
     if (halted === null && records.stands(by)) {
       const error = managerError(
         'MANAGER_RESTART_RUNNING',
@@ -210,31 +214,70 @@ export class RollingRestart {
       );
       return this.#end({ ok: false, error });
     }
-    // The last caller's hook may have stopped the node. In that case the node is coming back, and must not be restarted again.
-    const wasRestarted = ['restarting', 'returning', 'soaking'].includes(step) && !records.stands(oldLease);
-    const wasRemoved = halted !== null && this.#parts.isForgotten?.(held.value.node ?? '') === true;
+    // This node's last request has restarted every node, so this is its next one.
+    const isOwnComplete = isComplete(held.value, records) && node === nodeId && nodeOfLease(by) === nodeId;
+    if (!(resume ?? !isOwnComplete)) return this.#create(id, held, clock.nowMs() + rejoinTimeoutMs);
+    const returns = this.#isReturning(held.value);
+    const skipped = returns ? [...new Set([...done, node])] : done;
+    if (resume === undefined && skipped.length > 0)
+      logger?.log(
+        'warn',
+        'resuming an earlier rolling restart: to restart the skipped nodes too, pass `resume: false`',
+        { skipped: skipped.join() },
+      );
     this.#record = held;
     // The new coordinator restarts itself last, because that ends its call.
-    const rank = (node: string): number =>
-      Number(node === this.#parts.nodeId && !held.value.done.includes(node));
+    const rank = (one: string): number => Number(one === nodeId && !done.includes(one));
     const order = held.value.order.toSorted((a, b) => rank(a) - rank(b));
     this.#write(
       (record) => ({ ...record, order, by: id, halted: null }),
-      () => this.#driver.dispatch({ type: wasRestarted && !wasRemoved ? 'RESUMED' : 'STARTED' }),
+      () => this.#driver.dispatch({ type: returns ? 'RESUMED' : 'STARTED' }),
     );
   }
 
-  #create(by: string, { reports }: Situation): void {
-    const { nodeId, records } = this.#parts;
-    const controller = records.get(controllerRecord)?.value.node ?? null;
-    const order = [...restartOrder(reports, { controller, self: nodeId })];
-    const { delayMs } = this.#plan;
-    const record = { order, done: [], node: null, life: null, step: 'preflight', delayMs, by, halted: null };
-    this.#record = { value: record, revision: 0 };
-    this.#write(
-      () => record,
-      () => this.#driver.dispatch({ type: 'STARTED' }),
-    );
+  /** Whether an earlier call has stopped the node in the record, and it has not been removed since. */
+  #isReturning(record: RestartRecord): boolean {
+    const wasRemoved = record.halted !== null && this.#parts.isForgotten?.(record.node ?? '') === true;
+    return hasStopped(record, this.#parts.records) && !wasRemoved;
+  }
+
+  /** @param old the record that this restart replaces, once the node that it has stopped is back. */
+  #create(by: string, old: Held<RestartRecord> | undefined, giveUpMs: number): void {
+    const { clock, nodeId, records } = this.#parts;
+    this.#askNodes((situation) => {
+      const { node = null, life = null } = old?.value ?? {};
+      const returns = old !== undefined && this.#isReturning(old.value);
+      const obstacle = returns && node !== null ? returnObstacle(node, life, situation) : null;
+      if (obstacle !== null) {
+        if (clock.nowMs() >= giveUpMs) return this.#fail(obstacle);
+        this.#timer = clock.setTimer(Math.max(pollMs, paceMs(situation.reports.size)), () =>
+          this.#create(by, old, giveUpMs),
+        );
+        return;
+      }
+      const controller = records.get(controllerRecord)?.value.node ?? null;
+      // The earlier hook may still stop its node, so no other goes before that one.
+      const rank = (id: string): number => Number(returns || id !== node || id === nodeId);
+      const order = restartOrder(situation.reports, { controller, self: nodeId }).toSorted(
+        (a, b) => rank(a) - rank(b),
+      );
+      const { delayMs } = this.#plan;
+      const record = {
+        order,
+        done: [],
+        node: null,
+        life: null,
+        step: 'preflight',
+        delayMs,
+        by,
+        halted: null,
+      };
+      this.#record = { value: record, revision: old?.revision ?? 0 };
+      this.#write(
+        () => record,
+        () => this.#driver.dispatch({ type: 'STARTED' }),
+      );
+    });
   }
 
   #execute(effect: RollingRestartEffect): void {

@@ -34,6 +34,11 @@ export interface RollingRestartOptions extends CallOptions {
   readonly soakMs?: number;
   /** Called at each step. If it throws or rejects, the rolling restart halts. */
   readonly onProgress?: (progress: RestartProgress) => void;
+  /**
+   * `false` restarts every node, whatever an unfinished restart has done. `true` only finishes such a restart, if there is one. By default,
+   * the call resumes an unfinished restart with a warning, and otherwise starts a new one.
+   */
+  readonly resume?: boolean;
   /** Removes the record of an unfinished rolling restart, and restarts nothing. */
   readonly abandon?: boolean;
 }
@@ -54,6 +59,7 @@ const optionsSchema = callOptions({
   delayMs: milliseconds,
   soakMs: milliseconds,
   onProgress: aFunction.optional(),
+  resume: z.boolean().optional(),
   abandon: z.boolean().optional(),
 });
 
@@ -87,6 +93,7 @@ export class RestartService {
     const plan = {
       restart: async (id: string, context: Parameters<RollingRestartOptions['restart']>[1]) =>
         options.restart(node(id), context),
+      resume: options.resume,
       delayMs,
       soakMs,
       stepTimeoutMs,

@@ -223,6 +223,53 @@ describe('a rolling restart', () => {
     });
   });
 
+  test.each([
+    ['the same node', 'c', 0, undefined],
+    ['another node, once the record has closed itself', 'a', 70_000, undefined],
+    ['another node with `resume: false`', 'a', 0, false],
+  ])('restarts every node again for the next request at %s', async (_, at, pauseMs, resume) => {
+    fleet.begin('c');
+    await fleet.clock.advance(20_000 + pauseMs);
+    expect(fleet.record === null).toBe(pauseMs > 0);
+    fleet.begin(at, { resume });
+    await fleet.clock.advance(20_000);
+    expect(fleet.order.slice(4).toSorted()).toEqual(['a', 'b', 'c', 'd']);
+  });
+
+  test('is complete even if the stop of its own node has killed the hook', async () => {
+    fleet.begin('c', {
+      restart: (name, context) =>
+        name === 'c' ? Promise.reject(new Error('SIGTERM')) : fleet.restart(name, context),
+    });
+    await fleet.clock.advance(20_000);
+    fleet.kill('c');
+    fleet.boot('c');
+    fleet.begin('c');
+    await fleet.clock.advance(20_000);
+    expect(fleet.order.slice(3).toSorted()).toEqual(['a', 'b', 'c', 'd']);
+  });
+
+  test('starts anew after a halt, once the node that was stopped is back', async () => {
+    const restart: RollingRestartPlan['restart'] = async (name, context) =>
+      name === 'd' ? fleet.kill(name) : fleet.restart(name, context);
+    fleet.begin('c', { restart, rejoinTimeoutMs: 3000 });
+    await fleet.clock.advance(100_000);
+    const halted = fleet.record;
+    expect(halted).toMatchObject({ done: ['a'], node: 'd', halted: expect.any(String) });
+    fleet.begin('c', { resume: false });
+    await fleet.clock.advance(10_000);
+    expect(fleet.record).toEqual(halted);
+    fleet.boot('d');
+    await fleet.clock.advance(20_000);
+    expect(fleet.order.slice(1).toSorted()).toEqual(['a', 'b', 'c', 'd']);
+  });
+
+  test('restarts nothing with `resume: true` if no restart is unfinished', async () => {
+    const { code } = fleet.begin('c', { resume: true });
+    await fleet.clock.advance(1000);
+    expect([code(), fleet.order]).toEqual(['done', []]);
+  });
+
   test('halts at a node that never becomes ready, and resumes once it has been ready for the soak time', async () => {
     fleet.unready.add('a');
     const first = fleet.begin('c');
@@ -260,7 +307,7 @@ describe('a rolling restart', () => {
     fleet.unready.add('c');
     fleet.begin('c');
     await fleet.clock.advance(20_000);
-    const { message } = fleet.begin('c', { rejoinTimeoutMs: 40_000 });
+    const { message } = fleet.begin('c', { rejoinTimeoutMs: 40_000, resume: true });
     await fleet.clock.advance(45_000);
     expect(message()).toBe('c: c is not ready (warming up).');
   });

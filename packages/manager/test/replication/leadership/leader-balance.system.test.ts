@@ -156,7 +156,7 @@ describe('the leaders of the shards', () => {
     }
     expect(restarted.at(-1)).toBe('n1');
     expect(await cluster.spreadAfter(25_000)).toEqual([0, 3, 3]);
-    await cluster.world.settle(cluster.at('n1').rollingRestart({ restart, soakMs: 0 }));
+    await cluster.world.settle(cluster.at('n1').rollingRestart({ restart, soakMs: 0, resume: true }));
     expect(await cluster.spreadAfter(25_000)).toEqual([2, 2, 2]);
   });
 });
