@@ -12,7 +12,8 @@ export type ArchiveEvent =
   | { readonly type: 'RESUMED' }
   /** `isNew`: the round differs from the last increment, or that is almost a minute old. */
   | { readonly type: 'COLLECTED'; readonly isNew: boolean; readonly isOneCut: boolean }
-  | { readonly type: 'UPLOADED' }
+  /** `namesNewBase`: it is the first point that is restored from the last base. */
+  | { readonly type: 'UPLOADED'; readonly namesNewBase: boolean }
   | { readonly type: 'ROUND_FAILED' }
   /** The node is leaving, and wants its last writes archived. */
   | { readonly type: 'ROUND_DUE' }
@@ -28,12 +29,13 @@ interface Context {
   readonly rounds: number;
   readonly wasOneCut: boolean;
   readonly roundFailures: number;
-  readonly baseFailures: number;
+  /** The bases that were begun since one last became usable. */
+  readonly baseAttempts: number;
 }
 
 /** How often the store is listed, to notice lost objects. */
 const checkEveryMs = 3_600_000;
-const backoff = { firstMs: 1000, roundMaxMs: 15_000, baseMaxMs: 600_000, doublings: 10 };
+const backoff = { firstMs: 1000, roundMaxMs: 15_000, baseMaxMs: 600_000, doublings: 11 };
 const oneMore = (count: number): number => Math.min(count + 1, backoff.doublings);
 
 /** Uploads increments and bases to the backup store, and applies the retention. */
@@ -47,18 +49,20 @@ export const archiveMachine = setup({
     interval: ({ context }) => Math.min(context.everyMs, context.wasOneCut ? Infinity : backoff.roundMaxMs),
     roundBackoff: ({ context: { everyMs, roundFailures } }) =>
       backoffMs(Math.min(everyMs, backoff.firstMs), roundFailures, Math.min(3 * everyMs, backoff.roundMaxMs)),
-    // Each attempt pauses writes.
-    baseBackoff: ({ context }) => backoffMs(backoff.firstMs, context.baseFailures, backoff.baseMaxMs),
+    baseBackoff: ({ context }) => backoffMs(backoff.firstMs / 2, context.baseAttempts, backoff.baseMaxMs),
   },
   actions: {
-    reset: assign({ roundFailures: 0, baseFailures: 0 }),
+    reset: assign({ roundFailures: 0, baseAttempts: 0 }),
     listingDue: assign({ rounds: checkEveryMs }),
     listed: assign({ rounds: 0 }),
     collected: assign({ wasOneCut: ({ event }) => event.type === 'COLLECTED' && event.isOneCut }),
     roundDone: assign({ rounds: ({ context }) => context.rounds + 1, roundFailures: 0 }),
     roundFailed: assign({ roundFailures: ({ context }) => oneMore(context.roundFailures) }),
-    baseDone: assign({ baseFailures: 0 }),
-    baseFailed: assign({ baseFailures: ({ context }) => oneMore(context.baseFailures) }),
+    uploaded: assign({
+      baseAttempts: ({ context, event }) =>
+        event.type === 'UPLOADED' && event.namesNewBase ? 0 : context.baseAttempts,
+    }),
+    baseBegun: assign({ baseAttempts: ({ context }) => oneMore(context.baseAttempts) }),
     resume: effect(),
     collect: effect(),
     uploadIncrement: effect(),
@@ -81,7 +85,7 @@ export const archiveMachine = setup({
     rounds: 0,
     wasOneCut: true,
     roundFailures: 0,
-    baseFailures: 0,
+    baseAttempts: 0,
   }),
   initial: 'standby',
   states: {
@@ -119,7 +123,7 @@ export const archiveMachine = setup({
             uploading: {
               description: 'Streams the entries up to the cut into one increment.',
               entry: 'uploadIncrement',
-              on: { UPLOADED: 'waiting', ROUND_FAILED: 'backingOff' },
+              on: { UPLOADED: { target: 'waiting', actions: 'uploaded' }, ROUND_FAILED: 'backingOff' },
             },
             waiting: {
               description:
@@ -149,18 +153,18 @@ export const archiveMachine = setup({
             },
             uploading: {
               description: 'Takes a backup and uploads it in parts, with its manifest last.',
-              entry: 'uploadBase',
-              on: { BASE_UPLOADED: { target: 'pruning', actions: 'baseDone' }, BASE_FAILED: 'backingOff' },
+              entry: ['baseBegun', 'uploadBase'],
+              on: { BASE_UPLOADED: 'pruning', BASE_FAILED: 'backingOff' },
             },
             pruning: {
               description:
                 'Deletes what no time within `keepMs` needs. After a failure, the next base retries that.',
               entry: 'prune',
-              on: { PRUNED: 'idle', PRUNE_FAILED: 'idle' },
+              on: { PRUNED: 'backingOff', PRUNE_FAILED: 'backingOff' },
             },
             backingOff: {
-              description: 'The base has failed, and its snapshots are released.',
-              exit: 'baseFailed',
+              description:
+                'Each base pauses writes, so the next one waits longer while they fail, or gaps keep making them useless.',
               after: { baseBackoff: 'idle' },
             },
           },

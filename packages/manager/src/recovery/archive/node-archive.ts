@@ -173,7 +173,7 @@ export class NodeArchive {
     const last = this.#heard;
     if (timeline !== (replicas.mainLog?.status().log ?? timeline)) return null;
     if (last !== null && last.timeline !== timeline) this.#point = this.#positions = null;
-    else if (term < (last?.term ?? 0)) return null;
+    else if (term < (last?.term ?? 0) && this.status()?.uploader) return null;
     this.#heard = { ...announcement, from, atMs: context.clock.nowMs() };
     this.#notePoint(point);
     if (positions !== null && this.#uploader !== null && !this.#isStopped) {

@@ -102,7 +102,12 @@ export async function collectRound(
   };
 
   // A commit before these positions precedes the first barrier, so only later ones can have a prepare beyond it.
-  const broken: number[] = [];
+  const broken = new Set<number>();
+  const checkContinuity = ({ log, termAfter }: Found, group: number): void => {
+    const last = before.get(group);
+    if (last === undefined || (last.log === log && last.term === termAfter)) broken.delete(group);
+    else broken.add(group);
+  };
   const wanted = ids.flatMap((group) => {
     const log = group === mainGroup ? timeline : (facts?.foundingOf(group)?.log ?? null);
     const { index: after = 0, term } = before.get(group) ?? {};
@@ -113,13 +118,22 @@ export async function collectRound(
     return [];
   });
   take(await sources.survey(wanted, null, signal), (found, group) => {
-    const last = before.get(group);
-    if (last !== undefined && (last.log !== found.log || last.term !== found.termAfter)) broken.push(group);
-    return { ...found, start: found };
+    checkContinuity(found, group);
+    const archived = broken.has(group) ? 0 : (before.get(group)?.index ?? 0);
+    return { ...found, start: found, index: Math.max(found.index, archived) };
   });
 
   const [startedMs, startedAt] = [wallClock.nowMs(), clock.nowMs()];
   await barrier(true);
+  // Before the barrier, the only replica that responded may just have been behind.
+  const suspects = wanted.flatMap((one) => {
+    const tracked = logs.get(one.group);
+    return tracked !== undefined && broken.has(one.group) ? { ...one, log: tracked.log } : [];
+  });
+  take(await sources.survey(suspects, null, signal), (found, group) => {
+    checkContinuity(found, group);
+    return logs.get(group) as Tracked;
+  });
   // A commit is acknowledged once it is decided, which may be long before any log has it.
   const prepared = preparedIn(logs.values());
   const [decided, inDoubt] = [new Set<string>(), new Set<string>()];
@@ -162,8 +176,8 @@ export async function collectRound(
     }
     const [{ holder: id, index, outcome, term }, { log, source }] = [at, tracked];
     // A log that is behind its archive has been put back from a copy.
-    if (last !== undefined && last.index > index && !broken.includes(group)) broken.push(group);
-    const after = last === undefined || broken.includes(group) ? index : last.index;
+    if (last !== undefined && last.index > index) broken.add(group);
+    const after = last === undefined || broken.has(group) ? index : last.index;
     // As in a backup, a transaction of another control store stays in doubt.
     const isOpen = id === null || (outcome === 'aborted' && inDoubt.has(id));
     const finish = isOpen
@@ -178,7 +192,7 @@ export async function collectRound(
     timeMs: Math.max(wallClock.nowMs(), startedMs + clock.nowMs() - startedAt),
     isOneCut: problems.length === 0,
     problem: problems[0] ?? null,
-    broken: broken.filter((group) => cut.has(group)),
+    broken: [...broken].filter((group) => cut.has(group)),
     groups,
     catalogue,
     records,

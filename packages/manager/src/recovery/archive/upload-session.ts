@@ -109,10 +109,11 @@ export class UploadSession {
     return Math.abs(round.timeMs - end.name.timeMs) + everyMs >= idlePointMs;
   }
 
-  async uploadIncrement(): Promise<void> {
+  /** @returns whether the increment is the first to name the last base. */
+  async uploadIncrement(): Promise<boolean> {
     const { context, prng } = this.#options;
     const [chain, round] = [this.#chain, this.#round];
-    if (round === null) return;
+    if (round === null) return false;
     const { base, broken } = round;
     const last = chain.end?.head ?? null;
     // Without its former position, the writer records a gap even for a log that has the same length.
@@ -126,7 +127,8 @@ export class UploadSession {
         { groups: broken.slice(0, 10).join(', ') },
       );
     Object.assign(chain, { end, bytes: chain.bytes + end.bytes });
-    if (base !== null && end.name.base === base.name.id)
+    const namesNewBase = base !== null && end.name.base === base.name.id;
+    if (namesNewBase)
       Object.assign(chain, {
         base: { timeMs: base.name.timeMs, bytes: base.manifest.bytes },
         bytes: 0,
@@ -136,6 +138,7 @@ export class UploadSession {
     else if (base !== null && round.isOneCut) chain.unnamed = null;
     if (end.name.base === null || (last !== null && !plainEqual(shapeOf(last), shapeOf(end.head))))
       chain.base = null;
+    return namesNewBase;
   }
 
   async uploadBase(): Promise<void> {

@@ -143,7 +143,10 @@ export class Uploader {
         isOneCut: session.problem === null,
       }));
     } else if (effect === 'uploadIncrement')
-      this.#run(term, session.uploadIncrement(), 'ROUND_FAILED', () => ({ type: 'UPLOADED' }));
+      this.#run(term, session.uploadIncrement(), 'ROUND_FAILED', (namesNewBase) => ({
+        type: 'UPLOADED',
+        namesNewBase,
+      }));
     else if (effect === 'uploadBase')
       this.#run(term, session.uploadBase(), 'BASE_FAILED', () => ({ type: 'BASE_UPLOADED' }));
     else if (effect === 'prune') this.#run(term, session.prune(), 'PRUNE_FAILED', () => ({ type: 'PRUNED' }));

@@ -1,4 +1,5 @@
 /** The writing side of continuous backup, on whole nodes in virtual time. */
+import { KvDatabase } from '@cluster/transactions/testing';
 import { expect, it } from 'vitest';
 import { ArchivedCluster } from './archived-cluster.ts';
 
@@ -40,7 +41,7 @@ it.each([
       .filter((id) => id !== uploader)
       .slice(0, 2)
       .map(transfer);
-    await world.pass(5000);
+    await world.pass(3000);
     world.crash(uploader);
     await world.pass(7000);
     state.isOver = true;
@@ -131,8 +132,81 @@ it('notices within an hour that the store was emptied, and takes a new base', as
   cluster.store.objects.clear();
   await cluster.world.pass(3_700_000);
   expect(cluster.warnings).toContain(
-    'n1: the backup store lacks the newest announced point: check that all nodes share it',
+    'n1: the backup store has lost an object; taking a new base',
   );
   const { timeline } = cluster;
   expect(timeline.tip !== null && timeline.isRestorable(timeline.tip)).toBe(true);
+});
+
+it('replica moves leave no gap', async () => {
+  const cluster = await ArchivedCluster.archiving(
+    5,
+    { count: 1, replicas: 3 },
+    { raft: smallLog, voters: { expect: 3 } },
+  );
+  const state = { isMoved: false, writes: 0 };
+  const drain = async (): Promise<void> => {
+    for (const host of cluster
+      .hostsOf(3)
+      .filter((id) => id !== 'n1')
+      .slice(0, 2))
+      await cluster.at('n1').removeNode(host);
+  };
+  const before = cluster.hostsOf(3);
+  const drained = drain().finally(() => (state.isMoved = true));
+  for (; !state.isMoved; state.writes += 5) {
+    await write(cluster, 5);
+    await cluster.world.pass(200);
+  }
+  await drained;
+  await cluster.world.pass(5000);
+  expect(cluster.hostsOf(3)).not.toEqual(before);
+  expect((await cluster.replayed()).at(-1)?.sum('count')).toBe(state.writes);
+  expect([gapsOf(cluster), cluster.timeline.bases.size]).toEqual([0, 1]);
+});
+
+it('a shard without a quorum is reported and stops no other group, and its recovery causes a new base', async () => {
+  const cluster = await ArchivedCluster.archiving(5, { count: 1, replicas: 3 });
+  const { world } = cluster;
+  await write(cluster, 2);
+  await world.pass(2000);
+  const { base } = cluster.timeline.tip ?? {};
+  for (const host of cluster.hostsOf(3).slice(0, 2)) world.crash(host);
+  await world.pass(10_000);
+  const node = cluster.uploader;
+  expect(await cluster.query(node, 'SET later 1')).toBe('ok');
+  const { progress = 0 } = cluster.timeline.tip ?? {};
+  await world.pass(60_000);
+  expect(cluster.timeline.tip).toMatchObject({ base, isOneCut: false });
+  expect(cluster.timeline.tip?.progress).toBeGreaterThan(progress);
+  expect((await cluster.failing(node))['backups']).toContain('Cannot archive Raft group 3');
+
+  await world.settle(
+    cluster.at(node).recoverShard(await world.settle(cluster.at(node).planShardRecovery(3))),
+  );
+  await cluster.until('a new base is named', () => ![base, null].includes(cluster.timeline.tip?.base));
+  expect(cluster.timeline.tip?.isOneCut).toBe(true);
+  expect(await cluster.failing(node)).not.toHaveProperty('backups');
+});
+
+it('new nodes archive nothing before the first write, so they can still join one cluster', async () => {
+  const cluster = new ArchivedCluster({ count: 1 });
+  const { createOptions, store } = cluster;
+  cluster.createOptions = (name) => ({ ...createOptions(name), config: { backups: { to: store } } });
+  for (const name of ['n1', 'n2']) await cluster.start(name);
+  await cluster.world.pass(90_000);
+  expect(store.puts).toBe(0);
+  expect(await cluster.failing('n1')).toEqual({});
+  await cluster.join('n2', 'n1');
+  expect(await cluster.query('n2', 'SET first 1')).toBe('ok');
+  await cluster.until('a point is restorable', () => cluster.timeline.latest !== null);
+  expect(new Set(store.objects.keys().map((name) => name.split('/')[0])).size).toBe(1);
+});
+
+it('refuses a database whose transactions cannot be decoded', async () => {
+  const cluster = new ArchivedCluster({ count: 1 });
+  const database = new KvDatabase();
+  delete database.transactions.decode;
+  cluster.createOptions = () => ({ database, config: { backups: { to: cluster.store } } });
+  await expect(cluster.start('n1')).rejects.toThrow('`backups` requires transactions.decode()');
 });
