@@ -201,7 +201,8 @@ export class LogSources {
 async function locksIn({ log, shard }: Replica, after: number, to: number): Promise<readonly LockEntry[]> {
   const transactions = shard?.database.transactions;
   const locks: LockEntry[] = [];
-  for (let from = after + 1; transactions !== undefined && from <= to;) {
+  if (transactions === undefined) return locks;
+  for (let from = after + 1; from <= to;) {
     const { commands, nextIndex } = (await log.readApplied?.(from)) ?? log.applied(from);
     if (transactions.decode === undefined || nextIndex <= from)
       throw managerError('MANAGER_BACKUP_FAILED', `Cannot decode the transactions at entry ${from}.`);

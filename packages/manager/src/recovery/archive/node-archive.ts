@@ -154,9 +154,9 @@ export class NodeArchive {
       const body = members.has(to) ? announcement : { ...announcement, positions: null };
       const call = { timeoutMs: context.config.attemptTimeoutMs, failFast: true };
       // An uploader that has restarted learns the age of the archive from the others.
-      void tryControl(messenger, to, controlMessages.archiveAnnouncement, body, call).then((reply) => {
-        if (reply.type === 'response' && this.#point === null) this.#notePoint(reply.value);
-      });
+      void tryControl(messenger, to, controlMessages.archiveAnnouncement, body, call).then(
+        (reply) => reply.type === 'response' && this.#point === null && this.#notePoint(reply.value),
+      );
     }
   }
 

@@ -1,6 +1,6 @@
 /** Explores every order of events and timers of `manager.archive`, against a model of the work in flight. */
 import { MachineCore, type MachineEffect, type TimerEffect } from '@cluster/core';
-import { expect, it } from 'vitest';
+import { assert, expect, it } from 'vitest';
 import { type ArchiveEvent, archiveMachine } from '../../../src/recovery/archive/archive.machine.ts';
 
 type Work = MachineEffect<typeof archiveMachine>['type'];
@@ -50,13 +50,12 @@ class Model {
   #execute(effect: { readonly type: Work } | TimerEffect, input: Input): void {
     if (effect.type === 'setTimer') return void this.timers.set(effect.timer, effect.delayMs);
     if (effect.type === 'cancelTimer') return void this.timers.delete(effect.timer);
-    expect(this.isLeader, 'only the leader uploads').toBe(true);
-    expect(this.inFlight.map(regionOf), 'one step of each kind at a time').not.toContain(
-      regionOf(effect.type),
-    );
-    expect(this.isResumed || effect.type === 'resume', 'it lists the store first').toBe(true);
-    if (effect.type === 'uploadIncrement') expect(input).toMatchObject({ type: 'COLLECTED', isNew: true });
-    if (effect.type === 'prune') expect(input.type).toBe('BASE_UPLOADED');
+    const { type } = effect;
+    assert(this.isLeader, 'only the leader uploads');
+    assert(!this.inFlight.map(regionOf).includes(regionOf(type)), 'one step of each kind at a time');
+    assert(this.isResumed || type === 'resume', 'it lists the store first');
+    assert(type !== 'uploadIncrement' || ('isNew' in input && input.isNew), 'only a new round is uploaded');
+    assert(type !== 'prune' || input.type === 'BASE_UPLOADED', 'it prunes only after a base');
     this.inFlight.push(effect.type);
   }
 
@@ -75,8 +74,8 @@ it('never overlaps its steps, never stalls as the leader, and does nothing on st
       const { core, inFlight, isLeader, isResumed, timers } = next;
       const isRoundComing =
         inFlight.map(regionOf).includes('log') || timers.keys().some((name) => name.includes('.log.'));
-      expect(isRoundComing, core.state).toBe(isLeader);
-      if (!isLeader) expect(timers.size).toBe(0);
+      assert(isRoundComing === isLeader, `a round is coming in ${core.state}`);
+      assert(isLeader || timers.size === 0, 'standby has no timer');
       const key = JSON.stringify([core.state, isResumed, Math.min(2, Number(core.view['rounds']))]);
       if (!seen.has(key)) seen.set(key, next);
     }

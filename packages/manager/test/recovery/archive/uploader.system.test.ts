@@ -50,11 +50,9 @@ it.each([
 
     const points = await cluster.replayed();
     expect(new Set(points.map(({ sum }) => sum('sent'))).size).toBeGreaterThan(20);
-    for (const { name, startedMs, sum } of points) {
-      expect(sum('received'), name.id).toBe(sum('sent'));
-      expect(sum('sent'), name.id).toBeGreaterThanOrEqual(
-        acknowledgedMs.filter((ms) => ms < startedMs).length,
-      );
+    for (const { startedMs, sum } of points) {
+      expect(sum('received')).toBe(sum('sent'));
+      expect(sum('sent')).toBeGreaterThanOrEqual(acknowledgedMs.filter((ms) => ms < startedMs).length);
     }
     expect(points.at(-1)?.sum('sent')).toBeGreaterThanOrEqual(acknowledgedMs.length);
     expect([gapsOf(cluster), cluster.timeline.bases.size]).toEqual([0, 1]);
@@ -131,9 +129,7 @@ it('notices within an hour that the store was emptied, and takes a new base', as
   const cluster = await ArchivedCluster.archiving(1, { count: 1 }, { everyMs: 600_000, coordination: false });
   cluster.store.objects.clear();
   await cluster.world.pass(3_700_000);
-  expect(cluster.warnings).toContain(
-    'n1: the backup store has lost an object; taking a new base',
-  );
+  expect(cluster.warnings).toContain('n1: the backup store has lost an object; taking a new base');
   const { timeline } = cluster;
   expect(timeline.tip !== null && timeline.isRestorable(timeline.tip)).toBe(true);
 });
