@@ -26,7 +26,9 @@ function newPath(): string {
   return join(parent, 'shop');
 }
 
-describe('the memory store', () => archiveStoreConformance(() => new MemoryArchiveStore()));
+describe('the memory store', () => {
+  archiveStoreConformance(() => new MemoryArchiveStore());
+});
 
 describe('the directory store', () => {
   archiveStoreConformance(() => archiveStore(newPath(), { create: true }));

@@ -114,7 +114,12 @@ async function writes(run: Run, shards: number): Promise<Measured> {
       rate(`${name}: writes, 64 callers`, '1/s', ({ perSecond }) => perSecond),
       cost(`${name}: CPU time per write, all nodes`, 'µs', ({ cpuUs }) => cpuUs),
     ]),
-    expectations: [{ what: `${name}: no write failed ${errors[0] ?? ''}`, held: errors.length === 0 }],
+    expectations: [
+      {
+        what: `${name}: no write failed${errors.length === 0 ? '' : ` (${errors[0]})`}`,
+        held: errors.length === 0,
+      },
+    ],
   };
 }
 

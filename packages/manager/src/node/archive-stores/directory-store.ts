@@ -40,9 +40,13 @@ export class DirectoryStore implements ArchiveStore {
         const stats = await stat(join(parts, file)).catch(nullIfMissing);
         if (stats && Date.now() - stats.mtimeMs > abandonedMs) await rm(join(parts, file), { force: true });
       }
-      // The node's data may be on the same disk.
-      if ((diskSpaceOf(await statfs(parts))?.freeBytes ?? Infinity) - bytes.length < reservedBytes)
-        throw new Error(`it would leave less than ${reservedBytes / 2 ** 20} MiB of free disk space`);
+      // The node's data may be on the same disk, and must not be the first to run out of space.
+      const { freeBytes = Infinity, sizeBytes = 0 } = diskSpaceOf(await statfs(parts)) ?? {};
+      const spareBytes = Math.max(reservedBytes, Math.min(2 ** 30, sizeBytes / 10));
+      if (freeBytes - bytes.length < spareBytes)
+        throw new Error(
+          `it would leave less than ${Math.round(spareBytes / 2 ** 20)} MiB of free disk space`,
+        );
       const part = join(parts, randomUUID());
       try {
         await writeFile(part, bytes, { flag: 'wx', mode: 0o600, flush: true, signal: cancelled });

@@ -59,6 +59,7 @@ export async function openS3Store(to: string, env: Env): Promise<ArchiveStore> {
     region,
     credentials,
     ...(endpoint !== undefined && { endpoint, forcePathStyle: true }),
+    ignoreConfiguredEndpointUrls: true,
     // The mode `auto`, which an environment variable can select, asks the metadata service.
     defaultsMode: 'standard',
     // Many other providers reject these checksums. The signature covers the bytes, and the archive has its own.
