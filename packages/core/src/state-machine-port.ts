@@ -95,6 +95,11 @@ export interface ByteSource {
   readonly progress?: number;
   /** Returns the next chunk, of any length; null at the end. After an error, discard the earlier chunks. */
   next(done: Done<Uint8Array | null>): void;
+  /**
+   * Reads a range of the `sizeBytes`, with the same result at any time until `close`. With it and `flush`, a leader that has no disk space
+   * for a snapshot file streams the snapshot to its followers.
+   */
+  read?(offset: number, length: number, done: Done<Uint8Array>): void;
   /** Releases the stream. Called once, also after the end and after an error. */
   close(): void;
 }

@@ -197,6 +197,10 @@ export class Calls {
     };
   }
 
+  get awaitsSnapshot(): boolean {
+    return this.#snapshots.size > 0;
+  }
+
   snapshotEnded(ref: number, outcome: SnapshotOutcome): void {
     const done = this.#snapshots.get(ref);
     this.#snapshots.delete(ref);

@@ -44,6 +44,7 @@ import {
 } from './config.ts';
 import type { RaftConfigInput } from './generated/options.ts';
 import type { MemberChange } from './core/configuration-changes.ts';
+import { whenSpaceIsLow } from './core/snapshot-policy.ts';
 import { RaftCore } from './core/raft-core.ts';
 import { readProblem } from './core/read-back.ts';
 import type { Rules } from './core/rules.ts';
@@ -135,6 +136,7 @@ export class RaftReplica {
   // Corruption that the state machine has reported while the replica starts.
   #startReport: string | null = null;
   #flushes = false;
+  #isSpaceLow = false;
 
   /**
    * @param rules differ from the thesis's rules only in tests, which check that the bug is found.
@@ -396,6 +398,14 @@ export class RaftReplica {
     return this.#takeSnapshot(false, done);
   }
 
+  /** While disk space is low, the log is kept short. Repeat the call: it also drops the entries that a slow follower has needed. */
+  setSpaceLow(isLow: boolean): void {
+    const isLong = isLow && this.core.log.bytes > whenSpaceIsLow.snapshotBytes + whenSpaceIsLow.logTailBytes;
+    if (this.#phase !== 'running' || (isLow === this.#isSpaceLow && !isLong)) return;
+    this.#isSpaceLow = isLow;
+    this.#dispatch({ type: 'SPACE_LOW', isLow });
+  }
+
   /** A snapshot that is being written already may lack entries that are applied at the call. Then another one is taken. */
   #takeSnapshot(isTemporary: boolean, done: Done<number>, appliedIndex = this.core.appliedIndex): () => void {
     if (this.#phase !== 'running') return refuse(done, this.#notRunning);
@@ -611,6 +621,7 @@ export class RaftReplica {
       groupId: this.config.groupId,
       snapshots,
       storage: guardedSnapshots(storage),
+      mayStream: () => this.#flushes && !this.#calls.awaitsSnapshot,
       onTaking: () => {
         for (const pinned of this.#pinListeners) pinned(this.core.appliedIndex);
       },

@@ -168,6 +168,15 @@ export class StateMachineCaller implements StateMachine {
           this.#stalls.watch(call, done, readProgress),
         ),
       close: () => callUser(logger, 'close() of a snapshot', () => image.close()),
+      ...(typeof image?.read === 'function' && {
+        read: (offset, length, done) =>
+          this.#guard<Uint8Array>(
+            'read() of a snapshot',
+            (answer) => image.read?.(offset, length, answer),
+            isAny,
+            this.#stalls.watch('read() of a snapshot', done),
+          ),
+      }),
       ...(typeof image?.sizeBytes === 'number' && { sizeBytes: image.sizeBytes }),
     };
   }

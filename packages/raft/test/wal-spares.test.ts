@@ -45,6 +45,19 @@ function slowLog(): {
 }
 
 describe('spare segments', () => {
+  it('are returned to a disk that is nearly full', () => {
+    const disk = new TornDisk();
+    let freeBytes = Infinity;
+    const wal = openWal({ ...disk.port(), freeBytes: (done) => done({ ok: true, value: freeBytes }) });
+    recovered(wal);
+    append(wal, 1, 7);
+    cover(wal, 2);
+    expect(sparesOn(disk)).toHaveLength(2);
+    freeBytes = 3 * small.segmentBytes;
+    cover(wal, 5);
+    expect([sparesOn(disk), wal.segments.length, indexesOn(disk)]).toEqual([[], 2, [6, 7]]);
+  });
+
   it('are limited to four, and are reused before any new file is created', () => {
     const disk = new TornDisk();
     const wal = openWal(disk.port());

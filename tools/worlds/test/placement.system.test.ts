@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { buildPlacement } from '../src/placement/build.ts';
 import { type PlacementMutant, placementMutants } from '../src/placement/mutants.ts';
-import { planOf } from '../src/placement/plan.ts';
+import { fullHostsPlan, planOf } from '../src/placement/plan.ts';
 import { findSeed } from './find-seed.ts';
 
 const program = await buildPlacement();
@@ -58,6 +58,15 @@ test('a host whose shards outgrow its disk is relieved, and the moves settle', a
   const { world } = await runPlacement(1, false, plan);
   expect(world.broke).toBeNull();
   expect(world.counters.get('replica.filesRemoved')).toBeGreaterThan(0);
+});
+
+test('each advice of SQL_DISK_FULL works, unless a snapshot needs a file', async () => {
+  const plan = { ...small, ...fullHostsPlan(true) };
+  const { world } = await runPlacement(1, false, plan);
+  expect([world.broke, world.counters.get('followAdvice')]).toEqual([null, 4]);
+  const mutant = placementMutants['snapshotNeedsFile'] as PlacementMutant;
+  const broken = await (await buildPlacement(mutant)).runPlacement(1, false, plan);
+  expect(mutant.breaks).toContain(broken.world.broke?.invariant);
 });
 
 // A host without a snapshot knows of no committed entry after its restart, and needs no epoch. So not every seed shows the bug.

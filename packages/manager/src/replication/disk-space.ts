@@ -41,12 +41,30 @@ export function shortVoters(membership: Members, group: number, voters: readonly
 export const describeShortVoters = (group: number, short: readonly string[]): string =>
   `The shard with Raft group ${group} rejects writes that add data, because it is filling the disks of ${short.join(' and ')}.`;
 
+interface GrowingShard {
+  readonly database: Database;
+  readonly group: number;
+  readonly voters: () => readonly string[];
+  /** Whether the planner moves replicas off hosts that are short of space. */
+  readonly isRelieved: () => boolean;
+}
+
+/** Names only what lets the shard write again. */
+function adviceOf({ database, isRelieved }: GrowingShard): string {
+  const move =
+    isRelieved() && database.space?.streamsSnapshots === true
+      ? ", or add a host for each of them, with free space of three times the shard's size plus 64 MiB, so that its replicas move"
+      : '';
+  return `Nothing was written. Reads and deletes still work. Delete rows of this shard, or add disk space on those hosts${move}. Then retry.`;
+}
+
 /** The error for a statement that would let a shard fill the disks of its voters; null: it may run. */
 export function growthRefusal(
   membership: Members,
-  { database, group, voters }: { database: Database; group: number; voters: () => readonly string[] },
+  shard: GrowingShard,
   { params, sql }: { readonly sql: string; readonly params: readonly SqlValue[] },
 ): ClusterError | null {
+  const { database, group, voters } = shard;
   if (group === mainGroup || database.space === undefined) return null;
   const short = shortVoters(membership, group, voters());
   if (short === null || !database.space.mayGrow(sql, params)) return null;
@@ -55,8 +73,7 @@ export function growthRefusal(
     // So that no sender, of any release, tries one host after another until one of them has not heard of the shortage.
     fault: 'caller',
     message: describeShortVoters(group, short),
-    advice:
-      'Nothing was written. Add disk space there, or add a host so that replicas can move, and then retry. Reads and deletes still work.',
+    advice: adviceOf(shard),
   });
 }
 

@@ -4,6 +4,8 @@
  * Growth counts from the moment when the free space falls below twice a shard's reserve. So neither the size of a shard nor its past
  * makes it a culprit, and one that has been stopped stays one until space returns, its data shrinks, or its replica leaves. The reserve
  * is above the one at which a database rejects every write, which leaves the difference to the other databases.
+ *
+ * From the same moment, the Raft log of any database is kept short. So a log counts as growth only while it cannot be compacted.
  */
 import { type Clock, diskError, type Logger, type TimerHandle } from '@cluster/core';
 import { describeError, encodeJson } from '@cluster/core/support';
@@ -36,12 +38,16 @@ export interface GrowthWatchOptions {
   readonly shards: readonly Pick<Shard, 'database' | 'follow' | 'group' | 'watch'>[];
   /** Undefined: this node has no replica of the group. */
   readonly statusOf: (group: number) => Pick<LogStatus, 'logBytes' | 'voters'> | undefined;
+  readonly setSpaceLow: (group: number, isLow: boolean) => void;
+  /** The free space in the data directory, for a database that does not report its own. */
+  readonly freeBytes: () => Promise<number>;
 }
 
 /** A replica near its reserve. */
 interface Watched {
-  /** Its size when it came near. */
+  /** Its size when it came near, or when deletes or a compaction last made room. */
   readonly start: { readonly usedBytes: number; readonly logBytes: number };
+  readonly peakBytes: number;
   readonly usedBytes: number;
   readonly freeBytes: number;
   /** Whether it is growing, and the free space is below its reserve. */
@@ -63,13 +69,15 @@ export class GrowthWatch {
     const { clock, problems, shards } = options;
     for (const shard of shards) {
       const { group } = shard;
-      if (group === mainGroup) continue;
       let dueMs = -Infinity;
       const poll = (): void => {
         const { space } = shard.database;
-        if (space === undefined || this.#isStopped || clock.nowMs() < dueMs) return;
-        dueMs = clock.nowMs() + pollMs.busy;
-        this.#update(group, this.#measure(group, space));
+        if (this.#isStopped || clock.nowMs() < dueMs) return;
+        dueMs = clock.nowMs() + (space === undefined ? pollMs.idle : pollMs.busy);
+        if (space === undefined) return void this.#pollDisk(group);
+        const watched = this.#measure(group, space);
+        options.setSpaceLow(group, watched !== null);
+        if (group !== mainGroup) this.#update(group, watched);
       };
       this.#polls.push(poll);
       shard.watch.onEntries(poll);
@@ -89,6 +97,11 @@ export class GrowthWatch {
     for (const poll of this.#polls) poll();
   }
 
+  async #pollDisk(group: number): Promise<void> {
+    const freeBytes = await this.#options.freeBytes();
+    if (!this.#isStopped) this.#options.setSpaceLow(group, freeBytes < 2 * reserve.bytesMin);
+  }
+
   /** Null: the replica is far from its reserve, or gone. */
   #measure(group: number, space: DatabaseSpace): Watched | null {
     const { logger, statusOf } = this.#options;
@@ -101,11 +114,19 @@ export class GrowthWatch {
       if (usedBytes === undefined) return null;
       const reservedBytes = Math.min(Math.max(reserve.bytesMin, reserve.share * usedBytes), reserve.bytesMax);
       if (freeBytes >= 2 * reservedBytes) return null;
-      const start = before?.start ?? { usedBytes, logBytes };
+      const start = {
+        usedBytes,
+        ...before?.start,
+        logBytes: Math.min(logBytes, before?.start.logBytes ?? logBytes),
+      };
+      const peakBytes = Math.max(usedBytes, before?.peakBytes ?? 0);
+      // It reuses the space of deleted rows, so it grows again only when that is used up.
+      if (usedBytes <= peakBytes - growth.dataBytes)
+        start.usedBytes = Math.max(start.usedBytes, peakBytes - growth.dataBytes);
       const isGrowing =
         usedBytes - start.usedBytes >= growth.dataBytes || logBytes - start.logBytes >= growth.logBytes;
       const isShort = freeBytes < reservedBytes + (before?.isCulprit === true ? hysteresisBytes : 0);
-      return { start, usedBytes, freeBytes, isCulprit: isGrowing && isShort };
+      return { start, peakBytes, usedBytes, freeBytes, isCulprit: isGrowing && isShort };
     } catch (error) {
       logger.log('debug', 'cannot measure the disk space of a shard', { group, error: describeError(error) });
       return null;

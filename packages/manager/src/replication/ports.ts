@@ -201,6 +201,8 @@ export interface LogPort {
   hasUnappliedCommands(options?: { readonly exceptOwn: boolean }): boolean;
   /** Disables quiescence, so that a leader change is detected as early as possible. */
   disableQuiescence(): void;
+  /** While disk space is low, the log is kept short. */
+  setSpaceLow?(isLow: boolean): void;
   /** How much later this node may notice a partition because the group is quiesced. */
   quiescentMs(): number;
   /**

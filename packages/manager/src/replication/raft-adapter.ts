@@ -84,6 +84,7 @@ export function logComponent(
       return false;
     },
     disableQuiescence: () => raft.replica.disableQuiescence(),
+    setSpaceLow: (isLow) => raft.replica.setSpaceLow(isLow),
     quiescentMs: () => raft.replica.core.quiescentMs,
     applied: (fromIndex) => raft.applied(fromIndex),
     readApplied: (fromIndex) => raft.readApplied(fromIndex),

@@ -216,6 +216,11 @@ export class Replicas {
     return { replica: replica?.handoff.takesTransactions === true ? replica : null, mayForward: true };
   }
 
+  /** Whether the planner moves the replicas of a shard off hosts that are short of disk space. */
+  isRelieved(group: number): boolean {
+    return this.#isPlaced(group) && this.#options.context.placement?.balanceBy !== 'count';
+  }
+
   /** The members that serve the reads of a shard, this node included. A learner of a placed shard is still receiving its data. */
   hostsOf(group: number): readonly string[] {
     const { learners, voters } = this.locate(group).view();

@@ -471,6 +471,8 @@ async function openNode(
     problems: parts.diskProblems,
     shards: databases,
     statusOf: (group) => opened.get(group)?.status(),
+    setSpaceLow: (group, isLow) => opened.get(group)?.setSpaceLow?.(isLow),
+    freeBytes: () => shardHost.freeBytes(),
   });
   closers.growthWatch = () => growth.stop();
   // A new node must be able to start again with the corrected setting.

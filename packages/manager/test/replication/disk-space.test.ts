@@ -112,7 +112,7 @@ it('names the hosts and the way out, to a client and in the health check', async
     code: 'SQL_DISK_FULL',
     stateChanged: false,
     message: expect.stringMatching(`${first} and ${second}|${second} and ${first}`),
-    advice: expect.stringMatching(/Add disk space.*move/),
+    advice: expect.stringMatching(/Delete rows.*add disk space on those hosts\. Then/),
   });
   const { checks } = await world.settle(Promise.resolve(cluster.at(first).healthCheck()));
   expect(JSON.stringify(checks)).toContain('rejects writes that add data');
@@ -135,6 +135,20 @@ it('accepts deletes, and writes again once they have undone the growth', async (
   expect(await write(other, growing, 'SET size 0')).toBe('ok');
   await world.pass(3000);
   expect(await everywhere(growing)).toEqual(['ok']);
+});
+
+it('writes again after a partial delete, until it has reused that space', async () => {
+  await grow([first, second], 30);
+  for (const [size, outcome] of [
+    [50, 'SQL_DISK_FULL'],
+    [40, 'ok'],
+    [49, 'ok'],
+    [50, 'SQL_DISK_FULL'],
+  ] as const) {
+    expect(await write(other, growing, `SET size ${size}`)).toBe('ok');
+    await world.pass(3000);
+    expect(await everywhere(growing)).toEqual([outcome]);
+  }
 });
 
 it('does not stop a large shard that is not growing', async () => {

@@ -23,6 +23,7 @@ it('names the fastest of 256 growing shards, and leaves room for the other gossi
     membership: { member: () => undefined, self: () => ({ tags }), setTag },
     problems: { onChange: () => undefined, reportGrowth: () => undefined },
     shards,
+    setSpaceLow: () => undefined,
     statusOf: () => ({ logBytes: 0, voters: [] }),
   } as never);
   for (nowMs of [0, 1000]) for (const poll of polls) poll();

@@ -133,6 +133,8 @@ export type RaftInput =
   | { readonly type: 'SNAPSHOT'; readonly ref: number; readonly isTemporary?: true }
   /** Whether the log can be compacted by flushing the state machine. False at the start. */
   | { readonly type: 'FLUSH_OFFERED'; readonly flushes: boolean }
+  /** Whether the disk is nearly full, so that the log is kept short. False at the start. */
+  | { readonly type: 'SPACE_LOW'; readonly isLow: boolean }
   | { readonly type: 'STATE_FLUSHED' }
   | { readonly type: 'META_SAVED' }
   | { readonly type: 'SNAPSHOTS_REMOVED' }

@@ -83,11 +83,12 @@ export class Parts {
     });
     this.snapshots = new Snapshots(this.shared, this.applying, this.indexJump, {
       inUse: () => this.sending.inUse,
-      needed: () => [
+      needed: (isSpaceLow) => [
         ...this.sending.awaited.map(({ index }) => index),
         ...this.replication.returning,
-        this.shared.retainedAfter ?? Infinity,
+        isSpaceLow ? Infinity : (this.shared.retainedAfter ?? Infinity),
       ],
+      matched: () => this.replication.matched,
       available: (nowMs, out) => this.sending.snapshotAvailable(nowMs, out),
       installed: ({ index, term }, nowMs, out) => {
         this.repair.installed(nowMs, out);

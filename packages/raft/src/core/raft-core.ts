@@ -371,6 +371,8 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
       case 'FLUSH_OFFERED':
         this.#parts.shared.flushes = input.flushes;
         return;
+      case 'SPACE_LOW':
+        return this.#parts.snapshots.setSpaceLow(input.isLow, out);
       case 'STATE_FLUSHED':
         return this.#parts.snapshots.completed('FLUSHED', nowMs, out);
       case 'DRY_RUN_PASSED':
@@ -703,7 +705,7 @@ export class RaftCore implements ProtocolCore<RaftInput, RaftEffect> {
 
 /** Whether an input is anything other than a timer, an eviction, a link measurement, a heartbeat response, or a broken connection to a non-member. */
 function isWork(input: RaftInput | TimerInput, { config, peers }: Shared): boolean {
-  if (input.type === 'EVICT' || input.type === 'RETAIN') return false;
+  if (input.type === 'EVICT' || input.type === 'RETAIN' || input.type === 'SPACE_LOW') return false;
   // The chunk may be for a follower that is down. One that responds keeps the group active, because it has not caught up.
   if (input.type === 'SNAPSHOT_READ') return config.quiescesEagerly !== true;
   if (input.type === 'PEER_LOST') return peers.includes(input.peer);

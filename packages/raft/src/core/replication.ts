@@ -328,6 +328,11 @@ export class Replication {
     );
   }
 
+  /** The progress of the responsive followers. */
+  get matched(): readonly number[] {
+    return [...this.#peers.values()].flatMap(({ answers, match }) => (answers ? match : []));
+  }
+
   /** Whether the whole log is committed, and these followers have all of it. */
   isSettled(followers: readonly string[]): boolean {
     const { log, commitIndex } = this.#shared;

@@ -7,6 +7,9 @@ import type { LogBase } from './types.ts';
  */
 const expansion = 4;
 
+/** While disk space is low, the log is compacted after so many bytes, and retains so many. */
+export const whenSpaceIsLow = { snapshotBytes: 2 * 1024 * 1024, logTailBytes: 4 * 1024 * 1024 } as const;
+
 /**
  * Whether so much has been applied since the last compaction that the next one is due.
  *
@@ -17,11 +20,13 @@ export function hasGrown(
   appliedIndex: number,
   compactedIndex: number,
   costBytes: number,
+  isSpaceLow = false,
 ): boolean {
   const since = Math.max(compactedIndex, log.base.index);
   const { snapshotEntries, snapshotEntriesMax = snapshotEntries, snapshotBytes } = config;
   const entries = appliedIndex - since;
   const bytes = log.bytesAfter(since) - log.bytesAfter(appliedIndex);
+  if (isSpaceLow && bytes >= whenSpaceIsLow.snapshotBytes) return true;
   if (entries >= snapshotEntriesMax || bytes >= snapshotBytes) return true;
   return entries >= snapshotEntries && bytes >= expansion * costBytes;
 }
@@ -33,16 +38,21 @@ export function hasGrown(
  * within its size limit, it also retains the entries that followers will need after the snapshot that they are being sent.
  *
  * @param needed indexes after which followers will need the log.
+ * @param matched given while disk space is low: the progress of the responsive followers. Only they get the whole tail then.
  * @returns null if the log begins there already.
  */
 export function shortenedTo(
   { log, config }: Shared,
   coveredIndex: number,
   needed: readonly number[],
+  matched?: readonly number[],
 ): LogBase | null {
   let index = Math.max(log.base.index, coveredIndex - config.logTailEntries);
-  while (index < coveredIndex && log.bytesAfter(index) - log.bytesAfter(coveredIndex) > config.logTailBytes)
-    index++;
+  const shorten = (upTo: number, tailBytes: number): void => {
+    while (index < upTo && log.bytesAfter(index) - log.bytesAfter(coveredIndex) > tailBytes) index++;
+  };
+  shorten(coveredIndex, config.logTailBytes);
+  if (matched !== undefined) shorten(Math.min(coveredIndex, ...matched), whenSpaceIsLow.logTailBytes);
   if (log.bytesAfter(log.base.index) <= config.logBytesMax) {
     for (const place of needed) index = Math.min(index, place);
   }

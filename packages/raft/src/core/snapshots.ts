@@ -41,6 +41,8 @@ interface Compaction {
   wantedIndex: number;
   /** `snapshot()` was called. Its file stays until the log has grown again. */
   isPinned: boolean;
+  /** The disk is nearly full, so the log is kept short. */
+  isSpaceLow?: boolean;
 }
 
 const noCompaction: Compaction = {
@@ -70,7 +72,9 @@ export interface SnapshotHooks {
   /** The snapshots that are being sent to followers. */
   readonly inUse: () => readonly SnapshotId[];
   /** Indexes after which followers will need the log. These followers are responsive, and are catching up by a snapshot. */
-  readonly needed: () => readonly number[];
+  readonly needed: (isSpaceLow: boolean) => readonly number[];
+  /** The progress of the responsive followers. */
+  readonly matched: () => readonly number[];
   /** Called when a snapshot may be available to be sent. */
   readonly available: (nowMs: number, out: Out) => void;
   /** Called when a snapshot has replaced the entries that it covers. */
@@ -200,7 +204,13 @@ export class Snapshots implements SnapshotSource {
     if (nowMs < this.#notBeforeMs) return null;
     if (this.#isWanted && appliedIndex >= compaction.wantedIndex) return 'WANTED';
     const costBytes = flushes ? 0 : (this.#latest?.bytes ?? 0);
-    const isGrown = hasGrown(this.#shared, appliedIndex, this.#coveredIndex, costBytes);
+    const isGrown = hasGrown(
+      this.#shared,
+      appliedIndex,
+      this.#coveredIndex,
+      costBytes,
+      compaction.isSpaceLow,
+    );
     if (!flushes) return isGrown ? 'WANTED' : null;
     if (isGrown) compaction.isPinned = false;
     return isGrown || this.#coveredIndex > compaction.flushedIndex ? 'COMPACTION_DUE' : null;
@@ -255,6 +265,11 @@ export class Snapshots implements SnapshotSource {
 
   distrust(id: SnapshotId): void {
     if (this.#latest !== null && isSame(id, this.#latest)) this.#isTrusted = false;
+  }
+
+  setSpaceLow(isLow: boolean, out: Out): void {
+    this.#compaction.isSpaceLow = isLow;
+    if (isLow && this.#jump.base === null && !this.#jump.holdsCompaction) this.#compactLog(out);
   }
 
   released(out: Out): void {
@@ -477,7 +492,13 @@ export class Snapshots implements SnapshotSource {
    */
   #compactLog(out: Out): void {
     if (this.#shared.corruption !== null) return;
-    const base = shortenedTo(this.#shared, this.#coveredIndex, this.#hooks.needed());
+    const matched = this.#compaction.isSpaceLow === true ? this.#hooks.matched() : undefined;
+    const base = shortenedTo(
+      this.#shared,
+      this.#coveredIndex,
+      this.#hooks.needed(matched !== undefined),
+      matched,
+    );
     if (base !== null) this.#shared.rebase(base, null, out);
     if (this.#latest !== null)
       out.emit({ type: 'keepSnapshots', ids: [this.#latest, ...this.#hooks.inUse()] });

@@ -12,6 +12,7 @@ import type {
   StateMachineSnapshots,
   StoredSnapshot,
 } from '../ports.ts';
+import { isSeekable, StreamedSnapshot } from './streamed-snapshot.ts';
 
 export interface SnapshotExecutorOptions {
   readonly groupId: number;
@@ -21,6 +22,8 @@ export interface SnapshotExecutorOptions {
   readonly throttle?: ((bytes: number, send: () => void) => TimerHandle) | undefined;
   /** Called before the state machine takes a snapshot. No entry is applied until it has, so the contents are fixed. */
   readonly onTaking: () => void;
+  /** Whether the state machine can flush, and no caller waits for a snapshot file. */
+  readonly mayStream: () => boolean;
   /** Gives an input to the core. Ignored once the replica has stopped. */
   readonly dispatch: (input: RaftInput) => void;
   /** Stops the replica, because the state machine could not install a snapshot. */
@@ -73,6 +76,9 @@ export class SnapshotExecutor {
   readonly #options: SnapshotExecutorOptions;
   /** The latest complete snapshot on the disk. */
   #latest: StoredSnapshot | null = null;
+  // The snapshots without a file. The latest one may be among them.
+  readonly #streamed = new Set<StreamedSnapshot>();
+  #isStopped = false;
   // The index of the last entry that has changed the state machine.
   #stateIndex = 0;
   // That index when the latest flush began.
@@ -102,8 +108,10 @@ export class SnapshotExecutor {
     this.#stateIndex = Math.max(this.#stateIndex, entries.at(-1)?.index ?? 0, sessions.at(-1)?.index ?? 0);
   }
 
-  /** Drops the chunks that wait for the total rate limit. */
+  /** Drops the streamed snapshots, and the chunks that wait for the total rate limit. */
   stop(): void {
+    this.#isStopped = true;
+    this.#releaseStreamed(() => true);
     for (const chunk of this.#throttled.values()) chunk.cancel();
     this.#throttled.clear();
   }
@@ -120,11 +128,15 @@ export class SnapshotExecutor {
         });
       case 'readSnapshot': {
         const { to, id, offset, length } = effect;
-        const send = (): void =>
-          storage.read(groupId, id, offset, length, (outcome) => {
-            const bytes = outcome.ok && outcome.value.length === length ? outcome.value : null;
-            dispatch({ type: 'SNAPSHOT_READ', to, id, offset, bytes });
-          });
+        const done: Done<Uint8Array> = (outcome) => {
+          const bytes = outcome.ok && outcome.value.length === length ? outcome.value : null;
+          dispatch({ type: 'SNAPSHOT_READ', to, id, offset, bytes });
+        };
+        const send = (): void => {
+          const streamed = this.#streamedAs(id);
+          if (streamed === undefined) storage.read(groupId, id, offset, length, done);
+          else streamed.read(offset, length, done);
+        };
         if (throttle === undefined) return send();
         // A chunk that still waits belongs to a transfer that has ended.
         this.#throttled.get(to)?.cancel();
@@ -161,6 +173,10 @@ export class SnapshotExecutor {
           dispatch({ type: 'SNAPSHOT_FAILED', reason });
         });
       case 'keepSnapshots':
+        // The first one is the latest. A newer one is still being taken.
+        this.#releaseStreamed(
+          (id) => id.index <= (effect.ids[0]?.index ?? 0) && !effect.ids.some(({ crc }) => crc === id.crc),
+        );
         // Snapshots that cannot be removed now are removed after a later snapshot.
         return storage.keepOnly(
           groupId,
@@ -169,6 +185,7 @@ export class SnapshotExecutor {
         );
       case 'removeSnapshots': {
         this.#latest = null;
+        this.#releaseStreamed(() => true);
         const remove = (): void =>
           storage.removeAll?.(groupId, () => dispatch({ type: 'SNAPSHOTS_REMOVED' }));
         if (this.#fileCalls === 0) return remove();
@@ -183,6 +200,15 @@ export class SnapshotExecutor {
         return storage.saveMeta?.(groupId, meta, this.#step({ type: 'META_SAVED' }));
       }
     }
+  }
+
+  #streamedAs({ crc, index }: SnapshotId): StreamedSnapshot | undefined {
+    return [...this.#streamed].find(({ stored: { id } }) => id.index === index && id.crc === crc);
+  }
+
+  #releaseStreamed(isUnneeded: (id: SnapshotId) => boolean): void {
+    for (const streamed of this.#streamed)
+      if (isUnneeded(streamed.stored.id) && this.#streamed.delete(streamed)) streamed.close();
   }
 
   #step(success: RaftInput): Done<void> {
@@ -230,7 +256,9 @@ export class SnapshotExecutor {
     const { groupId, storage } = this.#options;
     const stored = this.#latest;
     if (stored === null) throw errors.snapshotNotTaken(groupId, 'there is none yet.');
-    const image = yield* wait<ByteSource>((done) => storage.open(groupId, stored.id, this.#fileCall(done)));
+    const image =
+      this.#streamedAs(stored.id)?.open() ??
+      (yield* wait<ByteSource>((done) => storage.open(groupId, stored.id, this.#fileCall(done))));
     return { stored, image };
   }
 
@@ -238,8 +266,38 @@ export class SnapshotExecutor {
     const { groupId, snapshots, storage, dispatch } = this.#options;
     this.#options.onTaking();
     const image = yield* wait<ByteSource>((done) => snapshots.take(done));
+    const stateIndex = this.#stateIndex;
     dispatch({ type: 'SNAPSHOT_TAKEN' });
-    return yield* wait<StoredSnapshot>((done) => storage.save(groupId, meta, image, done));
+    if (!isSeekable(image))
+      return yield* wait<StoredSnapshot>((done) => storage.save(groupId, meta, image, done));
+    let streamed: StreamedSnapshot | undefined;
+    try {
+      const lent = { ...image, close: () => undefined };
+      return yield* wait<StoredSnapshot>((done) => storage.save(groupId, meta, lent, done));
+    } catch (error) {
+      if ((error as ClusterError).code !== 'DISK_FULL' || this.#isStopped || !this.#options.mayStream())
+        throw error;
+      streamed = new StreamedSnapshot(groupId, meta, image);
+    } finally {
+      if (streamed === undefined) image.close();
+    }
+    return yield* this.#stream(streamed, { ...meta, stateIndex });
+  }
+
+  /** The log is compacted up to a snapshot. This one does not survive a crash, so the state machine and the metadata must. */
+  *#stream(streamed: StreamedSnapshot, meta: CompactionMeta): Task<StoredSnapshot> {
+    const { groupId, snapshots, storage } = this.#options;
+    this.#streamed.add(streamed);
+    try {
+      yield* wait<void>((done) => snapshots.flush?.(done));
+      if (this.#isStopped) throw errors.storageClosed();
+      yield* wait<void>((done) => storage.saveMeta?.(groupId, meta, done));
+      yield* streamed.seal();
+      return streamed.stored;
+    } catch (error) {
+      if (this.#streamed.delete(streamed)) streamed.close();
+      throw error;
+    }
   }
 
   *#verify(id: SnapshotId): Task<void> {

@@ -7,7 +7,9 @@ import { snapshotDamaged } from '../errors.ts';
 import type { ByteSource, StoredSnapshot } from '../ports.ts';
 import { decodeTrailer, HeadDecoder, partBytes, preambleBytes, trailerBytes } from './format.ts';
 
-const chunkBytes = 1024 * 1024;
+export const chunkBytes: number = 1024 * 1024;
+
+export type ReadableFile = Pick<DiskFile, 'close' | 'path' | 'read' | 'size'>;
 
 interface Head {
   readonly meta: SnapshotMeta;
@@ -37,14 +39,14 @@ export function* checkWhole(file: DiskFile, groupId: number, id: SnapshotId): Ta
   return { id, meta };
 }
 
-function* readHead(file: DiskFile, groupId: number): Task<Head> {
+function* readHead(file: ReadableFile, groupId: number): Task<Head> {
   const head = yield* tryReadHead(file, groupId);
   if (head === null) throw snapshotDamaged(file.path, 'its header is invalid');
   return head;
 }
 
 /** @returns null if the head is corrupt. */
-export function* tryReadHead(file: DiskFile, groupId: number): Task<Head | null> {
+export function* tryReadHead(file: ReadableFile, groupId: number): Task<Head | null> {
   const decoder = new HeadDecoder(groupId);
   for (;;) {
     const at = decoder.bytes;
@@ -62,7 +64,7 @@ export function* tryReadHead(file: DiskFile, groupId: number): Task<Head | null>
  * everything is right.
  */
 export function imageOf(
-  file: DiskFile,
+  file: ReadableFile,
   groupId: number,
   id: SnapshotId,
   close: () => void = () => file.close(() => undefined),

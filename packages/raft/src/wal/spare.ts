@@ -48,6 +48,15 @@ export class SpareSegments {
     spare.state = 'renamed';
   }
 
+  /** Returns their space to the file system. One that is being overwritten stays. */
+  *discard(): Task<void> {
+    for (const spare of this.#spares) {
+      if (spare.state !== 'ready' && spare.state !== 'old') continue;
+      spare.state = 'none';
+      yield* wait<void>((done) => this.#disk.remove(spare.path, () => done({ ok: true, value: undefined })));
+    }
+  }
+
   /** Begins to overwrite the segments that were kept. Their old names have to be gone from the disk. */
   prepare(): void {
     for (const spare of this.#spares) if (spare.state === 'renamed') spare.state = 'old';

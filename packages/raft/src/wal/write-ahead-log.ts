@@ -56,7 +56,7 @@ import { discardCorrupt, intactPart } from './repair.ts';
 import { entryOverheadBytes, type OpenSegment, type Segment } from './segment.ts';
 import { encodeFrame } from './sliced-frames.ts';
 import { sliceBytesFor, Slices } from './slices.ts';
-import { SpareSegments } from './spare.ts';
+import { spareNames, SpareSegments } from './spare.ts';
 import { deletionOf, isTombstone, noBase, withoutTombstone } from './tombstone.ts';
 
 /** Where the log is, and how it is written. */
@@ -121,7 +121,7 @@ export class WriteAheadLog implements LogStorage {
   readonly #awareOfLoss = new Set<number>();
   // Number of tasks that read segments. No segment is removed meanwhile.
   #readers = 0;
-  // A group has been deleted, and its space is being returned to the file system.
+  // A group has been deleted, or the disk is nearly full, so space is being returned to the file system.
   #isShrinking = false;
   #opening: Done<void>[] | null = null;
   #chain: Chain = { crc: 0, sequence: 0 };
@@ -439,6 +439,11 @@ export class WriteAheadLog implements LogStorage {
   }
 
   *#reclaim(): Task<void> {
+    // On a nearly full disk, the state machine needs the space more than commits need spare segments.
+    if (!(yield* this.#hasSpaceFor(spareNames.length * this.#config.segmentBytes))) {
+      this.#isShrinking = true;
+      yield* this.#spares.discard();
+    }
     yield* this.#dropCovered();
     const copy = this.#planner.next(this.#segments, this.#obsolete, this.#isShrinking);
     if (copy === null || !(yield* this.#hasSpaceFor(copy.bytes))) return void (this.#isShrinking = false);

@@ -63,7 +63,7 @@ export class Ledger implements StateMachine {
     for (;;) {
       const piece = yield* wait<Uint8Array | null>((done) => image.next(done));
       if (piece === null) break;
-      bytes.push(...piece);
+      for (const byte of piece) bytes.push(byte);
     }
     const lines = words(Uint8Array.from(bytes)).split('\n');
     this.lines.splice(0, this.lines.length, ...(bytes.length === 0 ? [] : lines));

@@ -262,6 +262,8 @@ export interface DatabaseSpace {
   usedBytes(): number | null;
   /** False for a statement that only reads or deletes. It runs even while the shard may not grow. */
   mayGrow(sql: string, params: readonly SqlValue[]): boolean;
+  /** Whether it has `flush`, and its snapshots have `read`. A replica can then move off hosts that have no room for a snapshot file. */
+  readonly streamsSnapshots?: boolean;
 }
 
 /** Optional: load reports and detection of divergence. */

@@ -4,6 +4,7 @@ import type { World } from '@cluster/sim';
 import {
   applyTransactionEntry,
   type Database,
+  type DatabaseSpace,
   type DatabaseTransactions,
   type DatabaseWatch,
   type Holder,
@@ -52,6 +53,8 @@ export interface ListDatabaseOptions {
   readonly prng: Prng;
   /** Whether its file is the base of the Raft log, as SQLite's is. */
   readonly flushes: boolean;
+  /** The sizes that it reports. */
+  readonly space?: Pick<DatabaseSpace, 'freeBytes' | 'usedBytes'> | undefined;
 }
 
 type LockOutcome = ReturnType<typeof lockOutcomeOf>;
@@ -85,6 +88,7 @@ export class ListDatabase implements Database {
     lockOutcomes: () => this.#lockOutcomes,
   };
   readonly watch: DatabaseWatch = { read: async (request) => readHistory(this.#state.history, request) };
+  readonly space?: DatabaseSpace;
   readonly #options: ListDatabaseOptions;
   #phase: 'new' | 'open' | 'released' = 'new';
   #state: State;
@@ -93,6 +97,12 @@ export class ListDatabase implements Database {
 
   constructor(options: ListDatabaseOptions) {
     this.#options = options;
+    if (options.space)
+      this.space = {
+        ...options.space,
+        mayGrow: (sql) => !this.classify(sql).readOnly,
+        streamsSnapshots: options.flushes,
+      };
     this.#state = {
       group: options.group,
       lists: {},
@@ -177,9 +187,14 @@ export class ListDatabase implements Database {
 
   readonly #take = (done: Done<ByteSource>): void => {
     const { group, history, holder, lists } = this.#state;
-    const chunks = [encode({ group, history, holder, lists })];
-    const next: ByteSource['next'] = (read) => read({ ok: true, value: chunks.shift() ?? null });
-    done({ ok: true, value: { next, close: () => undefined } });
+    // Raft checks the disk space only for a snapshot above a mebibyte.
+    const padding = Buffer.alloc(this.space?.usedBytes() ? 2 ** 20 : 0, ' ');
+    const bytes = Buffer.concat([encode({ group, history, holder, lists }), padding]);
+    const chunks = [bytes];
+    const read: ByteSource['read'] = (offset, length, answer) =>
+      answer({ ok: true, value: bytes.subarray(offset, offset + length) });
+    const next: ByteSource['next'] = (answer) => answer({ ok: true, value: chunks.shift() ?? null });
+    done({ ok: true, value: { next, read, sizeBytes: bytes.length, close: () => undefined } });
   };
 
   readonly #install: NonNullable<StateMachine['snapshots']>['install'] = (meta, source, done) => {

@@ -9,7 +9,7 @@ import { SimulatedPorts, sqliteOn } from '@cluster/sql/internal';
 import type { AppliedEntry, Database } from '@cluster/transactions';
 import { countingCalls } from './api-coverage.ts';
 import { invariants } from './invariants.ts';
-import { ListDatabase } from './list-database.ts';
+import { ListDatabase, type ListDatabaseOptions } from './list-database.ts';
 import { Process } from './process.ts';
 import { errorText } from './result.ts';
 import { TrackedClock } from './tracked-clock.ts';
@@ -42,7 +42,10 @@ export interface ProcessOptions {
       })
     | undefined;
   /** Lists take the place of SQLite. */
-  readonly lists?: { readonly flushes: boolean };
+  readonly lists?: {
+    readonly flushes: boolean;
+    readonly spaceOf?: (group: number) => ListDatabaseOptions['space'];
+  };
   /** Asked before each batch of a shard. False: the batch never completes. */
   readonly survives?: (entries: readonly AppliedEntry[]) => boolean;
   /** Sees each batch before a database applies it. */
@@ -133,7 +136,7 @@ export class NodeProcess extends Process<Manager> {
     const database: Database =
       lists === undefined
         ? sqliteOn(this.#sqlPorts, { dir: join(directory, name) })
-        : new ListDatabase({ world, node, group, dir: name, prng, flushes });
+        : new ListDatabase({ world, node, group, dir: name, prng, flushes, space: lists.spaceOf?.(group) });
     this.databases.set(group, database);
     if (lists === undefined && counted !== undefined && group !== 0) this.#bindToDisk(database, group);
     const { onApply, survives } = this.options;

@@ -4,6 +4,7 @@ import type { World } from '@cluster/sim';
 import type { AppliedEntry } from '@cluster/transactions';
 import { Clients } from '../cluster/clients.ts';
 import { Deployment } from '../cluster/deployment.ts';
+import type { ListDatabaseOptions } from '../cluster/list-database.ts';
 import type { Machine } from '../cluster/machine.ts';
 import { pick } from '../cluster/mix.ts';
 import { type ProcessOptions, shardFile, shardName } from '../cluster/node-process.ts';
@@ -31,6 +32,8 @@ export class Fleet extends Deployment {
   lacksShards: (machine: Machine) => boolean = () => false;
   /** They report no free space, although their writes still succeed. */
   readonly shortOfSpace = new Set<Machine>();
+  /** The sizes of a shard that fills its hosts, and their free space. */
+  readonly filling = { usedBytes: new Map<number, number>(), freeBytes: new Map<Machine, number>() };
   /** Its list of `voters` omits it, so it has no Raft log. */
   gateway: Machine | null = null;
   /** Seeds that have not started yet. A node that lists only itself stays alone if the others form the cluster before it listens. */
@@ -103,6 +106,10 @@ export class Fleet extends Deployment {
         ? [...this.machines.values()].filter((one) => one !== gateway)
         : [...new Set([...this.hosts, ...this.recoveredHosts, ...this.laterHosts])];
     const isPlacing = replicas !== 'all' && machine !== gateway && !this.oldHosts.has(machine);
+    const spaceOf = (group: number): ListDatabaseOptions['space'] => ({
+      freeBytes: () => this.filling.freeBytes.get(machine) ?? Infinity,
+      usedBytes: () => this.filling.usedBytes.get(group) ?? 0,
+    });
     return {
       ...options,
       config: {
@@ -118,10 +125,12 @@ export class Fleet extends Deployment {
         freeBytes: () =>
           machine.disk.full || this.shortOfSpace.has(machine)
             ? 0
-            : (this.sizes?.freeBytes(machine) ?? 2 ** 40),
+            : (this.filling.freeBytes.get(machine) ?? this.sizes?.freeBytes(machine) ?? 2 ** 40),
         sizeOf: (path) => {
           const group = this.groups.find((one) => shardFile(one) === path);
-          return group === undefined ? undefined : this.sizes?.measure(group);
+          return group === undefined
+            ? undefined
+            : (this.filling.usedBytes.get(group) ?? this.sizes?.measure(group));
         },
         onFileRemoved: (path) => {
           const group = this.groups.find((one) => shardFile(one) === path);
@@ -129,7 +138,7 @@ export class Fleet extends Deployment {
         },
       },
       ...(this.lacksShards(machine) && { counted: undefined, databases: options.databases.slice(0, 1) }),
-      ...(database === 'lists' && { lists: { flushes } }),
+      ...(database === 'lists' && { lists: { flushes, spaceOf } }),
       survives: (entries) => this.survives?.(machine.name, entries) ?? true,
       log: (level, message) => {
         this.note(`  ${machine.name} ${level}: ${message}`);

@@ -42,6 +42,7 @@ export const invariants = {
   movesStop: 'after the faults, the moves stop',
   movesSettle: 'while the sizes of the shards only vary a little, the moves settle',
   relieved: 'a nearly full host gives replicas away',
+  adviceWorks: 'each advice of SQL_DISK_FULL lets a shard that has filled its hosts write again',
   quiesces: 'after the faults, every idle shard quiesces',
   serves: 'after the faults, every node is ready and serves every shard',
   wayOut:

@@ -2,7 +2,7 @@
 import type { Patch } from '../cluster/build.ts';
 import { type Mutant, prepend } from '../cluster/mutants.ts';
 import { invariants } from './invariants.ts';
-import { type ActionName, type Plan, planOf } from './plan.ts';
+import { type ActionName, fullHostsPlan, type Plan, planOf } from './plan.ts';
 
 export type PlacementMutant = Mutant<Plan>;
 
@@ -239,6 +239,18 @@ export const placementMutants: Readonly<Record<string, PlacementMutant>> = {
     patches: [prepend('planner/layout.ts', 'isShort', 'return false')],
     breaks: [invariants.relieved],
     plan: during('outgrowDisk', { hasSizes: true, nodes: 5, shards: 3 }),
+  },
+  snapshotNeedsFile: {
+    name: 'shortage: a leader without space for a snapshot file sends none',
+    patches: patch('snapshots/executor.ts', '!this.#options.mayStream()', 'true'),
+    breaks: [invariants.adviceWorks],
+    plan: during('fillHosts', fullHostsPlan(true)),
+  },
+  deletesMakeNoRoom: {
+    name: 'shortage: a shard stays stopped although it can reuse the space of deleted rows',
+    patches: patch('replication/growth-watch.ts', 'usedBytes <= peakBytes - growth.dataBytes', 'false'),
+    breaks: [invariants.adviceWorks],
+    plan: during('fillHosts', fullHostsPlan(true)),
   },
   leaveStartsNoRepair: {
     name: 'blocked leave: a shard waits for `replaceAfterMs` although a host is waiting to leave',

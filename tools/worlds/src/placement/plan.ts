@@ -4,6 +4,7 @@ import { drawPriorities, pick } from '../cluster/mix.ts';
 import type { badEntries } from './bad-entries.ts';
 import type { disasters } from './disasters.ts';
 import type { elections } from './elections.ts';
+import type { fullHosts } from './full-hosts.ts';
 import { drawMix, type Mix } from './mix.ts';
 import type { operations } from './operations.ts';
 import type { orchestrations } from './orchestrator.ts';
@@ -13,6 +14,7 @@ export type ActionName = keyof (typeof operations &
   typeof badEntries &
   typeof disasters &
   typeof elections &
+  typeof fullHosts &
   typeof orchestrations &
   typeof reverts);
 
@@ -99,8 +101,13 @@ export const planOf = (
   ...more,
 });
 
+/** No host is free to take a replica, and the Raft logs are short. */
+export const fullHostsPlan = (flushes: boolean): Partial<Plan> =>
+  planOf('fillHosts', { nodes: 3, racks: 1, database: 'lists', isAged: true, flushes });
+
 export function drawPlan(seed: number): Plan {
   const plan = drawPlanWithoutSizes(seed);
+  if (Prng.fromSeed(seed, 'full hosts').chance(0.02)) return { ...plan, ...fullHostsPlan(plan.flushes) };
   // Its own generator keeps the plans of the other seeds as they are.
   const prng = Prng.fromSeed(seed, 'sizes');
   if (plan.replicas === 'all' || !prng.chance(0.3)) return plan;

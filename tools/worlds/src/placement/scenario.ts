@@ -7,6 +7,7 @@ import { disasters } from './disasters.ts';
 import { elections } from './elections.ts';
 import { StepFaults } from './faults.ts';
 import type { Fleet } from './fleet.ts';
+import { fullHosts } from './full-hosts.ts';
 import { invariants } from './invariants.ts';
 import { type Step, steps } from './observer.ts';
 import { operations, provide } from './operations.ts';
@@ -16,7 +17,15 @@ import { reverts } from './reverts.ts';
 import { Watchers } from './watchers.ts';
 import { Workload } from './workload.ts';
 
-const actions = { ...operations, ...badEntries, ...disasters, ...elections, ...orchestrations, ...reverts };
+const actions = {
+  ...operations,
+  ...badEntries,
+  ...disasters,
+  ...elections,
+  ...fullHosts,
+  ...orchestrations,
+  ...reverts,
+};
 
 /** Many times what the longest seed needs. */
 const eventsMax = 600_000;

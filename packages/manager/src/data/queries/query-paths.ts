@@ -222,7 +222,11 @@ export class QueryPaths {
           : this.#noVoters(what),
       disks: {
         growthRefusal: (write) =>
-          growthRefusal(membership, { database: write.database, group, voters }, write),
+          growthRefusal(
+            membership,
+            { database: write.database, group, voters, isRelieved: () => replicas.isRelieved(group) },
+            write,
+          ),
         // Without shards, the one database has filled the disk itself, and would only go on to fill the others.
         hasSpaceElsewhere: () =>
           replicas.databases.some((shard) => shard.group !== mainGroup) &&

@@ -62,7 +62,10 @@ export interface NodeTransactionsOptions {
   readonly participants: Readonly<Record<string, Participant>>;
   /** Replicated databases of this node. */
   readonly shards: readonly Shard[];
-  readonly replicas: Pick<Replicas, 'assertUnfenced' | 'locate' | 'of' | 'route' | 'serving' | 'usable'>;
+  readonly replicas: Pick<
+    Replicas,
+    'assertUnfenced' | 'isRelieved' | 'locate' | 'of' | 'route' | 'serving' | 'usable'
+  >;
   /** The default timeout of a transaction. */
   readonly timeoutMs: number;
   readonly onSettled: (key: PartKey, outcome: TransactionOutcome) => void;
@@ -138,7 +141,11 @@ export class NodeTransactions {
       const { group, name } = shard;
       const voters = (): readonly string[] => replicas.of(group)?.log.position().voters ?? [];
       const refusalOf = (statement: Statement): ClusterError | null =>
-        growthRefusal(options.membership, { database: shard.database, group, voters }, statement);
+        growthRefusal(
+          options.membership,
+          { database: shard.database, group, voters, isRelieved: () => replicas.isRelieved(group) },
+          statement,
+        );
       this.#shards.set(name, new ShardParticipant(name, participant, refusalOf));
     }
     this.#participations = new ParticipationEngine({

@@ -31,6 +31,8 @@ const ledShardSchema = configurationIdSchema.extend({
     }),
   ),
   bytes: z.number().min(0),
+  /** It needs no disk space to send a snapshot. */
+  streams: z.boolean().optional(),
   target: nodeIds.nullable(),
   problem: refusalSchema,
   failedHost: z.string().nullable(),

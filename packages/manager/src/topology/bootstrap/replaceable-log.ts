@@ -133,6 +133,7 @@ export class ReplaceableLog {
       hasFailed: () => this.#current?.hasFailed() ?? false,
       hasUnappliedCommands: (options) => this.#current?.hasUnappliedCommands(options) ?? false,
       disableQuiescence: () => this.#current?.disableQuiescence(),
+      setSpaceLow: (isLow) => this.#current?.setSpaceLow?.(isLow),
       quiescentMs: () => this.#current?.quiescentMs() ?? 0,
       silenceMs: () => this.#current?.silenceMs?.() ?? 0,
       resumedMs: () => this.#current?.resumedMs?.() ?? -Infinity,

@@ -40,6 +40,16 @@ export class SnapshotSource {
     void settle(this.#next(), done);
   }
 
+  read(offset: number, length: number, done: Done<Uint8Array>): void {
+    const { pageBytes } = this.#options;
+    const skipped = offset % pageBytes;
+    const pages = this.#pages(1 + (offset - skipped) / pageBytes, Math.ceil((skipped + length) / pageBytes));
+    void settle(
+      pages.then((chunk) => chunk.subarray(skipped, skipped + length)),
+      done,
+    );
+  }
+
   close(): void {
     this.#options.close();
   }
@@ -49,11 +59,19 @@ export class SnapshotSource {
     check();
     const count = Math.min(chunkBytes / pageBytes, checksums.length + 1 - this.#nextPage);
     if (count === 0) return null;
+    this.#nextPage += count;
+    return this.#pages(this.#nextPage - count, count);
+  }
+
+  async #pages(first: number, count: number): Promise<Buffer> {
+    const { checksums, pageBytes, check } = this.#options;
+    check();
     this.#freeSpace ??= await FreeSpace.of(checksums.length, (page) => this.#read(page, 1));
-    const chunk = await this.#read(this.#nextPage, count);
+    const chunk = await this.#read(first, count);
     // SQLite then opens the snapshot read-only without creating files beside it.
-    if (this.#nextPage === 1) setJournalMode(chunk, 'rollback');
-    for (const page of pagesIn(chunk, pageBytes)) this.#freeSpace.erase(this.#nextPage++, page);
+    if (first === 1) setJournalMode(chunk, 'rollback');
+    for (const [at, page] of [...pagesIn(chunk, pageBytes)].entries())
+      this.#freeSpace.erase(first + at, page);
     return chunk;
   }
 

@@ -65,6 +65,9 @@ export function serveHostReports(options: PlannerOptions): void {
         learners,
         followers,
         bytes,
+        streams:
+          options.replicas.databases.find((shard) => shard.group === group)?.database.space
+            ?.streamsSnapshots === true,
         ...move,
       },
     ];

@@ -45,6 +45,8 @@ export interface ShardView {
   /** Its move in the last plan. */
   readonly previous: Move | null;
   readonly bytes: number;
+  /** Whether its leader can send a snapshot without storing it first. */
+  readonly streams?: boolean;
   /** Its size without recent growth that may be temporary. Null if no leader has reported one to this planner. */
   readonly steadyBytes: number | null;
   readonly faults: ReadonlyMap<string, Fault>;
@@ -81,9 +83,11 @@ const bytesToReceive = ({ bytes }: ShardView): number => 2 * bytes + 64 * mebi;
  * that use up their reserves.
  */
 const logReserveBytes = 16 * mebi;
-/** What a sender needs: above a mebibyte, what Raft requires for a snapshot. */
-const bytesToSend = ({ bytes }: ShardView): number =>
-  bytes <= mebi ? logReserveBytes : bytes + Math.min(Math.max(bytes, 24 * mebi), 64 * mebi);
+/** What a sender needs: above a mebibyte, what Raft requires for a snapshot file, or else room for the entries of the move. */
+function bytesToSend({ bytes, streams }: ShardView): number {
+  if (bytes <= mebi) return logReserveBytes;
+  return streams === true ? 4 * mebi : bytes + Math.min(Math.max(bytes, 24 * mebi), 64 * mebi);
+}
 /** An optional move leaves room for the host's data to grow by this much. */
 const headroom = 0.25;
 /** Near the reserve at which a host rejects writes, and less than any move leaves. */

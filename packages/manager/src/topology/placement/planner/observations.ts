@@ -200,7 +200,7 @@ export class Observations {
       const unknown = { leaderId: null, learners: [], target: null, bytes: lastBytes ?? 0, steadyBytes };
       return { ...unknown, group, voters, previous: isElecting ? previous : null, faults, refusals };
     }
-    const { bytes, learners, nodeId: leaderId, target, voters } = leader;
+    const { bytes, learners, nodeId: leaderId, streams = false, target, voters } = leader;
     for (const id of [...voters, ...learners]) {
       const fault = this.#fault(survey, leader, id, id === previous?.to);
       if (fault !== null) faults.set(id, fault);
@@ -213,7 +213,19 @@ export class Observations {
       const reason = this.#reasonOf(groups.get(group));
       if (reason !== null) refusals.set(id, reason);
     }
-    return { group, leaderId, voters, learners, target, previous, bytes, steadyBytes, faults, refusals };
+    return {
+      group,
+      leaderId,
+      voters,
+      learners,
+      target,
+      previous,
+      bytes,
+      streams,
+      steadyBytes,
+      faults,
+      refusals,
+    };
   }
 
   /** The shard's leader decides whether a replica responds. A host that only the planner cannot reach keeps its replicas. */
