@@ -73,6 +73,7 @@ export const calls = new CallChecks('SQL_ARGUMENT_INVALID', {
     sqlite: {
       dir: rules.name,
       resultBytesMax: rules.whole(1),
+      memoryBytesMax: rules.whole(1),
       writeTimeMaxMs: rules.whole(1),
       lightFirst: rules.flag,
       scrubBytesPerSecond: rules.whole(0),

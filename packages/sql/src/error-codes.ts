@@ -14,6 +14,7 @@ export const sqlErrors = {
   SQL_EMPTY: 'The SQL string contains no statement.',
   SQL_IDEMPOTENCY_KEY_REUSED:
     'The idempotency key was already used for a different statement or different parameters.',
+  SQL_MEMORY_LIMIT: 'The query, or the dry run of the write, exceeded the memory limit. Nothing has changed.',
   SQL_MIGRATION_CHANGED: 'A schema migration was edited after it was applied.',
   SQL_NODES_OUTDATED: 'The write must wait until all nodes run the same release.',
   SQL_NOT_ALLOWED: 'The statement is non-deterministic, or accesses something outside the database.',

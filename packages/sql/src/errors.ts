@@ -33,6 +33,16 @@ const reusedKey = (error: string): ClusterError =>
     retry: 'useless',
   });
 
+/** @param how `together`: it was the largest of the statements that have exceeded the limit of their sum. */
+export const memoryExceeded = (bytesMax: number, how: 'alone' | 'together'): ClusterError =>
+  new ClusterError({
+    code: 'SQL_MEMORY_LIMIT',
+    fault: 'caller',
+    message: `The statement${how === 'alone' ? '' : ' and concurrent ones'} exceeded the memory limit of ${Math.ceil(bytesMax / 2 ** 20)} MiB. Nothing has changed.`,
+    advice: `Check for a join without a condition, or an aggregate over too many rows. Otherwise ${how === 'alone' ? '' : 'retry later, or '}raise \`memoryBytesMax\`.`,
+    ...(how === 'alone' && { retry: 'useless' }),
+  });
+
 /** Rejects a write that would use the space reserved for the Raft log. */
 export const diskFull = (dir: string): ClusterError =>
   new ClusterError({

@@ -81,6 +81,11 @@ export interface SqliteOptions {
   /** Maximum size of a result of `query` and `read`, in bytes. Default 8 MiB. `rows()` has no limit. */
   readonly resultBytesMax?: number;
   /**
+   * Memory limit of a query or a dry run in a child process, in bytes. Default 512 MiB, and at most a third of the container's memory. All
+   * such statements together get that third, or this limit if it is higher.
+   */
+  readonly memoryBytesMax?: number;
+  /**
    * Time limit of the dry run for a write that may never end, such as a recursive CTE or a join without a condition, in milliseconds. A
    * database larger than 50 MB gets proportionally more, a transaction that changes the schema 12 times as much, and `migrate()` has no
    * limit. Default 5000.
@@ -190,6 +195,7 @@ export class SqliteDatabase implements Database {
       resultBytesMax = sqliteDefaults.resultBytesMax,
       writeTimeMaxMs: timeMaxMs = sqliteDefaults.writeTimeMaxMs,
       lightFirst = sqliteDefaults.lightFirst,
+      memoryBytesMax,
       scrubBytesPerSecond,
     } = options;
     const ports = (this.#ports = givenPorts.get(options) ?? systemPorts(options.worker));
@@ -208,6 +214,7 @@ export class SqliteDatabase implements Database {
       ports,
       node,
       applying,
+      memoryBytesMax,
       lightFirst,
       scrubBytesPerSecond,
       mayOpen: () => this.#local.host?.mayOpenFiles?.() !== false,
@@ -226,6 +233,7 @@ export class SqliteDatabase implements Database {
         node,
         path,
         timeMaxMs,
+        memoryBytesMax,
         read: (ask) => this.#read(ask),
         exclusively: (work) => this.#writer.exclusively(() => this.#longWork.lockingFile(work)),
       });
@@ -443,6 +451,7 @@ export class SqliteDatabase implements Database {
     freeBytes: () => this.#disk.freeBytes,
     usedBytes: () => this.#open?.reading.position()?.usedBytes ?? null,
     mayGrow,
+    streamsSnapshots: true,
   };
 
   /** Serves the manager's `watch()`. */

@@ -9,6 +9,8 @@ export interface WorkerPorts {
   readonly stackReserveBytes?: number;
   /** Opens a connection that may outlive the current call. */
   connect(path: string, options?: { readonly readOnly: boolean }): DatabaseFile;
+  /** The memory of the whole process. Absent in simulations. */
+  usedMemoryBytes?(): number;
   /** Infinity for a file system that does not report its size. */
   freeBytes(directory: string): number;
 }

@@ -1,5 +1,5 @@
 /** The entry point of a database's worker threads, and of the dry-run process. */
-import { parentPort, resourceLimits, Worker, workerData } from 'node:worker_threads';
+import { parentPort, resourceLimits, workerData } from 'node:worker_threads';
 import { compileStackMb } from './sqlite/depth/limits.ts';
 import { enveloped, onEnveloped } from './threads/envelope.ts';
 import { useGate } from './threads/exit-gate.ts';
@@ -8,6 +8,7 @@ import { parentSignals } from './threads/parent-signals.ts';
 import { serve } from './threads/worker/serve.ts';
 import { serveWriters } from './threads/worker/serve-writers.ts';
 import { systemWorkerPorts } from './threads/worker/system-worker-ports.ts';
+import { startWatchdog, type WithinLimit } from './threads/worker/watchdog.ts';
 import type { WorkerPorts } from './worker-ports.ts';
 
 if (parentPort !== null) {
@@ -31,12 +32,19 @@ if (parentPort !== null) {
     });
 } else if (process.send !== undefined) {
   for (const signal of parentSignals) process.on(signal, () => undefined);
-  endWithParent(Number(process.argv[3]));
-  run(JSON.parse(process.argv[2] ?? '') as ThreadData, {
-    send: process.send.bind(process),
-    onRequest: (take) => process.on('message', take),
-    close: () => process.disconnect?.(),
-  });
+  const send = process.send.bind(process);
+  // Node keeps the requests until there is a listener.
+  void startWatchdog(Number(process.argv[3])).then((withinLimit) =>
+    run(
+      JSON.parse(process.argv[2] ?? '') as ThreadData,
+      {
+        send,
+        onRequest: (take) => process.on('message', take),
+        close: () => process.disconnect?.(),
+      },
+      withinLimit,
+    ),
+  );
 } else throw new Error('This program runs as a thread or a process of @cluster/sql.');
 
 interface Port {
@@ -50,28 +58,16 @@ function portsFor({ purpose }: ThreadData | WritersData): WorkerPorts {
   return { ...systemWorkerPorts, stackReserveBytes: (stackSizeMb - compileStackMb) * 1024 * 1024 };
 }
 
-function run(data: ThreadData, { send, onRequest, close }: Port): void {
+function run(
+  data: ThreadData,
+  { send, onRequest, close }: Port,
+  withinLimit: WithinLimit = (_, work) => work(),
+): void {
   const handle = serve(data, portsFor(data));
   onRequest(
     onEnveloped((request: Request) => {
-      send(enveloped(handle(request)));
+      withinLimit(request, () => send(enveloped(handle(request))));
       if (request.call === 'close') close();
     }),
   );
-}
-
-/**
- * A process inside a statement does not notice that its parent has died, and would run forever. A watchdog thread does. It checks both
- * ways: a dead parent can be signalled until it is reaped, and Windows never changes the parent's ID.
- */
-function endWithParent(parent: number): void {
-  process.once('disconnect', () => process.exit());
-  const watch = `
-    const { workerData: parent } = require('node:worker_threads');
-    const end = () => process.kill(process.pid, 'SIGKILL');
-    setInterval(() => {
-      if (process.ppid !== parent) end();
-      try { process.kill(parent, 0); } catch { end(); }
-    }, 1000);`;
-  new Worker(watch, { eval: true, execArgv: [], workerData: parent }).unref();
 }

@@ -18,6 +18,11 @@ const blocks: readonly string[] = [
         'the query is queued. With `sqlite({ lightFirst: true })`, queries that are usually slow leave two processes free',
       ],
       [
+        'memory of long queries and dry runs',
+        "`memoryBytesMax` (512 MiB) each, and a third of the container's memory together",
+        '`SQL_MEMORY_LIMIT`',
+      ],
+      [
         'writes in the Raft log',
         'as many as the database applies in 50 ms',
         'writes are queued and scheduled fairly',
@@ -171,7 +176,7 @@ const blocks: readonly string[] = [
       ],
       [
         'free space that a host needs',
-        "twice the shard's size plus 64 MiB for each move to it. An optional move also needs a quarter of the size of the host's shards, and a voter with 16 MiB and the space for a snapshot",
+        "twice the shard's size plus 64 MiB for each move to it. An optional move also needs a quarter of the size of the host's shards, and a voter with 16 MiB and the space for a snapshot. To stream a SQLite shard above 1 MiB, a voter needs only 4 MiB",
       ],
     ],
   ),

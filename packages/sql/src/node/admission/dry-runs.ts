@@ -12,7 +12,7 @@
 import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { ClusterError, type Done, type TimerHandle } from '@cluster/core';
+import { ClusterError, type Done, type Outcome, type TimerHandle } from '@cluster/core';
 import {
   FairQueue,
   formatDuration,
@@ -28,7 +28,7 @@ import { DiskSpace } from '../apply/disk-space.ts';
 import type { DryRunCalls } from '../threads/messages.ts';
 import { isMigration } from '../import/migration-table.ts';
 import type { ReaderThread } from '../reads/read-pool.ts';
-import { withFewRows } from '../sqlite/plans.ts';
+import { largeValue, withFewRows } from '../sqlite/plans.ts';
 import { NodeResources } from '../node-resources.ts';
 import { FairSlots } from '../threads/fair-slots.ts';
 import type { SharedFile } from '../threads/shared-thread.ts';
@@ -41,7 +41,7 @@ const verdictTtlMs = 60_000;
 const verdictsMax = 4096;
 /** For the whole node. One caller gets half of them. */
 const processesMax = 4;
-/** Literals do not change a statement's plan. */
+/** Literals do not change a statement's plan. Only those of {@link largeValue} change its verdict. */
 const values = /'[^']*(?:''[^']*)*'|-?\b\d[\w.]*(?:[-+]\d+)?\b|\bNULL\b/g;
 /** Nor do further rows of a list. */
 const furtherRows = /(\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*\))(?:\s*,\s*\1)+/g;
@@ -58,6 +58,7 @@ export interface DryRunsOptions {
   readonly ports: SqlPorts;
   readonly node?: NodeResources;
   readonly path: string;
+  readonly memoryBytesMax?: number | undefined;
   readonly timeMaxMs: number;
   readonly read: <T>(ask: (thread: ReaderThread, done: Done<T>) => void) => Promise<T>;
   /** Runs work while the writer thread leaves the database file unlocked. */
@@ -73,7 +74,7 @@ export interface DryRunCall {
   readonly earlierMs?: number;
 }
 
-/** Makes a call to the process. @returns null if it has exceeded its time or failed. */
+/** Makes a call to the process. @returns null if it has exceeded its time or failed. @throws ClusterError `SQL_MEMORY_LIMIT` */
 type Limited = <T>(timeMaxMs: number, call: (done: Done<T>) => void) => Promise<{ readonly value: T } | null>;
 
 interface Processes {
@@ -108,7 +109,7 @@ export class DryRuns {
     const { ports, path, node = new NodeResources(ports) } = options;
     this.#copiesDir = join(dirname(path), 'dry-runs');
     this.#node = node;
-    this.#file = { path };
+    this.#file = { path, memoryBytesMax: options.memoryBytesMax };
   }
 
   /** The limit of a dry run in a transaction that changes the schema. */
@@ -305,7 +306,10 @@ export class DryRuns {
     const { pool, slots } = this.#node.shared(createProcesses);
     const { thread, leave } = await pool.take(slots, { file: this.#file, caller, signal });
     admission?.started?.();
-    const limited: Limited = async (timeMaxMs, call) => {
+    const limited = async <T>(
+      timeMaxMs: number,
+      call: (done: Done<T>) => void,
+    ): Promise<{ readonly value: T } | null> => {
       const dueMs = ports.clock.nowMs() + timeMaxMs;
       // An endless statement may also fill a disk, with rows or with the temporary file of a sort.
       const disks = [dirname(this.#options.path), tmpdir()].map((dir) => new DiskSpace(dir, ports));
@@ -318,14 +322,12 @@ export class DryRuns {
         );
       let timer = watch();
       const stopListening = onAbort(signal, () => thread.kill());
-      const result = await toPromise(call).then(
-        (value) => ({ value }),
-        () => null,
-      );
+      const outcome = await new Promise<Outcome<T>>(call);
       timer.cancel();
       stopListening();
       throwIfAborted(signal);
-      return result;
+      if (!outcome.ok && outcome.error.code === 'SQL_MEMORY_LIMIT') throw outcome.error;
+      return outcome.ok ? outcome : null;
     };
     try {
       const hasStarted = await toPromise<void>((done) => thread.call('start', [], done)).then(
@@ -345,7 +347,7 @@ export class DryRuns {
 class NeedsCopy extends Error {}
 
 const withoutValues = (sql: string): string =>
-  withFewRows(sql).replace(values, '?').replace(furtherRows, '$1');
+  (largeValue.test(sql) ? '\0' : '') + withFewRows(sql).replace(values, '?').replace(furtherRows, '$1');
 const changesSchema = (sql: string): boolean => parseStatements(sql).some(isSchemaChange);
 const sqlSteps = ({ steps }: Script): readonly SqlStep[] => steps.filter((step) => step.kind === 'sql');
 

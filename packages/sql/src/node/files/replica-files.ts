@@ -42,6 +42,7 @@ export interface ReplicaFilesOptions {
   readonly node: NodeResources;
   readonly applying: ApplyOptions;
   readonly lightFirst: boolean;
+  readonly memoryBytesMax: number | undefined;
   readonly scrubBytesPerSecond: number | undefined;
   /** False: the directory is not this database's now, and a late call must not create it again. */
   readonly mayOpen?: () => boolean;
@@ -195,7 +196,14 @@ export class ReplicaFiles {
       await toPromise<void>((done) => writer.call('start', [], done));
       // A shared thread may outlive the rest, and keep its connection until then.
       const guard = (port: ThreadPort): ThreadPort => main.keepFor(this.#guarded(port));
-      const reading = main.keepFor(new ReadDispatch(ports, path, { node, lightFirst, guard }));
+      const reading = main.keepFor(
+        new ReadDispatch(ports, path, {
+          node,
+          lightFirst,
+          guard,
+          memoryBytesMax: this.#options.memoryBytesMax,
+        }),
+      );
       const checkStructure = (): Promise<void> => reading.checkStructure();
       const scrubber = new Scrubber({
         ports,

@@ -2,8 +2,8 @@
  * Chooses where a query runs.
  *
  * Point reads run on the main thread. The SQLite binding cannot interrupt a statement, and a thread inside one cannot be terminated. So
- * threads run only queries whose plan bounds their run time. Any other query runs in a child process, which is killed when the caller
- * cancels. The threads and processes belong to the node, and serve all its databases.
+ * threads run only queries whose plan bounds their run time and memory. Any other query runs in a child process, which is killed when the
+ * caller cancels, or at its memory limit. The threads and processes belong to the node, and serve all its databases.
  */
 import type { Clock, Done, TimerHandle } from '@cluster/core';
 import { onAbort, StatementTimes, type Ticket, toPromise } from '@cluster/core/support';
@@ -94,7 +94,7 @@ function createPools(
   };
 }
 
-export interface ReadDispatchOptions extends Pick<SharedFile, 'guard'> {
+export interface ReadDispatchOptions extends Pick<SharedFile, 'guard' | 'memoryBytesMax'> {
   readonly node?: NodeResources;
   readonly lightFirst?: boolean;
 }
@@ -116,11 +116,11 @@ export class ReadDispatch {
   #isClosed = false;
 
   constructor(ports: SqlPorts, path: string, options: ReadDispatchOptions = {}) {
-    const { node = new NodeResources(ports), lightFirst = false, guard } = options;
+    const { node = new NodeResources(ports), lightFirst = false, guard, memoryBytesMax } = options;
     this.#clock = ports.clock;
     this.#backgroundClock = ports.backgroundClock;
     this.#isAlone = node.isAlone;
-    this.#file = { path, ...(guard && { guard }) };
+    this.#file = { path, memoryBytesMax, ...(guard && { guard }) };
     this.#lightFirst = lightFirst;
     this.#short = new ShortReads(path, ports, node.isShard ? node.shardCount : 0);
     this.#pools = node.shared(createPools);

@@ -37,6 +37,7 @@ import {
   insertsAtOnce,
   isProportional,
   isShort,
+  mayNeedMuchMemory,
   type Operation,
   type PlanStep,
   withFewRows,
@@ -251,12 +252,17 @@ export class Connection {
     return this.#compiling(null, work);
   }
 
-  /** Whether the plans of all statements show that their work is proportional to the data. Null: the only statement does not compile. */
+  /**
+   * Whether the plans of all statements show that their work is proportional to the data, and needs little memory. Null: the only
+   * statement does not compile.
+   */
   isProportional(statements: readonly Statement[]): boolean | null {
     try {
-      return statements.every(({ sql: whole, verb }) => {
+      return statements.every(({ sql: whole, verb, readOnly }) => {
+        if (verb === 'explain') return true;
         const sql = withFewRows(whole);
-        return verb === 'explain' || isProportional(this.#planOf(sql), this.programOf(sql));
+        const [plan, program] = [this.#planOf(sql), this.programOf(sql)];
+        return isProportional(plan, program) && !mayNeedMuchMemory(sql, program, readOnly);
       });
     } catch {
       // One of several may use a table that an earlier one creates.
@@ -268,7 +274,7 @@ export class Connection {
   isShort({ sql, verb }: Statement, isLarge: boolean): boolean {
     if (verb === 'explain') return true;
     try {
-      return isShort(this.#planOf(sql), isLarge);
+      return isShort(this.#planOf(sql), isLarge) && !mayNeedMuchMemory(sql, this.programOf(sql), true);
     } catch {
       return true;
     }

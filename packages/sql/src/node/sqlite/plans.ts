@@ -109,6 +109,37 @@ export function isShort(plan: readonly PlanStep[], isLarge: boolean): boolean {
   return depthOf(plan, 0, mayRepeat(plan, 2)) <= 1;
 }
 
+/** A call whose length is not a small literal, or a format with such a width. */
+export const largeValue: RegExp =
+  /(?:zero|random)blob\s*\((?!\s*\d{1,4}\s*\))|%[-+#,!]*\d{0,4}\.?(?:\d{5}|\*)/i;
+
+const callsOf = (program: readonly Operation[], names: RegExp): number =>
+  program.filter(({ opcode, p4 }) => /^(?:AggStep|Function|PureFunc)/.test(opcode) && names.test(p4 ?? ''))
+    .length;
+
+/** Whether a statement creates values that may be far larger than its input. No meter can stop it within a row. */
+export const makesLargeValues = (sql: string, operations: readonly Operation[]): boolean =>
+  callsOf(operations, /^(?:zeroblob|randomblob|printf|format)\(/) > 0 && largeValue.test(sql);
+
+/**
+ * Whether a statement may need much memory, even if it reads each row once. SQLite limits the length of a JSON aggregate only at its end,
+ * and that of other values one by one. A dry run costs far more than a query in a child process, so a write may hold two large values.
+ */
+export function mayNeedMuchMemory(sql: string, operations: readonly Operation[], isQuery: boolean): boolean {
+  const [main = [], ...perRow] = programsOf(operations);
+  const allowed = isQuery ? 0 : 2;
+  const values = main.filter(({ opcode }) => /^(?:Function|PureFunc|Concat)/.test(opcode)).length;
+  if (values > allowed && makesLargeValues(sql, main)) return true;
+  if (callsOf(main, /^(?:group_concat|string_agg)\(/) > allowed) return true;
+  const aggregates = (program: readonly Operation[]): boolean => callsOf(program, /^jsonb?_group_/) > 0;
+  // A write often takes one JSON value apart, and puts it together again.
+  const isOfOneValue =
+    !isQuery && loopsIn(main).every(({ opcode }) => opcode === 'VNext') && !makesLargeValues(sql, main);
+  return (
+    (aggregates(main) && !isOfOneValue) || perRow.some((one) => aggregates(one) && scansIn(one).length > 0)
+  );
+}
+
 /** The operations that end a loop over the rows of a table or a subquery. Each jumps back to `p2`. */
 const loopsIn = (program: readonly Operation[]): readonly Operation[] =>
   program.filter(

@@ -1,5 +1,5 @@
 /**
- * Stops a query that visits too many rows, although the SQLite binding cannot interrupt a statement.
+ * Stops a query that visits too many rows or takes too much memory, although the SQLite binding cannot interrupt a statement.
  *
  * Whether a join or an aggregate is cheap depends on the data, and only running it shows that. So each of its tables is shadowed by a
  * common table expression that calls a function for each visited row, and that function throws at the limit. The query runs in this form
@@ -17,13 +17,15 @@ import { isBoundedProgram, isLimitedLoop, type ProgramLimits, rowMeter } from '.
 import type { Connection } from './connection.ts';
 import { withCommonTables } from './internal-tables.ts';
 import { withMeteredLoops } from './metered-loops.ts';
-import { haveSameAccess, isProportionalApartFrom } from './plans.ts';
+import { haveSameAccess, isProportionalApartFrom, largeValue, makesLargeValues } from './plans.ts';
 import { quotedName, rowIdOf } from './row-ids.ts';
 import { commonTableOf } from './view-inlining.ts';
 
 const threadLimits: ProgramLimits = { operationsMax: 20_000, iterationsMax: 20_000, allowsAnyFunction: true };
 /** For a query whose rows are expensive, such as large strings. */
 const threadTimeMaxMs = 1000;
+/** A statement stops once the process has grown by this much. If another thread has caused that, it is only repeated in a child process. */
+const memory = { growthBytesMax: 32 * 1024 * 1024, pollMs: 2 };
 const knownMax = 512;
 const textLengthMax = 256 * 1024;
 const keptTextLength = 16 * 1024;
@@ -41,13 +43,15 @@ export class RowMeter {
   readonly #connection: Connection;
   #visitsLeft = 0;
   #dueMs = Infinity;
+  /** When the memory is measured next, and the first result. */
+  #memory = { dueMs: Infinity, firstBytes: 0 };
   /** By their SQL, under one schema. Null: the query cannot be metered. */
   #known = { schema: NaN, queries: new Map<string, Metered | null>() };
 
   constructor(connection: Connection) {
     this.#connection = connection;
     const visit = (): number => {
-      if (this.#dueMs !== Infinity && connection.ports.clock.nowMs() > this.#dueMs) this.#visitsLeft = 0;
+      if (this.#dueMs !== Infinity && this.#isOverLimit()) this.#visitsLeft = 0;
       if (--this.#visitsLeft < 0) throw new Error('the query visits too many rows');
       return 1;
     };
@@ -63,6 +67,17 @@ export class RowMeter {
   start(visitsMax: number, timeMaxMs = Infinity): void {
     this.#visitsLeft = visitsMax;
     this.#dueMs = timeMaxMs === Infinity ? Infinity : this.#connection.ports.clock.nowMs() + timeMaxMs;
+    this.#memory = { dueMs: this.#dueMs - timeMaxMs + memory.pollMs, firstBytes: 0 };
+  }
+
+  #isOverLimit(): boolean {
+    const { ports } = this.#connection;
+    const nowMs = ports.clock.nowMs();
+    if (nowMs > this.#dueMs) return true;
+    if (nowMs < this.#memory.dueMs) return false;
+    const bytes = ports.usedMemoryBytes?.() ?? 0;
+    this.#memory = { dueMs: nowMs + memory.pollMs, firstBytes: this.#memory.firstBytes || bytes };
+    return bytes - this.#memory.firstBytes > memory.growthBytesMax;
   }
 
   /**
@@ -118,10 +133,18 @@ export class RowMeter {
       this.#known = { schema, queries: new Map() };
     let metered = this.#known.queries.get(sql);
     if (metered === undefined) {
-      metered = readOnly ? this.#compile(sql) : this.#compileWrite(sql);
+      metered = this.#makesLargeValues(sql) ? null : readOnly ? this.#compile(sql) : this.#compileWrite(sql);
       if (sql.length <= keptTextLength) this.#known.queries.set(sql, metered);
     }
     return metered;
+  }
+
+  #makesLargeValues(sql: string): boolean {
+    try {
+      return largeValue.test(sql) && makesLargeValues(sql, this.#connection.programOf(sql));
+    } catch {
+      return true;
+    }
   }
 
   #compile(original: string): Metered | null {

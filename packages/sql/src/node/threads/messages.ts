@@ -119,7 +119,11 @@ export interface Request {
   readonly call: CallName | 'close' | 'disconnect' | 'shrink';
   readonly args: readonly unknown[];
   /** In a thread that reads several files; see `shared-thread.ts`. `disconnect` closes this connection, and `shrink` frees its cache. */
-  readonly connection?: { readonly id: number; readonly path: string };
+  readonly connection?: {
+    readonly id: number;
+    readonly path: string;
+    readonly memoryBytesMax?: number | undefined;
+  };
 }
 
 export type Reply = {

@@ -9,6 +9,8 @@ import { Thread, type ThreadPort } from './thread.ts';
 /** A database file from its opening until it is closed or replaced. */
 export interface SharedFile {
   readonly path: string;
+  /** Of one statement in a child process. Undefined: the default. */
+  readonly memoryBytesMax?: number | undefined;
   /** Is applied to every connection. */
   readonly guard?: (port: ThreadPort) => ThreadPort;
 }
@@ -60,7 +62,7 @@ export class SharedThread<C extends Calls> {
     const connections = this.#connections.get(file) ?? [];
     const cached = connections.find(isFree);
     if (cached !== undefined) return cached;
-    const address = { id: this.#addresses.size + 1, path: file.path };
+    const address = { id: this.#addresses.size + 1, path: file.path, memoryBytesMax: file.memoryBytesMax };
     const port = this.#portFor(address);
     const connection = new Thread<C>(file.guard?.(port) ?? port);
     this.#addresses.set(connection, address);

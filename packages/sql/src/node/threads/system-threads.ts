@@ -12,6 +12,7 @@ import { startGated } from './gated-threads.ts';
 import { inheritedOptions } from './inherited-flags.ts';
 import type { Reply, Request, WritersData, ThreadData } from './messages.ts';
 import { parentSignals } from './parent-signals.ts';
+import { ProcessMemory } from './process-memory.ts';
 import type { ThreadPort } from './thread.ts';
 import { serve } from './worker/serve.ts';
 import { systemWorkerPorts } from './worker/system-worker-ports.ts';
@@ -63,7 +64,7 @@ export function startProcess(program: URL, data: ThreadData): ThreadPort {
       // With V8's default, a deep write that never ends would fail its dry run early, and so be admitted.
       execArgv: [...execArgv, `--stack-size=${compileStackMb * 1024}`],
       serialization: 'advanced',
-      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+      stdio: ['ignore', 'pipe', 'ignore', 'ipc'],
     }),
   );
 }
@@ -75,6 +76,7 @@ export function startProcess(program: URL, data: ThreadData): ThreadPort {
 class ProcessPort extends EventEmitter implements ThreadPort {
   readonly #fork: () => ChildProcess;
   #child: ChildProcess;
+  #memory: ProcessMemory | null = null;
   /** The requests for a replacement. Null once the process has responded or was killed. */
   #unserved: Request[] | null = [];
   #isReferenced = true;
@@ -88,7 +90,8 @@ class ProcessPort extends EventEmitter implements ThreadPort {
   postMessage(request: Request): void {
     this.#unserved?.push(request);
     // A process that has not started, for lack of file descriptors, has no `send`. It emits an error.
-    if (this.#child.pid !== undefined) this.#child.send(enveloped(request), () => undefined);
+    if (this.#child.pid !== undefined)
+      this.#child.send(enveloped(this.#memory?.limit(request) ?? request), () => undefined);
   }
 
   ref(): void {
@@ -111,6 +114,7 @@ class ProcessPort extends EventEmitter implements ThreadPort {
   #start(): ChildProcess {
     const child = withoutAsyncContext(this.#fork);
     if (child.pid !== undefined) lowerPriority(child.pid);
+    const memory = (this.#memory = new ProcessMemory(child));
     return child
       .on(
         'message',
@@ -120,10 +124,14 @@ class ProcessPort extends EventEmitter implements ThreadPort {
         }),
       )
       .on('error', (error) => this.emit('error', error))
-      .on('exit', (_code, signal) => {
-        if (this.#unserved === null || signal === null || !parentSignals.includes(signal)) this.emit('exit');
-        else this.#replace(this.#unserved.splice(0));
-      });
+      .on('exit', (_code, signal) =>
+        memory.afterLastReport((error) => {
+          if (error !== null) this.emit('error', error);
+          else if (this.#unserved === null || signal === null || !parentSignals.includes(signal))
+            this.emit('exit');
+          else this.#replace(this.#unserved.splice(0));
+        }),
+      );
   }
 
   #replace(requests: readonly Request[]): void {

@@ -34,6 +34,8 @@ export function failed(why: string, shardCount?: number): ClusterError {
   });
 }
 
+const asError = (why: ClusterError | string): ClusterError => (typeof why === 'string' ? failed(why) : why);
+
 type Args<C, Name extends keyof C> = C[Name] extends (...args: infer Given) => unknown ? Given : never;
 type Value<C, Name extends keyof C> = C[Name] extends (...args: never) => infer Given ? Given : never;
 
@@ -41,7 +43,7 @@ export class Thread<C extends Calls> {
   readonly #port: ThreadPort;
   readonly #pending = new Map<number, Done<unknown>>();
   #nextId = 1;
-  #failure: string | null = null;
+  #failure: ClusterError | string | null = null;
   #holder: HolderMark = null;
 
   constructor(port: ThreadPort) {
@@ -51,7 +53,7 @@ export class Thread<C extends Calls> {
       if (port.screen === undefined) this.#take(reply, null);
       else port.screen(reply, (error) => this.#take(reply, error));
     });
-    port.on('error', (error) => this.#fail(describeFailure(error)));
+    port.on('error', (error) => this.#fail(ClusterError.is(error) ? error : describeFailure(error)));
     port.on('exit', () => this.#fail('its worker thread has exited'));
   }
 
@@ -95,7 +97,7 @@ export class Thread<C extends Calls> {
 
   #request(call: Request['call'], args: readonly unknown[], done: Done<unknown>): void {
     if (this.#failure !== null) {
-      done({ ok: false, error: failed(this.#failure) });
+      done({ ok: false, error: asError(this.#failure) });
       return;
     }
     const id = this.#nextId++;
@@ -113,10 +115,10 @@ export class Thread<C extends Calls> {
     else done?.(reply.ok ? { ok: true, value: reply.value } : { ok: false, error: failed(reply.error) });
   }
 
-  #fail(why: string): void {
+  #fail(why: ClusterError | string): void {
     this.#failure ??= why;
     const waiting = [...this.#pending.values()];
     this.#pending.clear();
-    for (const done of waiting) done({ ok: false, error: failed(why) });
+    for (const done of waiting) done({ ok: false, error: asError(why) });
   }
 }

@@ -9,6 +9,14 @@ export const systemWorkerPorts: WorkerPorts = {
   clock: { nowMs: () => performance.now() },
   wallClock: { nowMs: () => Date.now() },
   connect: (path, options) => new DatabaseFile(path, { ...options, timeout: 60_000 }),
+  usedMemoryBytes: () => {
+    try {
+      return process.memoryUsage.rss();
+    } catch {
+      // On Linux it needs a file descriptor.
+      return NaN;
+    }
+  },
   freeBytes: (directory) => {
     try {
       // As `diskSpaceOf()`, whose entry point is too large for a thread.

@@ -1,0 +1,47 @@
+// Which statements may need much memory, so that only a meter or a child process may run them.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it } from 'vitest';
+import { Reader } from '../src/node/reads/worker/read-worker.ts';
+import { systemWorkerPorts } from '../src/node/threads/worker/system-worker-ports.ts';
+import { mayBeLong } from '../src/results.ts';
+import { Replica } from './support/replica.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'sql-memory-'));
+const replica = new Replica(join(folder, 'data.db'));
+replica.run('CREATE TABLE t (id INTEGER PRIMARY KEY, a); INSERT INTO t (a) VALUES (1), (2), (3), (4)');
+let [nowMs, usedBytes, growthBytes] = [0, 1, 0];
+const reader = new Reader(replica.path, true, {
+  ...systemWorkerPorts,
+  clock: { nowMs: () => (nowMs += 5) },
+  usedMemoryBytes: () => (usedBytes += growthBytes),
+});
+afterAll(() => {
+  reader.close();
+  replica.engine.close();
+  rmSync(folder, { recursive: true });
+});
+
+it.each([
+  ["INSERT INTO t (a) VALUES (hex(randomblob(4)) || '-' || hex(randomblob(12)))", false],
+  ["INSERT INTO t (a) VALUES (printf('%.2f', ?) || printf('%05d', ?))", false],
+  ['INSERT INTO t (a) VALUES (zeroblob(?))', false],
+  ['INSERT INTO t (a) SELECT group_concat(a) FROM t', false],
+  ['UPDATE t SET a = (SELECT json_group_array(value) FROM json_each(?)) WHERE id = 1', false],
+  ['INSERT INTO t (a) SELECT json_group_array(a) FROM t', true],
+  ['INSERT INTO t (a) SELECT jsonb_group_object(id, a) FROM t', true],
+  ["INSERT INTO t (a) SELECT json_group_array(printf('%.1000000c', 'x')) FROM json_each(?)", true],
+  ['INSERT INTO t (a) VALUES (max(randomblob(?), randomblob(?), randomblob(?)))', true],
+])('whether %s needs a dry run: %s', (sql, needs) => expect(!reader.isProportional(sql)).toBe(needs));
+
+it.each(['json_group_array', 'group_concat'])(
+  'a thread runs %s() only while the process grows little',
+  (name) => {
+    const read = (): unknown => reader.read({ sql: `SELECT ${name}(a) FROM t`, params: [] }, 1000);
+    growthBytes = 1e6;
+    expect(read()).toMatchObject({ ok: true });
+    growthBytes = 20e6;
+    expect(read()).toBe(mayBeLong);
+  },
+);
