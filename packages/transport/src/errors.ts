@@ -152,6 +152,16 @@ export function streamClosed(peer: string): ClusterError {
   return error('TRANSPORT_STREAM_CLOSED', 'caller', 'useless', message);
 }
 
+/** @param cause the reason that `writable.abort()` was given. */
+export const streamResetHere = (peer: string, cause?: unknown): ClusterError =>
+  new ClusterError({
+    code: 'TRANSPORT_STREAM_CLOSED',
+    fault: 'caller',
+    message: `The stream with ${peer} was reset by this side.`,
+    advice: overAdvice,
+    cause,
+  });
+
 export const writeAfterHandler = (peer: string): ClusterError =>
   error(
     'TRANSPORT_STREAM_CLOSED',
@@ -245,7 +255,10 @@ export class RemoteHandlerError extends ClusterError {
       code: 'TRANSPORT_REMOTE_ERROR',
       fault: 'peer',
       message: `${peer} answered with ${code}: ${message}`,
-      advice: 'See the code of the remote error.',
+      advice:
+        code === 'HANDLER_FAILED'
+          ? "The application's handler of this message threw: correct the handler, or the message."
+          : 'See the code of the remote error.',
       retry: 'unsafe',
       stateChanged: true,
       ...(code === 'TRANSPORT_PEER_STOPPING' && {
@@ -266,7 +279,7 @@ export function handlerError(error: unknown): ClusterError {
   const code = (error as { code?: unknown } | null)?.code;
   return new ClusterError({
     code: typeof code === 'string' && code !== '' ? code : 'HANDLER_FAILED',
-    fault: 'bug',
+    fault: 'caller',
     message: describeError(error),
     advice: 'The handler of this message threw.',
     cause: error,

@@ -6,8 +6,8 @@ import type { Priority } from './peer/outgoing.ts';
 import type { ByteStream, StreamHandlers } from './peer/byte-stream.ts';
 import {
   streamAborted,
-  streamClosed,
   streamNotRead,
+  streamResetHere,
   streamTimedOut,
   streamTorn,
   waitAborted,
@@ -82,13 +82,13 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
   readonly #clock: Clock;
   /** Created when the signal is first used. */
   #broken: AbortController | null = null;
-  #brokenBy: ClusterError | null = null;
   /** Created when `draining` is first used. */
   #draining: AbortController | null = null;
   readonly #inbox = new Inbox();
   #ended = false;
   /** This side stopped reading before the end. */
   #isCut = false;
+  /** Why the stream was reset or lost. */
   #error: ClusterError | null = null;
   /** Set when the peer has stopped reading. The other direction stays open. */
   #unread: ClusterError | null = null;
@@ -102,6 +102,9 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
   #endDrained: Done<void> | null = null;
   #readable: ReadableBytes | null = null;
   #writable: WritableStream<Uint8Array> | null = null;
+  /** The controllers of `readable` and `writable`, which must fail even while nothing reads or writes. */
+  #source: ReadableStreamDefaultController | null = null;
+  #sink: WritableStreamDefaultController | null = null;
   #hasReadToEnd = false;
   #hasEndedWriting = false;
   #openIterators = 0;
@@ -132,17 +135,17 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
         this.#ended = true;
         this.#wake();
       },
-      onReset: (error) => {
-        this.#error = error;
-        this.#inbox.clear();
-        this.#wake();
-        this.#fail(error);
-      },
+      onReset: (error) => this.#fail(error),
       onDrain: () => this.#drain({ ok: true, value: undefined }),
       onUnread: (error) => {
         this.#unread = error;
         this.#refusal = null;
         this.#drain({ ok: false, error });
+        // A handler that returns also stops reading. `Duplex.fromWeb` would drop its unread response if `writable` failed now.
+        if (!(this.#of.ours && this.#ended && this.#readable?.locked === true && this.#isBeingRead))
+          this.#sink?.error(error);
+        this.#hasEndedWriting = true;
+        if (this.#isHandlerDone) this.end();
       },
       onDraining: (reason) => this.#draining?.abort(reason),
       onGone: () => {
@@ -165,7 +168,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
   /** Aborts when the stream is reset or lost. It does not abort on a normal end. */
   get signal(): AbortSignal {
     this.#broken ??= new AbortController();
-    if (this.#brokenBy !== null) this.#broken.abort(this.#brokenBy);
+    if (this.#error !== null) this.#broken.abort(this.#error);
     return this.#broken.signal;
   }
 
@@ -187,7 +190,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
    */
   write(bytes: Uint8Array, options: StreamWaitOptions = noOptions): Promise<void> {
     if (!(bytes instanceof Uint8Array)) return Promise.reject(calls.mistake('write', { bytes }));
-    const over = this.#brokenBy ?? this.#unread;
+    const over = this.#error ?? this.#unread;
     if (over !== null) return markHandled(Promise.reject(over));
     if (this.#lateWrite !== null) return Promise.reject(this.#lateWrite());
     if (options.signal?.aborted === true)
@@ -212,7 +215,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
   end(): void {
     this.#hasEndedWriting = true;
     if (this.#refusal === null) this.#of.end();
-    else if (this.#brokenBy === null)
+    else if (this.#error === null)
       this.#abort(streamTorn(this.peer), 'TRANSPORT_BACKPRESSURE', 'the writer could not send all data');
     if (this.#isHandlerDone && !this.#isBeingRead) this.stopReading();
   }
@@ -235,13 +238,9 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
     };
   }
 
-  /** Aborts both directions. The peer's reads and writes fail with `code`. */
+  /** Aborts both directions. The peer's reads and writes fail with `code`, and those of this side with `TRANSPORT_STREAM_CLOSED`. */
   reset(code?: string, reason?: string): void {
-    this.#inbox.clear();
-    this.#of.reset(code, reason);
-    this.#ended = true;
-    this.#wake();
-    this.#fail(this.#error ?? streamClosed(this.peer));
+    this.#abort(streamResetHere(this.peer), code, reason);
   }
 
   /**
@@ -252,6 +251,8 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
     this.#inbox.clear();
     this.#of.stopReading();
     this.#wake();
+    if (this.#isCut) this.#source?.error(streamNotRead(this.peer));
+    if (this.#unread !== null) this.#sink?.error(this.#unread);
   }
 
   /** Settles pending writes. */
@@ -262,14 +263,19 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
   }
 
   #fail(error: ClusterError): void {
-    this.#drain({ ok: false, error });
-    this.#brokenBy ??= error;
-    this.#broken?.abort(this.#brokenBy);
+    this.#error ??= error;
+    this.#inbox.clear();
+    this.#wake();
+    this.#drain({ ok: false, error: this.#error });
+    this.#source?.error(this.#error);
+    this.#sink?.error(this.#error);
+    this.#broken?.abort(this.#error);
   }
 
-  #abort(error: ClusterError, ...toPeer: [] | [code: string, reason: string]): void {
+  #abort(error: ClusterError, code?: string, reason?: string): void {
     this.#error ??= error;
-    this.reset(...toPeer);
+    this.#of.reset(code, reason);
+    this.#fail(error);
   }
 
   /** Resolves to the next chunk, or null at the end. @throws ClusterError after a reset or `stopReading()`. */
@@ -284,6 +290,9 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
       if (this.#isCut) throw streamNotRead(this.peer);
       if (this.#ended) {
         this.#hasReadToEnd = true;
+        // The reader first gets a turn of the event loop to see the end.
+        if (this.#unread !== null && this.#sink !== null)
+          this.#clock.setTimer(0, () => this.#sink?.error(this.#unread));
         return null;
       }
       this.#woken ??= new Promise((resolve) => {
@@ -329,7 +338,7 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
       this.#openIterators--;
       if (!this.#hasReadToEnd && this.#error === null && !this.#isCut) this.reset();
     };
-    const chunks = this.#chunks(leave);
+    const chunks = this.#chunks(leave, () => isOpen);
     // A generator queues `return()` and `throw()` behind a pending `next()`, which may never settle.
     const [finish, fail] = [chunks.return.bind(chunks), chunks.throw.bind(chunks)];
     chunks.return = (value) => {
@@ -338,23 +347,34 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
     };
     chunks.throw = (error) => {
       leave();
-      return fail(error);
+      // A generator that waits at a `yield` would catch it.
+      return finish().then(() => fail(error));
     };
     return chunks;
   }
 
-  async *#chunks(leave: () => void): AsyncGenerator<Uint8Array<ArrayBuffer>, void, void> {
+  async *#chunks(
+    leave: () => void,
+    isOpen: () => boolean,
+  ): AsyncGenerator<Uint8Array<ArrayBuffer>, void, void> {
     try {
       for (let bytes = await this.read(); bytes !== null; bytes = await this.read()) yield bytes;
+    } catch (error) {
+      // A `next()` that `return()` has interrupted is done.
+      if (isOpen()) throw error;
     } finally {
       leave();
     }
   }
 
-  /** Cancelling it calls `stopReading()`. */
+  /** Cancelling it calls `stopReading()`. It fails as soon as the stream is reset. */
   get readable(): ReadableBytes {
     this.#readable ??= new ReadableStream<Uint8Array<ArrayBuffer>>(
       {
+        start: (controller) => {
+          this.#source = controller;
+          if (this.#error !== null) controller.error(this.#error);
+        },
         pull: async (controller) => {
           const bytes = await this.read();
           if (bytes === null) controller.close();
@@ -368,11 +388,30 @@ export class TransportStream implements AsyncIterable<Uint8Array<ArrayBuffer>> {
     return this.#readable;
   }
 
+  /** Aborting it resets the stream, and so does a chunk that it rejects. It fails as soon as the stream is reset or the peer stops reading. */
   get writable(): WritableStream<Uint8Array> {
     this.#writable ??= new WritableStream<Uint8Array>({
-      write: (bytes) => this.write(bytes),
-      close: () => this.end(),
-      abort: () => this.reset(),
+      start: (controller) => {
+        this.#sink = controller;
+        const over = this.#error ?? this.#unread;
+        if (over !== null) controller.error(over);
+        // A sink's `abort()` is called only after its pending write, which waits for a peer that may never read.
+        const { signal } = controller;
+        onAbort(signal, () => {
+          this.#sink = null;
+          this.#abort(streamResetHere(this.peer, signal.reason));
+        });
+      },
+      write: (bytes) =>
+        this.write(bytes).catch((error: unknown) => {
+          // A failed WritableStream calls neither `close()` nor `abort()`, so the peer would wait forever.
+          if (!this.#hasEndedWriting) this.#abort(error as ClusterError);
+          throw error;
+        }),
+      close: () => {
+        this.end();
+        if (this.#error !== null) throw this.#error;
+      },
     });
     return this.#writable;
   }

@@ -10,7 +10,7 @@
 import { connect, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { ClusterError } from '@cluster/core';
-import { describeError } from '@cluster/core/support';
+import { describeError, onAbort } from '@cluster/core/support';
 import type { PeerDirectory } from '../ports.ts';
 import type { TransportStream } from '../stream.ts';
 import type { Transport } from '../transport.ts';
@@ -123,8 +123,8 @@ async function forward(stream: TransportStream, socket: Socket): Promise<void> {
 }
 
 /** A transport stream as a Node Duplex. */
-const asDuplex = (stream: TransportStream): Duplex =>
-  new Duplex({
+function asDuplex(stream: TransportStream): Duplex {
+  const duplex = new Duplex({
     read() {
       stream.read().then(
         (bytes) => this.push(bytes),
@@ -144,6 +144,10 @@ const asDuplex = (stream: TransportStream): Duplex =>
       done(error);
     },
   });
+  // A Duplex that is paused, or has read to the end, has no pending read that could fail.
+  onAbort(stream.signal, () => duplex.destroy(stream.signal.reason as Error));
+  return duplex;
+}
 
 const refused = (reason: string): ClusterError =>
   new ClusterError({
