@@ -1,9 +1,12 @@
 /** Validates the arguments of a member's calls before they have any effect. */
 import { CallChecks, rules, type ValueRule } from '@cluster/core/support';
 
+/** UTF-8 would replace a lone surrogate with another character. */
+export const isText = (value: unknown): boolean => typeof value === 'string' && value.isWellFormed();
+const text: ValueRule = { accepts: isText, expected: 'a string without a lone surrogate' };
 const payload: ValueRule = {
-  accepts: (value) => rules.text.accepts(value) || rules.bytes.accepts(value),
-  expected: 'a string or a Uint8Array',
+  accepts: (value) => isText(value) || rules.bytes.accepts(value),
+  expected: 'a string or a Uint8Array, without a lone surrogate',
 };
 const address: ValueRule = {
   accepts: (value) => {
@@ -18,11 +21,11 @@ const seeds: ValueRule = {
 };
 const tags: ValueRule = {
   accepts: (value) =>
-    typeof value === 'object' &&
-    value !== null &&
-    !Array.isArray(value) &&
-    Object.values(value).every((one) => typeof one === 'string'),
-  expected: 'an object with string values',
+    Object.prototype.toString.call(value) === '[object Object]' &&
+    Object.entries(value as object)
+      .flat()
+      .every(isText),
+  expected: 'an object with string values, without a lone surrogate',
 };
 const object: ValueRule = {
   accepts: (value) => typeof value === 'object' && value !== null && !Array.isArray(value),
@@ -36,9 +39,9 @@ export const calls = new CallChecks('SWIM_ARGUMENT_INVALID', {
     change: rules.oneOf(['install', 'use', 'remove']),
     handler: rules.callable,
     join: seeds,
-    key: rules.text,
+    key: text,
     member: rules.name,
-    name: rules.text,
+    name: text,
     options: object,
     payload,
     ports: object,

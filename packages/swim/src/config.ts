@@ -7,6 +7,7 @@
 import { type Address, parseConfig } from '@cluster/core';
 import { refuseSetting } from '@cluster/core/support';
 import * as z from 'zod';
+import { isText } from './arguments.ts';
 import { bytes, decimal, ms, whole } from './settings.ts';
 import { hostBytes } from './wire/addresses.ts';
 import { encodeTags, metaBytesMax, metadataTag, metadataTagValue, type Tags } from './wire/meta.ts';
@@ -364,6 +365,7 @@ export const swimConfigSchema = shape.superRefine((config, context) => {
       userMessageBytesMax: chunkBytesMax,
       'metadata.chunkBytesMax': config.userMessageBytesMax,
     });
+  if (!Object.entries(config.tags).flat().every(isText)) refuse('tags', 'contain a lone surrogate');
   if (metadataTag in config.tags) refuse('tags', `${metadataTag} is the tag of metadata.enabled`);
   if (isWildcard(config.bind.host) && config.advertise === undefined)
     refuse('advertise', `is required when bind is ${config.bind.host}: others need an address to dial`);

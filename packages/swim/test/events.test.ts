@@ -185,7 +185,7 @@ describe('a member’s API call', () => {
     );
     await wrong(
       () => swim.sendEvent('a', 5 as never),
-      'sendEvent(payload) must be a string or a Uint8Array (it is 5)',
+      'sendEvent(payload) must be a string or a Uint8Array, without a lone surrogate (it is 5)',
     );
     await wrong(() => swim.query('a', '', { timeout: 5 } as never), 'did you mean "timeoutMs"?');
     await wrong(() => swim.onQuery('a', null as never), 'onQuery(handler) must be a function (it is null)');

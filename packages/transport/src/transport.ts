@@ -8,13 +8,16 @@ import {
   EventHub,
   type EventsOverflow,
   type Logger,
+  type Outcome,
   type Recording,
 } from '@cluster/core';
 import {
+  argumentError,
   guardedLogger,
   isPromise,
   noRecording,
   onAbort,
+  rules,
   toCallPromise,
   toPromise,
   withReason,
@@ -115,11 +118,11 @@ export class Transport {
     const run: EngineHandler = (bytes, context, answer) => {
       const result = handler(bytes as Uint8Array<ArrayBuffer>, context);
       if (!isPromise(result)) {
-        answer({ ok: true, value: result ?? undefined });
+        answer(responseOf(typeId, result, context));
         return;
       }
       result.then(
-        (value) => answer({ ok: true, value: value ?? undefined }),
+        (value) => answer(responseOf(typeId, value, context)),
         (error: unknown) => answer({ ok: false, error: handlerError(error) }),
       );
     };
@@ -401,4 +404,19 @@ function checkType(typeId: number, isHandled: boolean, { limit }: HandlerOptions
     message: `The rate limit of message type ${typeId} would reject every message.`,
     advice: 'Set perSecond above 0 and burst to at least 1.',
   });
+}
+
+/** A value other than bytes would be sent as zeros, or as nothing. A one-way message has no response, so its result is ignored. */
+function responseOf(
+  typeId: number,
+  value: unknown,
+  { request }: Parameters<EngineHandler>[1],
+): Outcome<Uint8Array | undefined> {
+  if (value == null || request === null) return { ok: true, value: undefined };
+  if (rules.bytes.accepts(value)) return { ok: true, value: value as Uint8Array };
+  const problem = `The handler of message type ${typeId} must return a Uint8Array or nothing`;
+  return {
+    ok: false,
+    error: argumentError('TRANSPORT_ARGUMENT_INVALID', problem, value, 'Correct the handler. It has run.'),
+  };
 }

@@ -36,7 +36,7 @@ const { value: anyValue } = fc.letrec<{ value: unknown }>((tie) => ({
     { maxDepth: 4 },
     fc.constantFrom(null, true, false),
     fc.integer(),
-    fc.double({ noNaN: true }),
+    fc.double({ noNaN: true }).map((number) => number + 0),
     fc.bigInt(-(2n ** 63n), 2n ** 64n - 1n),
     fc.string({ maxLength: 80, size: 'max' }),
     fc.string({ unit: 'binary', maxLength: 80, size: 'max' }),
@@ -63,7 +63,7 @@ describe('records are byte-identical to those of released versions', () => {
   it('for numbers at encoding size boundaries', () => {
     const edges = around([0, 32, 64, 128, 256, 2 ** 15, 2 ** 16, 2 ** 31, 2 ** 32, 2 ** 53]);
     const bigints = [0n, -1n, 2n ** 63n - 1n, 2n ** 63n, -(2n ** 63n), 2n ** 64n - 1n];
-    expectAsReleased([...edges, ...edges.map((edge) => -edge), ...bigints, 0.5, NaN, Infinity, -Infinity]);
+    expectAsReleased([...edges, ...edges.map((edge) => 0 - edge), ...bigints, 0.5, NaN, Infinity, -Infinity]);
     expect(packerOf().unpack(Uint8Array.of(0xca, 0x3f, 0xc0, 0, 0))).toBe(1.5);
   });
 
@@ -80,12 +80,13 @@ describe('records are byte-identical to those of released versions', () => {
     for (const first of ['', 'x', 'xx', 'xxx']) expectAsReleased({ a: first + letter.repeat(32_768), b: 1 });
   });
 
-  it('for values that are converted to other types', () => {
-    class Point {
-      a = 1;
-    }
+  it('for map keys of any primitive type', () => {
     const keys = new Map<unknown, number>([1, null, true, '__proto__'].map((key, i) => [key, i]));
-    expectAsReleased([new Set([1]), new ArrayBuffer(2), new URL('http://a/'), new Point(), keys]);
+    expectAsReleased(keys);
+  });
+
+  it('except for -0, which they wrote as 0, and can read', () => {
+    expect(released.unpack(packerOf().pack([-0, 0], false))).toEqual([-0, 0]);
   });
 });
 

@@ -29,7 +29,9 @@ export type EngineResult =
   | undefined;
 
 const values = z.array(
-  z.custom<SqlValue>(isSqlValue, 'must be a string, number, bigint, boolean, Uint8Array or null'),
+  z
+    .custom<SqlValue>(isSqlValue, 'must be a string, number, bigint, boolean, Uint8Array or null')
+    .refine((value) => typeof value !== 'string' || value.isWellFormed(), 'contains a lone surrogate'),
 );
 const resultSchema = z.strictObject({
   columns: z.array(z.string()).default([]),

@@ -13,7 +13,7 @@ export const cannotEncode = (what: string, problem: string): ClusterError =>
     code: 'TRANSPORT_CODEC_INVALID',
     fault: 'caller',
     message: `Cannot encode ${what}: ${problem}.`,
-    advice: 'Pass a value that matches the schema.',
+    advice: 'Pass a value that matches the schema, and convert class instances to plain data.',
   });
 
 export const cannotDecode = (

@@ -50,11 +50,11 @@ const packr = new Packr({ useRecords: false, variableMapSize: true, copyBuffers:
 /** Without records, the 64 structure IDs are the integers 64 to 127, which have no fields. */
 const noStructures = Array.from({ length: 64 }, () => 0);
 /** The transport enforces its own `messageBytesMax`. This is the largest value of that setting. */
-const packOptions = { bytesMax: 64 * 1024 * 1024, omitsUndefined: true };
+const packOptions = { bytesMax: 64 * 1024 * 1024, isExact: true, omitsUndefined: true };
 
 /**
  * Defines a message type. Both sides validate each value. Values may contain null, booleans, numbers, 64-bit bigints, strings,
- * Uint8Arrays, arrays and objects. Use `z.codec` for other types, such as dates.
+ * Uint8Arrays, arrays and plain objects. The sender rejects anything else, so use `z.codec` for other types, such as dates.
  *
  * @param typeId 64 to 65,535. Raft and the manager use the lower IDs.
  * @param response omit it if the handler returns nothing.

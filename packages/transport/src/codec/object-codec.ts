@@ -65,7 +65,7 @@ export class ObjectCodec<S extends Schemas> {
     this.#name = name;
     const signatures = Object.entries(kinds).map(([kind, schema]) => [kind, signatureOf(schema)]);
     this.hash = { [name]: codecHashOf({ version, signatures, structures }) };
-    this.#packer = new RecordPacker({ structures, bytesMax, copyBytes });
+    this.#packer = new RecordPacker({ structures, bytesMax, copyBytes, isExact: true });
   }
 
   /** Encodes an object. @throws ClusterError `TRANSPORT_CODEC_INVALID` if it does not match its schema or is too large. */

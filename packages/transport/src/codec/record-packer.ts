@@ -14,6 +14,8 @@ export interface RecordPackerOptions {
   readonly bytesMax: number;
   /** Whether decoded binary fields are copies. Otherwise they are views into the encoded bytes. */
   readonly copyBytes: boolean;
+  /** Whether a lone surrogate, the key `__proto__` and a `Map` are errors. Default false. */
+  readonly isExact?: boolean;
 }
 
 /**
@@ -32,11 +34,11 @@ export class RecordPacker {
   /** Holds the latest borrowed result. */
   #scratch = new Uint8Array(0);
 
-  constructor({ structures, bytesMax, copyBytes }: RecordPackerOptions) {
+  constructor({ structures, bytesMax, copyBytes, isExact = false }: RecordPackerOptions) {
     // msgpackr stores its own state on these arrays.
     const copies = (): string[][] => structures.map((fields) => [...fields]);
     const written = copies().slice(0, writtenStructuresMax);
-    this.#options = { bytesMax, omitsUndefined: false, checkFields: structureCheck(copies()) };
+    this.#options = { bytesMax, isExact, omitsUndefined: false, checkFields: structureCheck(copies()) };
     this.#fieldCounts = structures.map(({ length }) => length);
     this.#packr = new Packr({
       structures: written,

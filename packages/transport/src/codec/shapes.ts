@@ -4,6 +4,7 @@
  * Objects with arbitrary keys (`z.record`) are encoded as maps.
  */
 import type * as z from 'zod';
+import { Fields } from './packing.ts';
 import { defOf, unsupportedSchema } from './schema-rules.ts';
 
 /** Converts the values of a schema for msgpackr. */
@@ -84,7 +85,7 @@ function arrayShape(element: Shape): Shape {
 function mapShape(inner: Shape): Shape {
   return {
     toRecord: (value) =>
-      new Map(Object.entries(value as object).map(([key, item]) => [key, inner.toRecord(item)])),
+      new Fields(Object.entries(value as object).map(([key, item]) => [key, inner.toRecord(item)])),
     fromRecord: (value) => {
       if (inner === plain || typeof value !== 'object' || value === null) return value;
       return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, inner.fromRecord(item)]));

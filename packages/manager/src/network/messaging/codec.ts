@@ -169,7 +169,10 @@ function toRecord(value: object, name: string, defaults?: Kind['defaults']): obj
 /** Objects without a structure go as maps: the entries of metadata, and the statements of a transaction. */
 function withNames(field: string, value: unknown): unknown {
   if (field === 'statements') return (value as object[]).map((one) => new Map(Object.entries(one)));
-  return field === 'entries' && !Array.isArray(value) ? new Map(Object.entries(value as object)) : value;
+  if (field !== 'entries' || Array.isArray(value)) return value;
+  // Schemas skip this key, and the receiver would get `__proto_`.
+  if (Object.hasOwn(value as object, '__proto__')) throw new Error('its entries have the key __proto__');
+  return new Map(Object.entries(value as object));
 }
 
 const tooLarge = (problem: string): ReturnType<typeof managerError> =>

@@ -12,8 +12,6 @@ import type { Priority } from '../../base/types.ts';
 const nodeId = z.string().regex(/^[A-Za-z0-9._-]{1,128}$/);
 const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array, 'expected bytes');
 const index = z.number().int().min(0);
-/** Transaction and message ids. */
-const identifier = z.string().min(1).max(128);
 
 /** Infinite numbers are values, too: a sum may be one, and a row may hold it. */
 const sqlValue = z.custom<SqlValue>(isSqlValue, `must be ${sqlValueTypes}`);
@@ -22,8 +20,12 @@ const isWellFormed = (value: SqlValue): boolean => typeof value !== 'string' || 
 const halved = 'contains a lone surrogate';
 /** The released limits of a `Query`. */
 export const queryMax = { sql: 1_000_000, params: 32_766, key: 1024 } as const;
-const statement = z.string().min(1).max(queryMax.sql).refine(isWellFormed, halved);
-const parameters = z.array(sqlValue.refine(isWellFormed, halved)).max(queryMax.params);
+const text = z.string().refine(isWellFormed, halved);
+const values = z.array(sqlValue.refine(isWellFormed, halved));
+const statement = text.min(1).max(queryMax.sql);
+const parameters = values.max(queryMax.params);
+/** Transaction and message ids. */
+const identifier = text.min(1).max(128);
 
 export const sessionSchema = z.strictObject({
   clientId: z.number().int().min(1),
@@ -60,15 +62,15 @@ export const querySchema = z.strictObject({
 
 /** A `Query` that a node forwards. It may be anything that `query()` accepts, because the database has the limits. */
 export const wideQuerySchema = querySchema.extend({
-  sql: z.string().refine(isWellFormed, halved),
-  params: z.array(sqlValue.refine(isWellFormed, halved)).default([]),
+  sql: text,
+  params: values.default([]),
   key: z.string().nullable().default(null),
 });
 
 export const queryResultSchema = z.strictObject({
   kind: z.literal('QueryResult'),
-  columns: z.array(z.string()).default([]),
-  rows: z.array(z.array(sqlValue)).default([]),
+  columns: z.array(text).default([]),
+  rows: z.array(values).default([]),
   rowsAffected: z.number().int().min(0).default(0),
   lastInsertRowid: z.union([z.number(), z.bigint()]).nullable().default(null),
   nodeId,
@@ -99,7 +101,7 @@ export const metadataSyncSchema = z.strictObject({
   kind: z.literal('MetadataSync'),
   nodeId,
   version: index,
-  entries: z.record(z.string().max(256), z.string().max(65_536)),
+  entries: z.record(text.max(256), text.max(65_536)),
 });
 
 export const transactionPrepareSchema = z.strictObject({
@@ -118,13 +120,13 @@ export const transactionCommitSchema = z.strictObject({
 export const transactionAbortSchema = z.strictObject({
   kind: z.literal('TransactionAbort'),
   transactionId: identifier,
-  reason: z.string().max(1024).default(''),
+  reason: text.max(1024).default(''),
 });
 
 export const customSchema = z.strictObject({
   kind: z.literal('Custom'),
   /** A name that the application chooses. */
-  topic: z.string().min(1).max(256),
+  topic: text.min(1).max(256),
   body: bytes.default(new Uint8Array(0)),
 });
 
