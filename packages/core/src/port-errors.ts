@@ -100,6 +100,22 @@ const network = {
   NET_IO: { fault: 'environment', advice: 'Check the network of this machine.', retry: 'unsafe' },
 } as const satisfies Record<string, Advice>;
 
+const isDeniedByNode = (cause: unknown): boolean =>
+  (cause as { code?: unknown } | null)?.code === 'ERR_ACCESS_DENIED';
+
+const diskDenied: Advice = {
+  fault: 'environment',
+  advice:
+    "Run without --permission: Node's permission model disables fsync, whatever is granted, so no data could be stored durably.",
+  retry: 'useless',
+};
+
+const networkDenied: Advice = {
+  fault: 'environment',
+  advice: "Node's permission model denies network access: pass --allow-net.",
+  retry: 'useless',
+};
+
 /** An error code of the disk port. */
 export type DiskErrorCode = keyof typeof disk;
 /** An error code of the network ports. */
@@ -115,12 +131,12 @@ const make = (
 
 /** @param message what happened, in one line, naming the path. */
 export function diskError(code: DiskErrorCode, message: string, cause?: unknown): ClusterError {
-  return make(code, disk[code], message, cause);
+  return make(code, isDeniedByNode(cause) ? diskDenied : disk[code], message, cause);
 }
 
 /** @param message what happened, in one line, naming the address. */
 export function networkError(code: NetworkErrorCode, message: string, cause?: unknown): ClusterError {
-  return make(code, network[code], message, cause);
+  return make(code, isDeniedByNode(cause) ? networkDenied : network[code], message, cause);
 }
 
 /** `host:port`, with an IPv6 host in brackets. */

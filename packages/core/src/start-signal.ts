@@ -1,6 +1,7 @@
 import { onAbort } from './abort.ts';
 import type { AnyLogger } from './any-logger.ts';
 import { argumentError, isSignal } from './arguments.ts';
+import { detached } from './async-context.ts';
 import { addCallerFrames, withCallerFrames } from './caller-frames.ts';
 import { ClusterError } from './errors.ts';
 import { callUser } from './user-callback.ts';
@@ -23,7 +24,7 @@ export interface StartSignal {
  * running. A later abort calls `stop()` on the result. `stop()` removes the abort listener, so a long-lived signal retains nothing.
  * The errors of the start and of the result's methods get the caller's frames.
  *
- * @param start is always awaited. It should pass the signal to any step that can block for long.
+ * @param start runs outside the caller's async context, which its sockets and loops would keep. It is always awaited. It should pass the signal to any step that can block for long.
  */
 export async function startWithSignal<T extends { stop(...args: never[]): unknown }>(
   { signal, abortedCode, invalidCode, logger, except }: StartSignal,
@@ -44,7 +45,7 @@ export async function startWithSignal<T extends { stop(...args: never[]): unknow
   throwIfAborted();
   let started: T;
   try {
-    started = withCallerFrames(await start(), { except });
+    started = withCallerFrames(await detached(start), { except });
   } catch (error) {
     throwIfAborted();
     throw addCallerFrames(error);

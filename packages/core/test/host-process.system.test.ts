@@ -57,6 +57,38 @@ it('runs detached work without the context of its caller or of earlier work', as
   expect(seen).toEqual([undefined, 'alice']);
 });
 
+/** Runs a module with Node's own type stripping, which needs no permission. */
+async function printedBy(program: string, ...flags: string[]): Promise<string> {
+  const args = ['--conditions=@cluster/source', ...flags, '--input-type=module', '--eval', program];
+  return (await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname })).stdout.trim();
+}
+
+it.each([[[]], [['--no-async-context-frame']]])(
+  'keeps no context of the request that imported it, started it or set a timer %j',
+  { timeout: 60_000 },
+  async (flags) => {
+    const program = `
+      const user = new (await import('node:async_hooks')).AsyncLocalStorage();
+      const print = () => console.log(user.getStore());
+      await user.run('ann', async () => {
+        const { systemClock } = await import('@cluster/core/node');
+        const { callUser, startWithSignal } = await import('@cluster/core/support');
+        callUser(undefined, 'print', print);
+        systemClock.setTimer(0, print);
+        await startWithSignal({}, () => (setImmediate(print), { stop() {} }));
+      });`;
+    expect(await printedBy(program, ...flags)).toBe('undefined\nundefined\nundefined');
+  },
+);
+
+it("names Node's permission model when it locks an existing directory", { timeout: 60_000 }, async () => {
+  const program = `
+    const { lockFolder } = await import('@cluster/core/node/support');
+    await lockFolder(${JSON.stringify(directory)}, { name: 'a', owner: 'a' }).catch(({ line }) => console.log(line));`;
+  const flags = ['--permission', '--allow-fs-read=*', '--allow-fs-write=*', '--allow-net'];
+  expect(await printedBy(program, ...flags)).toMatch(/^DISK_PERMISSION: .* permission model disables fsync/);
+});
+
 it.each(['return', 'abort', 'finish'])(
   'ends a waiting iterator on %s, and releases the signal',
   async (how) => {

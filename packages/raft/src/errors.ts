@@ -146,6 +146,8 @@ export function storageFailed(what: string, cause: unknown): ClusterError {
 
 /** This replica could not lock the data directory. */
 export function dataNotTaken(cause: unknown): ClusterError {
+  // The disk is healthy, so the advice to fix it would mislead.
+  if (ClusterError.is(cause) && cause.code === 'DISK_PERMISSION' && cause.retry === 'useless') return cause;
   if (!ClusterError.is(cause) || cause.code !== 'DISK_LOCKED')
     return storageFailed('Cannot use the data directory', cause);
   return new ClusterError({

@@ -50,7 +50,8 @@ const late = new LateTimers();
 
 /**
  * The machine's monotonic clock. A timer never fires before its time by `nowMs`, which setTimeout alone does not promise: it
- * counts from the cached time of its loop turn, in whole milliseconds.
+ * counts from the cached time of its loop turn, in whole milliseconds. It fires outside any `AsyncLocalStorage` context, because most
+ * timers serve more than the call that set them.
  */
 export function makeSystemClock(options: SystemClockOptions = {}): Clock {
   provideDetach(withoutAsyncContext);
@@ -74,7 +75,7 @@ export function makeSystemClock(options: SystemClockOptions = {}): Clock {
         else if (nowMs - dueMs > lateMs || !late.isEmpty) cancelLate = late.add(fire);
         else fire();
       };
-      arm();
+      withoutAsyncContext(arm);
       return {
         cancel: () => {
           clearTimeout(timeout);

@@ -73,6 +73,8 @@ export async function lockFolder(folder: string, options: FolderLockOptions): Pr
   try {
     await promisify(makeFolder)(path);
     directory = await open(path, constants.O_RDONLY | constants.O_DIRECTORY);
+    // Node's permission model disables fsync. Fail now, and not at the first write.
+    if ('permission' in process) await directory.sync();
     await makePrivate(directory);
     short = await socketDirectory(path, options.name.length + 31);
     return await acquire({ path, short: short.path, prefix: `${options.name}.lock.`, owner: options.owner });

@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import { access, open, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { ClusterError } from '@cluster/core';
+import { ClusterError, diskError } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
 import { type FolderLock, lockFolder, makeFolder, renameDurably } from '@cluster/core/node/support';
 import * as z from 'zod';
@@ -202,9 +202,7 @@ const describeOwner = ({ clusterName, nodeId }: FolderOwner): string =>
 function unreadable(path: string, cause: unknown): ClusterError {
   if (ClusterError.is(cause)) return cause;
   const { code, message } = cause as NodeJS.ErrnoException;
-  return managerError(
-    'MANAGER_DATA_UNREADABLE',
-    `The data directory ${path} cannot be used (${code ?? message}).`,
-    { cause },
-  );
+  const problem = `The data directory ${path} cannot be used (${code ?? message}).`;
+  if (code === 'ERR_ACCESS_DENIED') return diskError('DISK_PERMISSION', problem, cause);
+  return managerError('MANAGER_DATA_UNREADABLE', problem, { cause });
 }

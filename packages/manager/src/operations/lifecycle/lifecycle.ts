@@ -1,6 +1,6 @@
 /** Drives the lifecycle core: turns calls into inputs, and effects into work on the components. */
 import { type Clock, type ClusterError, Driver, type Logger, type Tracer } from '@cluster/core';
-import { shareableReason } from '@cluster/core/support';
+import { detached, shareableReason } from '@cluster/core/support';
 import type { Command, LifecycleEvent } from './lifecycle.machine.ts';
 import { LifecycleCore, type LifecycleEffect } from './lifecycle-core.ts';
 import { asClusterError, managerError, type ManagerErrorCode } from '../../base/errors.ts';
@@ -150,11 +150,12 @@ export class Lifecycle {
   }
 
   start(): Promise<void> {
-    return this.#command('start', { type: 'START' }) as Promise<void>;
+    // The node's sockets and loops would otherwise keep the async context of the caller.
+    return detached(() => this.#command('start', { type: 'START' })) as Promise<void>;
   }
 
   join(): Promise<number> {
-    return this.#command('join', { type: 'JOIN' }) as Promise<number>;
+    return detached(() => this.#command('join', { type: 'JOIN' })) as Promise<number>;
   }
 
   async leave(): Promise<void> {
