@@ -38,6 +38,19 @@ export function databaseError(error: unknown, isRetryable = false): ClusterError
   });
 }
 
+/** As `databaseError`, with a message that names the user's function. */
+export function userError(name: string, error: unknown): ClusterError {
+  const converted = databaseError(error);
+  if (converted !== error) converted.message = `${name} threw: ${converted.message}`;
+  return converted;
+}
+
+/** Whether every node's `Query` handler would throw this. Most of our own codes describe the state of one node, such as its shutdown. */
+export function isFinalInHandler(error: unknown): boolean {
+  const { code, fault } = databaseError(error);
+  return fault === 'caller' && !/^(?:MANAGER|RAFT|TRANSPORT)_(?!QUERY_FAILED$|\w+_INVALID$)/.test(code);
+}
+
 /** Copies rows for a message. @throws ClusterError `MANAGER_QUERY_FAILED` for a value that messages cannot carry. */
 export function rowsToSend({ columns, rows }: QueryRows): SqlValue[][] {
   return rows.map((row) =>

@@ -14,6 +14,7 @@ import { toNodeInfo } from '../../network/membership/node-info.ts';
 import { contextFor, isCancelled } from '../../network/messaging/cancellation.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
+import { messageTypeIds } from '../../network/messaging/messages.ts';
 import type { InFlightCalls } from '../../network/messaging/in-flight-calls.ts';
 import type { PeerContext } from '../../network/messaging/ports.ts';
 import { queryResultOf } from '../../network/messaging/group-calls.ts';
@@ -26,7 +27,7 @@ import type { Replica } from '../../replication/replica.ts';
 import { serveReleases } from '../../replication/proposals/result-release.ts';
 import { openTimeoutMs } from '../../replication/proposals/writer.ts';
 import type { ClientGuard } from './client-permissions.ts';
-import { requireDatabase } from './database-error.ts';
+import { isFinalInHandler, requireDatabase, userError } from './database-error.ts';
 import { GroupCallServer } from './group-call-server.ts';
 import type { Endpoint, Receiver, RequestServer, ServedCalls } from './ports.ts';
 import { executeRequest, failedAt } from './query-execution.ts';
@@ -233,15 +234,17 @@ export class QueryServer implements RequestServer {
     { client = null, peer, sender }: Reader,
     onColumns: OnColumns,
   ): AsyncGenerator<readonly SqlValue[]> {
-    const { context, dispatcher, replicas } = this.#options;
+    const { context, replicas } = this.#options;
     if (group !== this.groupOf(client ?? sender)) throw this.#notDefault(group);
     if (isWrite(requireDatabase(replicas.databaseOf(group), 'read'), sql, params))
       throw managerError('MANAGER_MESSAGE_INVALID', 'rows() accepts read-only statements only.', {
         advice: 'Use query() for statements that write.',
       });
     const query = wideCodec.encode({ kind: 'Query', sql, params, timeoutMs, actor: client });
-    const response = await dispatcher.receive('Query', query, peer, undefined, wideCodec);
-    const { columns, failure, rows } = queryResultOf(context.nodeId, response ?? new Uint8Array(0));
+    const response = await this.#askHandler(query, peer).catch((error: unknown) => {
+      throw userError('The Query handler', error);
+    });
+    const { columns, failure, rows } = queryResultOf(context.nodeId, response);
     if (failure !== null) throw new ClusterError(failure);
     onColumns(columns);
     yield* rows;
@@ -349,33 +352,38 @@ export class QueryServer implements RequestServer {
       );
   }
 
+  async #askHandler(query: Uint8Array, peer: PeerContext, client?: string): Promise<Uint8Array> {
+    const response = await this.#options.dispatcher.receive(
+      'Query',
+      query,
+      peer,
+      undefined,
+      wideCodec,
+      client,
+    );
+    if (response?.[0] === messageTypeIds.QueryResult) return response;
+    throw managerError('MANAGER_MESSAGE_INVALID', 'The Query handler did not return a QueryResult.');
+  }
+
   /** The application's handler gets each call as a `Query`, after the same checks as any other message. */
   #passToHandler(request: QueryRequest, peer: PeerContext, calls: ServedCalls): void {
-    const { context, dispatcher } = this.#options;
+    const { context } = this.#options;
     const handle = async (call: QueryCall, ticket: Ticket): Promise<CallOutcome> => {
-      let response: Uint8Array | undefined;
+      let response: Uint8Array;
       try {
         const query = wideCodec.encode(toQuery(request, call));
         const client = request.client ?? undefined;
-        response = await dispatcher.receive(
-          'Query',
-          query,
-          contextFor(peer, ticket),
-          undefined,
-          wideCodec,
-          client,
-        );
+        response = await this.#askHandler(query, contextFor(peer, ticket), client);
       } catch (error) {
         const { code } = (error ?? {}) as { readonly code?: unknown };
         const message = (ClusterError.is(error) ? error.message : describeError(error)).slice(
           0,
           thrownLengthMax,
         );
-        return {
-          thrown: { code: typeof code === 'string' && code !== '' ? code : 'HANDLER_FAILED', message },
-        };
+        const name = typeof code === 'string' && code !== '' ? code : 'HANDLER_FAILED';
+        return { thrown: { code: name, message, isFinal: isFinalInHandler(error) } };
       }
-      const result = queryResultOf(context.nodeId, response ?? new Uint8Array(0));
+      const result = queryResultOf(context.nodeId, response);
       calls.load = result.load;
       return toOutcome(result);
     };

@@ -273,7 +273,7 @@ export const serveAsRequest = (
       load: undefined,
       finish: (_at, outcome) => {
         ticket.unfollow();
-        if ('thrown' in outcome) reject(new ClusterError({ ...outcome.thrown, fault: 'bug', advice: '' }));
+        if ('thrown' in outcome) reject(new ClusterError({ ...outcome.thrown, fault: 'peer', advice: '' }));
         else resolve(toResult(outcome, calls.load === undefined ? server.load() : calls.load));
       },
     };

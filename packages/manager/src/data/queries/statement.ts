@@ -4,7 +4,9 @@
  * A request has a field for the idempotency key of a write, but the `Query` message has none. There the key precedes the statement as a
  * PRAGMA, so it is also kept when a `Query` handler passes the text on to `query()`.
  */
+import { argumentError } from '@cluster/core/support';
 import type { Database, SqlValue } from '@cluster/transactions';
+import { userError } from './database-error.ts';
 
 const prefix = "PRAGMA idempotency_key = '";
 const suffix = "';\n";
@@ -33,7 +35,15 @@ export function classifyStatement(
   const end = text.startsWith(prefix) ? text.indexOf(suffix, prefix.length) : -1;
   const sql = end < 0 ? text : text.slice(end + suffix.length);
   const idempotencyKey = end < 0 ? undefined : unescaped(text.slice(prefix.length, end));
-  return { sql, params, idempotencyKey, readOnly: database.classify(sql, params).readOnly };
+  let result: ReturnType<Classifier['classify']> | undefined;
+  try {
+    result = database.classify(sql, params);
+  } catch (error) {
+    throw userError('classify()', error);
+  }
+  if (typeof result?.readOnly !== 'boolean')
+    throw argumentError('MANAGER_ARGUMENT_INVALID', 'classify() must return { readOnly: boolean }', result);
+  return { sql, params, idempotencyKey, readOnly: result.readOnly };
 }
 
 /** False for an invalid statement: the node that executes it reports the error. */

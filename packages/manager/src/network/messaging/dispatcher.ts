@@ -1,6 +1,6 @@
 /** Typed messages over the transport: registers their handlers, and sends them. */
 import { type CallOptions, type Clock, ClusterError, complete, type Done, type Outcome } from '@cluster/core';
-import { failureOf, isPromise } from '@cluster/core/support';
+import { argumentError, failureOf, isPromise } from '@cluster/core/support';
 import type { ShardKey } from '@cluster/transactions';
 import {
   hasOpenConnection,
@@ -398,7 +398,7 @@ export class Dispatcher {
   #handleDirectly(direct: DirectMessenger, kind: MessageKind): void {
     const outcomeOf = (answer: ClusterMessageInput | void): Outcome<Uint8Array | undefined> => {
       try {
-        return { ok: true, value: this.#respond(answer, true) };
+        return { ok: true, value: this.#respond(kind, answer, true) };
       } catch (error) {
         return { ok: false, error: direct.errorOf(error) };
       }
@@ -440,7 +440,7 @@ export class Dispatcher {
     const mayBeWrite = 'session' in request && request.session !== null;
     const own = instead === undefined ? this.#ownHandler(request) : undefined;
     const answer = instead === undefined ? this.#handle(request, context, own, client) : instead(request);
-    if (!isPromise(answer)) return this.#respond(answer, false, mayBeWrite);
+    if (!isPromise(answer)) return this.#respond(kind, answer, false, mayBeWrite);
     // A log feed reader long-polls, and can resume on another node.
     const end = kind === 'ReplicationLog' ? undefined : this.#inFlight.begin();
     const followed: typeof answer =
@@ -450,7 +450,7 @@ export class Dispatcher {
     return followed.then(
       (message) => {
         end?.();
-        return this.#respond(message, false, mayBeWrite);
+        return this.#respond(kind, message, false, mayBeWrite);
       },
       (error: unknown) => {
         end?.();
@@ -459,16 +459,32 @@ export class Dispatcher {
     );
   }
 
-  #respond(answer: ClusterMessageInput | void, isLent: boolean, mayBeWrite = false): Uint8Array | undefined {
+  #respond(
+    kind: MessageKind,
+    answer: ClusterMessageInput | void,
+    isLent: boolean,
+    mayBeWrite = false,
+  ): Uint8Array | undefined {
     if (answer === undefined) return undefined;
+    if (!Object.hasOwn(messageTypeIds, answer?.kind))
+      throw argumentError(
+        'MANAGER_MESSAGE_INVALID',
+        `The ${kind} handler must return a message with a kind, or nothing`,
+        answer,
+        'Correct the handler. It has run.',
+      );
     try {
       return this.encodeAnswer(answer, isLent);
     } catch (error) {
-      if (answer.kind !== 'QueryResult') throw error;
+      const { message } = asClusterError(error);
+      const cause = managerError(
+        'MANAGER_MESSAGE_INVALID',
+        `The ${kind} handler returned an invalid response. ${message}`,
+      );
+      if (answer.kind !== 'QueryResult' || typeof answer.nodeId !== 'string') throw cause;
       // A result that cannot be sent would be the same on every node. Without a response, the sender would try them all until it
       // times out.
       const { nodeId, load } = answer;
-      const cause = asClusterError(error);
       const failure = failureOf(mayBeWrite ? resultUndeliverable(cause) : cause);
       return this.encodeAnswer({ kind: 'QueryResult', nodeId, load, failure });
     }

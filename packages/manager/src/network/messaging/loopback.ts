@@ -4,8 +4,9 @@
  * aborted.
  */
 import { type Clock, ClusterError } from '@cluster/core';
-import { describeError, formatDuration, onAbort, withReason } from '@cluster/core/support';
+import { formatDuration, onAbort, withReason } from '@cluster/core/support';
 import { RemoteHandlerError } from '@cluster/transport';
+import { handlerError } from '@cluster/transport/support';
 import type { ByteResponder, SendOptions } from './ports.ts';
 
 export class Loopback {
@@ -85,9 +86,8 @@ export class Loopback {
       const answer = await handler(bytes, { from: this.#nodeId, role: 'node', signal, priority });
       return answer ?? new Uint8Array(0);
     } catch (error) {
-      const isKnown = ClusterError.is(error);
-      const message = isKnown ? error.message : describeError(error);
-      throw new RemoteHandlerError(this.#nodeId, isKnown ? error.code : 'HANDLER_FAILED', message);
+      const { code, message } = handlerError(error);
+      throw new RemoteHandlerError(this.#nodeId, code, message);
     }
   }
 }

@@ -67,7 +67,7 @@ export type CallOutcome =
   /** `index`: the log entry whose result the failure is. */
   | { readonly failure: Failure; readonly nodeId: string; readonly index: number | null }
   /** The error of the application's `Query` handler. */
-  | { readonly thrown: { readonly code: string; readonly message: string } };
+  | { readonly thrown: { readonly code: string; readonly message: string; readonly isFinal: boolean } };
 
 /** What a response says about the node. */
 export interface ServerReport {
@@ -293,7 +293,8 @@ export function encodeResponse(response: QueryResponse): Uint8Array {
   const { isDefault, load, nodeId, tookMs, waitedMs } = response;
   let previous: readonly string[] | undefined;
   const finished = response.finished.map(({ at, outcome }) => {
-    if ('thrown' in outcome) return [at, tags.thrown, outcome.thrown.code, outcome.thrown.message];
+    if ('thrown' in outcome)
+      return [at, tags.thrown, outcome.thrown.code, outcome.thrown.message, outcome.thrown.isFinal];
     // Null stands for this node, and for the previous columns.
     const servedBy = outcome.nodeId === nodeId ? null : outcome.nodeId;
     if ('failure' in outcome)
@@ -303,6 +304,11 @@ export function encodeResponse(response: QueryResponse): Uint8Array {
       throw managerError(
         'MANAGER_MESSAGE_INVALID',
         'The result cannot be sent: its columns, rowsAffected or lastInsertRowid have the wrong type.',
+      );
+    if (!rows.every((row) => row.every(isParameter)))
+      throw managerError(
+        'MANAGER_MESSAGE_INVALID',
+        'The result cannot be sent: it contains a lone surrogate, or a value of an unsupported type.',
       );
     const names = isSame(columns, previous) ? null : (previous = columns);
     return [at, tags.result, index, servedBy, names, rows, rowsAffected, lastInsertRowid];
@@ -330,7 +336,7 @@ export function decodeResponse(bytes: Uint8Array): QueryResponse {
     check(isIndex(at), 'position');
     if (tag === tags.thrown) {
       check(isText(index) && isText(server), 'error');
-      return { at, outcome: { thrown: { code: index, message: server } } };
+      return { at, outcome: { thrown: { code: index, message: server, isFinal: head === true } } };
     }
     const servedBy = server ?? nodeId;
     check((index === null || isIndex(index)) && isText(servedBy), 'outcome');

@@ -19,11 +19,23 @@ const compressible: ReadonlySet<number> = new Set([
 
 type Call = ReturnType<ReturnType<typeof engineOf>['call']>;
 
-/** The error that a sender gets for what the handler of a peer has thrown. */
+/** The error that a sender gets for what the `Query` handler of a peer has thrown. A final one is not retried. */
 export const remoteHandlerError = (
   peer: string,
-  { code, message }: { readonly code: string; readonly message: string },
-): ClusterError => new RemoteHandlerError(peer, code, message);
+  { code, isFinal, message }: { readonly code: string; readonly message: string; readonly isFinal: boolean },
+): ClusterError =>
+  new RemoteHandlerError(
+    peer,
+    code,
+    message,
+    isFinal
+      ? {
+          fault: 'caller',
+          retry: 'useless',
+          message: `The Query handler of ${peer} failed with ${code}: ${message}`,
+        }
+      : {},
+  );
 
 const peerLost = (peer: string, cause: ClusterError): ClusterError =>
   managerError('MANAGER_PEER_LOST', `The connection to ${peer} was lost before the response arrived.`, {

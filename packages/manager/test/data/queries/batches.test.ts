@@ -289,7 +289,7 @@ describe('in a batch', () => {
     for (const remove of removals) remove();
     expect(outcomes).toMatchObject([
       { value: { rows: [['GET a']] } },
-      { reason: { cause: { code: 'TRANSPORT_REMOTE_ERROR', remoteCode: 'DENIED' } } },
+      { reason: { code: 'TRANSPORT_REMOTE_ERROR', remoteCode: 'DENIED', fault: 'caller' } },
       { value: { rows: [['GET b']] } },
     ]);
     expect([sizes()[0], executed]).toEqual([3, []]);

@@ -144,8 +144,12 @@ export class WriteBatch extends Batch<BatchedCall> {
         if (!call) return;
         sent.calls[at] = null;
         if ('rows' in outcome) return this.resolve(call, outcome);
-        if ('error' in outcome) return failed(asClusterError(outcome.error, 'MANAGER_QUERY_FAILED'));
-        const error = this.#errorOf(to, attempt, outcome.failure, outcome.index);
+        const isLost = 'error' in outcome;
+        const error = isLost
+          ? asClusterError(outcome.error, 'MANAGER_QUERY_FAILED')
+          : this.#errorOf(to, attempt, outcome.failure, outcome.index);
+        // The error of a `Query` handler concerns only its own call.
+        if (isLost && error.code !== 'TRANSPORT_REMOTE_ERROR') return failed(error);
         if (this.open > 1 && isFinal(error))
           this.reject(call, attempt.mayBeApplied() ? afterDoubt(error) : error);
         else if (error.code !== 'MANAGER_OVERLOADED') failed(error);

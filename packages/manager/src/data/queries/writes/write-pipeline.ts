@@ -15,6 +15,7 @@ import type { ManagerMetrics } from '../../../base/metrics.ts';
 import { type Deadline, renewed } from '../../../base/deadline.ts';
 import { isDiskFull } from '../../../base/disk-problem.ts';
 import { managerError } from '../../../base/errors.ts';
+import { databaseError, userError } from '../database-error.ts';
 import { identityOf } from '../../../network/messaging/writer-wire.ts';
 import type { Committed } from '../../../replication/ports.ts';
 import { CallerWindows } from '../../../replication/proposals/caller-windows.ts';
@@ -105,13 +106,17 @@ export class WritePipeline {
     }
     let deadline = firstDeadline;
     let source: CommandSource;
+    /** The database's method that an error which is not a `ClusterError` comes from. */
+    let method = 'obstacle()';
     try {
       const obstacle = disks?.growthRefusal(write) ?? database.obstacle?.();
       if (obstacle && this.#leavesToOthers(write, obstacle)) return this.#forward(write, deadline);
       if (obstacle) throw obstacle;
+      method = 'admitWrite()';
       const admitted = this.#admit(replica, write, deadline);
       if (admitted !== undefined) deadline = await admitted;
       replica.assertCurrent();
+      method = idempotencyKey === undefined ? 'encodeWrite()' : 'encodeIdempotentWrite()';
       const encode = (): Uint8Array | Promise<Uint8Array> =>
         idempotencyKey === undefined
           ? database.encodeWrite(sql, params)
@@ -125,7 +130,7 @@ export class WritePipeline {
       // The check of a replica that goes out of use is cancelled, or fails with its database.
       const isOver = deadline.leftMs <= 0 || deadline.signal?.aborted === true;
       if (!isOver && (replica.isRetired || replica.isBypassed)) return this.#forward(write, deadline);
-      throw error;
+      throw userError(method, error);
     }
     metrics.add('writes_proposed');
     this.#shardWrites?.add();
@@ -217,7 +222,7 @@ export class WritePipeline {
       try {
         return { ...database.decodeResult(result), nodeId, index };
       } catch (error) {
-        throw rejectedAt(error, index);
+        throw rejectedAt(databaseError(error), index);
       }
     };
     const isOfNode = write.node !== undefined || !isClient(actor);
