@@ -42,7 +42,9 @@ it('nodes and clients classify a request by its parameters', async () => {
   );
   expect((await Promise.all(reads))[49]?.rows).toEqual([[49]]);
   expect(getEventListeners(signal, 'abort')).toEqual([]);
-  await expect(client.query('KEY', wait)).rejects.toMatchObject({ message: 'KEY needs a key.' });
+  await expect(client.query('KEY', wait)).rejects.toMatchObject({
+    message: 'classify() threw: KEY needs a key.',
+  });
   expect(await node.explainRoute('KEY', { params: ['k'] })).toMatch(/^a:/);
   using route = await node.routeQuery('KEY', { params: ['k', 'v'] });
   expect(route.nodeId).toBe('a');

@@ -229,7 +229,7 @@ export const engineRows: readonly Row[] = [
     throws: outcome('the caller gets the error, and nothing is written', async () => {
       const node = await withData();
       node.classify = fail;
-      expect(await node.errorOf(node.put())).toMatchObject({ message: 'store is down' });
+      expect(await node.errorOf(node.put())).toMatchObject({ message: 'classify() threw: store is down' });
       expect(node.data.size).toBe(2);
     }),
     ...synchronous,
