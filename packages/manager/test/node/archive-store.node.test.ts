@@ -11,6 +11,7 @@ import { describeStore, archiveStore } from '../../src/node/archive-store.ts';
 import { storeRequest } from '../../src/node/archive-stores/store-request.ts';
 import { type ArchiveStore, MemoryArchiveStore } from '../../src/recovery/archive/store.ts';
 import { archiveStoreConformance } from '../archive-store-conformance.ts';
+import { startCluster } from '../test-cluster.ts';
 
 const one = Uint8Array.of(1);
 const storeFailed = { code: 'MANAGER_BACKUP_STORE_FAILED' };
@@ -80,13 +81,18 @@ describe('the S3 store', () => {
     AWS_SESSION_TOKEN: 'SECRETtoken',
   };
 
-  async function storeAt(respond: RequestListener): Promise<ArchiveStore> {
+  async function urlAt(respond: RequestListener): Promise<string> {
     const server = createServer(respond).listen(0, '127.0.0.1');
     onTestFinished(() => server.close().closeAllConnections());
     await once(server, 'listening');
-    const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    return archiveStore(`s3://bucket/shop?endpoint=${endpoint}`, { env: credentials });
+    return `s3://bucket/shop?endpoint=http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   }
+  const storeAt = async (respond: RequestListener): Promise<ArchiveStore> =>
+    archiveStore(await urlAt(respond), { env: credentials });
+  const deny: RequestListener = ({ headers }, response) => {
+    const quoted = `${headers.authorization} ${String(headers['x-amz-security-token'])}`;
+    response.writeHead(403).end(`<Error><Code>AccessDenied</Code><Message>${quoted}</Message></Error>`);
+  };
   const callsOf = (store: ArchiveStore): Promise<unknown>[] => [
     store.put('a', one, {}),
     Array.fromAsync(store.list('', {})),
@@ -95,14 +101,25 @@ describe('the S3 store', () => {
   ];
 
   it('keeps credentials out of its errors, although the server quotes them', async () => {
-    const store = await storeAt(({ headers }, response) => {
-      const quoted = `${headers.authorization} ${String(headers['x-amz-security-token'])}`;
-      response.writeHead(403).end(`<Error><Code>AccessDenied</Code><Message>${quoted}</Message></Error>`);
-    });
+    const store = await storeAt(deny);
     const errors = await Promise.all(callsOf(store).map(failureOf));
     expect(errors[0]).toMatchObject({ message: 'Cannot put s3://bucket/shop/a: AccessDenied (HTTP 403).' });
     for (const error of errors) expect(error).toMatchObject(storeFailed);
     expect(inspect([errors, store], { depth: null, showHidden: true })).not.toContain('SECRET');
+  });
+
+  it("keeps them out of a node's log output, status, health, metrics and trace", async () => {
+    for (const [name, value] of Object.entries(credentials)) vi.stubEnv(name, value);
+    const [backups, logged] = [{ to: await urlAt(deny), everyMs: 100 }, [] as unknown[]];
+    const logger = { log: (...line: unknown[]): void => void logged.push(line) };
+    const cluster = await startCluster(['a'], (dataDir) => ({ backups, dataDir, logger }));
+    const node = cluster.node('a');
+    await node.propose(one);
+    await expect.poll(async () => (await node.status()).backups?.problem).toContain('AccessDenied');
+    const trace = await node.dumpTrace(undefined, { values: true });
+    const said = [logged, await node.status(), await node.healthCheck(), node.prometheus(), trace];
+    expect(JSON.stringify(logged)).toContain('AccessDenied');
+    expect(JSON.stringify(said)).not.toContain('SECRET');
   });
 
   it('does not take any web server for a bucket', async () => {
