@@ -142,6 +142,7 @@ it.skipIf(spawnSync('sqlite3', ['--version']).status !== 0)(
     ]);
     expect(await cluster(['import', at('old.db')])).toMatchObject({ code: 0 });
     expect(await cluster(['backup', at('monday')])).toMatchObject({ code: 0 });
+    expect((await cluster(['export', at('monday'), at('monday')])).err).toContain('same file as the input');
     for (const source of ['data', 'monday']) {
       expect(await cluster(['export', at(source), at('new.db')])).toMatchObject({ code: 0 });
       const check =

@@ -124,7 +124,10 @@ export class ImportParts {
         this.#finish();
         this.#flags[control.name] = control.isOn;
         return;
-      default:
+      case 'run':
+      case 'vacuum':
+      case 'abort':
+      case 'rollback':
     }
   }
 

@@ -40,10 +40,10 @@ export async function importSql(
       for (const { partial } of [current, ...earlier]) await limit.check(partial);
     }
   }
-  const explain = async (error: unknown): Promise<never> => {
-    const shape = namesTable(error) ? await cluster.query(shapeSql).catch(() => null) : null;
+  const explain = async (failure: unknown): Promise<never> => {
+    const shape = namesTable(failure) ? await cluster.query(shapeSql).catch(() => null) : null;
     const [, , isOurs] = shape?.rows[0] ?? [];
-    throw Number(isOurs) === 1 ? withNameClash(error) : error;
+    throw Number(isOurs) === 1 ? withNameClash(failure) : failure;
   };
   return loader.reporting(async () => {
     const used = await loader.load(text(), [current, ...earlier]).catch(explain);

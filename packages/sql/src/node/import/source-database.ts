@@ -2,7 +2,7 @@
 import { constants, existsSync, realpathSync, statSync } from 'node:fs';
 import { chmod, copyFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describeError } from '@cluster/core/support';
 import { DatabaseFile } from '../sqlite/driver.ts';
@@ -36,7 +36,11 @@ export async function openSource(given: string, cleanup: AsyncDisposableStack): 
   }
   const files = ['', '-journal', '-wal'].filter((suffix) => existsSync(`${path}${suffix}`));
   try {
-    return begin(await copyOf(path, files, cleanup), false);
+    const copy = await copyOf(path, files, cleanup);
+    const database = begin(copy, false);
+    // Where open files can be removed, a process that is killed then leaves no copy behind.
+    await rm(dirname(copy), { recursive: true }).catch(() => undefined);
+    return database;
   } catch (cause) {
     const what =
       files.length > 1
