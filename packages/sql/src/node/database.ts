@@ -302,8 +302,13 @@ export class SqliteDatabase implements Database {
     // A corrupt replica cannot tell whether the write ends.
     const { error } = this.#files.corruption;
     if (error !== null) return Promise.reject(error);
-    if (sql === enableWatchSql)
-      return this.#version.isPending ? this.#version.agreed(this.#ports.clock, admission?.signal) : undefined;
+    if (sql === enableWatchSql) {
+      if (!this.#version.isPending) return undefined;
+      // Without a quorum, the version is not known to be outdated.
+      return Promise.resolve(admission?.catchUp?.()).then(() =>
+        this.#version.agreed(this.#ports.clock, admission?.signal),
+      );
+    }
     const call = { caller, admission };
     const isScript = scriptKind(sql) !== null;
     const admit = (): Promise<void> | undefined => {
