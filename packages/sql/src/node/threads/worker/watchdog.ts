@@ -1,5 +1,6 @@
 /** A process inside a statement notices nothing. So a thread ends it when the statement exceeds its memory, or the parent has died. */
 import { once } from 'node:events';
+// oxlint-disable-next-line no-restricted-imports -- only a real child process runs this, never a simulation
 import { Worker } from 'node:worker_threads';
 import type { Request } from '../messages.ts';
 import { systemWorkerPorts } from './system-worker-ports.ts';
