@@ -19,6 +19,8 @@ export interface ArchivePlace {
   /** The log ID of the main group. */
   readonly timeline: string;
   readonly signal?: AbortSignal | undefined;
+  /** Lets the event loop turn. A week of names takes a second to index, in which a Raft leader would be deposed. */
+  readonly pause?: (() => Promise<void>) | undefined;
 }
 
 const magic = new TextEncoder().encode('CLRFARCH');

@@ -12,6 +12,19 @@ import type { ArchiveCallOptions, ArchiveStore } from './store.ts';
 const byProgress = (a: IncrementName, b: IncrementName): number =>
   a.progress - b.progress || (a.id < b.id ? -1 : 1);
 
+type Pause = ArchivePlace['pause'];
+const stepsPerSlice = 4000;
+
+/** `every()`, with pauses. */
+async function inSlices<T>(steps: Iterable<T>, pause: Pause, visit: (step: T) => boolean): Promise<boolean> {
+  let count = 0;
+  for (const step of steps) {
+    if (!visit(step)) return false;
+    if (++count % stepsPerSlice === 0) await pause?.();
+  }
+  return true;
+}
+
 export class Timeline {
   readonly id: string;
   /** The sequence number of each object, by name. */
@@ -20,11 +33,11 @@ export class Timeline {
   readonly increments: Map<string, IncrementName> = new Map();
   readonly bases: Map<string, BaseName> = new Map();
   /** Retention has deleted the objects with lower sequence numbers, or is about to. */
-  readonly expiredBelow: number = 0;
+  expiredBelow = 0;
   /** Oldest first. Where an increment is missing, it continues with the best earlier one. */
-  readonly chain: readonly IncrementName[];
+  chain: readonly IncrementName[] = [];
   /** The newest point that names a base, on any branch. It may have lost an object. */
-  readonly latest: IncrementName | null;
+  latest: IncrementName | null = null;
   /** For each increment, the newest one at or before it that is missing or lacks a part. */
   readonly #breaks = new Map<string, { readonly id: string; readonly what: string }>();
   readonly #baseLacks = new Map<string, string | null>();
@@ -32,19 +45,36 @@ export class Timeline {
   /** @param names those of other timelines, and those that are not ours, are ignored. */
   constructor(id: string, names: Iterable<string>) {
     this.id = id;
-    const increments: IncrementName[] = [];
+    this.#index(names).forEach(() => undefined);
+  }
+
+  /** As the constructor, with pauses. */
+  static async of(id: string, names: Iterable<string>, pause: Pause): Promise<Timeline> {
+    const timeline = new Timeline(id, []);
+    await inSlices(timeline.#index(names), pause, () => true);
+    return timeline;
+  }
+
+  /** Yields before each step. */
+  *#index(names: Iterable<string>): Generator<void> {
+    const { id } = this;
+    const increments = new Map<number, IncrementName[]>();
     for (const name of names) {
+      yield;
       const parsed = parseName(name);
       if (parsed?.timeline !== id) continue;
       this.objects.set(name, parsed.sequence);
-      if (parsed.kind === 'increment') increments.push(parsed.increment);
+      if (parsed.kind === 'increment')
+        increments.set(parsed.sequence, [...(increments.get(parsed.sequence) ?? []), parsed.increment]);
       else if (parsed.kind === 'base') this.bases.set(parsed.base.id, parsed.base);
       else if (parsed.kind === 'expired') this.expiredBelow = Math.max(this.expiredBelow, parsed.sequence);
     }
     for (const base of this.bases.values())
       if (sequenceOf(base.id) < this.expiredBelow) this.bases.delete(base.id);
       else this.#baseLacks.set(base.id, this.#missingPart(base));
-    for (const one of increments.toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
+    const sequences = Float64Array.from(increments.keys()).toSorted();
+    for (const one of sequences.values().flatMap((sequence) => increments.get(sequence) ?? [])) {
+      yield;
       if (sequenceOf(one.id) < this.expiredBelow) continue;
       this.increments.set(one.id, one);
       const [part, { previous }] = [this.#missingPart(one), one];
@@ -60,6 +90,7 @@ export class Timeline {
     this.latest = ranked.findLast((one) => this.isPoint(one)) ?? null;
     const chain: IncrementName[] = [];
     for (let one = ranked.at(-1); one !== undefined;) {
+      yield;
       chain.push(one);
       const { previous } = one;
       const sequence = sequenceOf(previous ?? '0');
@@ -95,13 +126,19 @@ export class Timeline {
 
   /** Every object that a name refers to, and that is neither listed nor expired. */
   missing(): readonly string[] {
-    const lost = this.increments.values().flatMap((one) => {
+    return [...new Set(this.lacks().filter((name) => name !== null))];
+  }
+
+  /** The result of each check of `missing()`. */
+  *lacks(): Generator<string | null> {
+    for (const one of this.increments.values()) {
       const { previous } = one;
       const isLost = previous && !this.increments.has(previous) && sequenceOf(previous) >= this.expiredBelow;
-      const needed = this.isPoint(one) ? this.missingFor(one) : null;
-      return [isLost ? this.patternOf(previous) : null, this.#missingPart(one), needed];
-    });
-    return [...new Set([...lost, this.lostEnd])].filter((name) => name !== null);
+      yield isLost ? this.patternOf(previous) : null;
+      yield this.#missingPart(one);
+      yield this.isPoint(one) ? this.missingFor(one) : null;
+    }
+    yield this.lostEnd;
   }
 
   /** Whether the increment had a base, and retention has kept it. */
@@ -140,15 +177,19 @@ export class Timeline {
 }
 
 /** Lists one timeline, which may be empty. */
-export async function readTimeline({ store, timeline, signal }: ArchivePlace): Promise<Timeline> {
-  const [found] = await readTimelines(store, { timeline, signal });
+export async function readTimeline({ store, timeline, signal, pause }: ArchivePlace): Promise<Timeline> {
+  const [found] = await readTimelines(store, { timeline, signal, pause });
   return found ?? new Timeline(timeline, []);
 }
 
 /** Lists the whole archive, or the given timeline. The one that has ended first comes first. */
 export async function readTimelines(
   store: ArchiveStore,
-  { timeline, signal }: ArchiveCallOptions & { readonly timeline?: string | undefined },
+  {
+    timeline,
+    signal,
+    pause,
+  }: ArchiveCallOptions & { readonly timeline?: string | undefined; readonly pause?: Pause },
 ): Promise<Timeline[]> {
   if (timeline !== undefined && !/^[\w-]+$/.test(timeline))
     throw managerError(
@@ -158,16 +199,16 @@ export async function readTimelines(
   const list = (prefix: string): Promise<string[]> => Array.fromAsync(store.list(prefix, { signal }));
   const names = await list(timeline === undefined ? '' : `${timeline}/`);
   const timelines: Timeline[] = [];
-  for (const [id, own] of Map.groupBy(names, (name) => name.slice(0, name.indexOf('/')))) {
-    let found = new Timeline(id, own);
-    if (found.missing().length > 0) {
+  for (const [id, own] of Map.groupBy(names, (name) => timeline ?? name.slice(0, name.indexOf('/')))) {
+    let found = await Timeline.of(id, own, pause);
+    if (!(await inSlices(found.lacks(), pause, (lack) => lack === null))) {
       // A listing is not atomic: it may have an object, and lack one that was written before. A second one has those.
       const { objects, sequence } = found;
       const isOld = (name: string): boolean => {
         const parsed = parseName(name);
         return objects.has(name) || (parsed?.sequence ?? 0) < sequence + Number(parsed?.kind !== 'increment');
       };
-      found = new Timeline(id, (await list(`${id}/`)).filter(isOld));
+      found = await Timeline.of(id, (await list(`${id}/`)).values().filter(isOld), pause);
     }
     if (found.objects.size > 0) timelines.push(found);
   }

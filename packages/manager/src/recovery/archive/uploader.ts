@@ -104,7 +104,8 @@ export class Uploader {
     if (timeline === null) return;
     const { context, store } = this.#options;
     const abort = new AbortController();
-    const place = { store: timedStore(store, context.clock), timeline, signal: abort.signal };
+    const pause = (): Promise<void> => new Deadline(context.clock, 1, abort.signal).sleep(1);
+    const place = { store: timedStore(store, context.clock), timeline, signal: abort.signal, pause };
     this.#term = { timeline, abort, session: new UploadSession(this.#options, place), failures: new Map() };
     this.#driver.dispatch({ type: 'ELECTED' });
   }
