@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { fileDisk } from '@cluster/core/node';
 import { makeFolder, renameDurably } from '@cluster/core/node/support';
 import { targetInUse } from '../backup/errors.ts';
-import { type LogOwner, NewLogWriter } from '../backup/new-log-writer.ts';
+import { type LogFiles, type LogOwner, NewLogWriter } from '../backup/new-log-writer.ts';
 import { entriesOfSeed, type LogSeed, seedTerm } from '../backup/seed.ts';
 import { originOfSeed } from '../core/origin.ts';
 import { crc32c } from '../crc32c.ts';
@@ -61,16 +61,15 @@ async function moveInto(target: string, staging: string): Promise<void> {
   await rmdir(staging);
 }
 
+export function logFilesIn(folder: string): LogFiles {
+  const disk = fileDisk(folder);
+  return { storage: new WriteAheadLog({ disk }), snapshots: new SnapshotFiles({ disk }) };
+}
+
 /** Writes one log into a new directory. */
 export class NewLog extends NewLogWriter {
   constructor(folder: string, groupId: number, term: number, owner: LogOwner) {
-    const disk = fileDisk(folder);
-    super(
-      { storage: new WriteAheadLog({ disk }), snapshots: new SnapshotFiles({ disk }) },
-      groupId,
-      term,
-      owner,
-    );
+    super(logFilesIn(folder), groupId, term, owner);
   }
 
   /** Writes the whole log of a new group. Its origin depends on the commands, so that voters with different seeds refuse each other. */

@@ -1,15 +1,16 @@
 /** Restores a backup to the data directory of a node in a new cluster. */
 import { join } from 'node:path';
+import { toPromise } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
 import { entriesIn, restoreContents } from '../backup/contents.ts';
 import { backupPartial } from '../backup/errors.ts';
 import type { BackupHead } from '../backup/format.ts';
-import type { LogOwner } from '../backup/new-log-writer.ts';
+import { type LogFiles, type LogOwner, NewLogWriter } from '../backup/new-log-writer.ts';
 import type { LogSeed } from '../backup/seed.ts';
 import { originOfSeed } from '../core/origin.ts';
 import { crc32c } from '../crc32c.ts';
 import { type BackupInput, BackupReader, type BackupReadOptions } from './backup-reader.ts';
-import { NewLog, type NewLogOwner, writeNewFolder } from './new-data-directory.ts';
+import { logFilesIn, NewLog, type NewLogOwner, writeNewFolder } from './new-data-directory.ts';
 
 /** A log that was restored from a backup. */
 export interface RestoredLog {
@@ -70,6 +71,13 @@ export async function restoreBackup(
       // The origin of group 0 must still tell which log it was restored from.
       return own && { nodeId, voters: own, ...(groupId === 0 ? { checksum } : { logId: originOf(groupId) }) };
     };
+    // Opening a write-ahead log reads all of it, so the groups of one directory share it.
+    const opened = new Map<string, LogFiles>();
+    await using closing = new AsyncDisposableStack();
+    const open = (name: string): LogFiles =>
+      closing.adopt(logFilesIn(join(folder, name)), ({ storage }) =>
+        toPromise<void>((done) => storage.close(done)),
+      );
     for await (const head of source.logs()) {
       const { omits = [] } = head;
       if (omits.some((groupId) => groupId === 0 || !Array.isArray(empty) || !empty.includes(groupId)))
@@ -83,9 +91,11 @@ export async function restoreBackup(
       point ??= head.point;
       checksum ??= checksumOf([point ?? head, share?.layout]);
       const own = ownerOf(head.groupId);
-      if (own !== null) restored.push(await restoreOne(source, head, folder, own));
+      if (own !== null)
+        restored.push(await restoreOne(source, head, opened.getOrInsertComputed(head.folder, open), own));
       else for (const pieces = source.pieces(); (await pieces.next()).done !== true;);
     }
+    await closing.disposeAsync();
     for (const seed of share?.seeds((groupId) => originOf(groupId).toString(16).padStart(13, '0')) ?? seeds)
       await NewLog.seed(folder, seed, ownerOf(seed.groupId) ?? owner);
     return restored;
@@ -104,17 +114,13 @@ async function readSeed(source: BackupReader, head: BackupHead): Promise<LogSeed
 async function restoreOne(
   source: BackupReader,
   head: BackupHead,
-  folder: string,
+  files: LogFiles,
   owner: LogOwner,
 ): Promise<RestoredLog> {
   const { groupId, index, nodeId: takenAt, term } = head;
-  const log = new NewLog(join(folder, head.folder), groupId, term, owner);
-  try {
-    await log.open();
-    await restoreContents(source, head, log);
-    await log.finish('restored');
-  } finally {
-    await log.close();
-  }
+  const log = new NewLogWriter(files, groupId, term, owner);
+  await log.open();
+  await restoreContents(source, head, log);
+  await log.finish('restored');
   return { groupId, index, takenAt };
 }
