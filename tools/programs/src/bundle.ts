@@ -86,7 +86,8 @@ export async function bundle<Name extends string>({
     keepNames: minifiesIdentifiers,
     lineLimit: 160,
     logLevel: 'error',
-    external: Object.values(outside),
+    // No bundled program uses S3, and its client would slow every bundle.
+    external: [...Object.values(outside), '@aws-sdk/client-s3'],
     alias: outside,
     inject: [...inject],
     plugins: [

@@ -8,9 +8,6 @@ import { managerError } from '../../base/errors.ts';
 import type { ArchiveStore } from '../../recovery/archive/store.ts';
 import { objectBytesMax, type StoreRequest, storeRequest } from './store-request.ts';
 
-/** Imported through a variable, so that bundlers neither need nor include it. */
-const sdkName = '@aws-sdk/client-s3';
-
 type Env = Readonly<Record<string, string | undefined>>;
 
 /** No message quotes the input, which may contain a credential. */
@@ -42,19 +39,26 @@ function settingsOf(to: string, env: Env) {
   return { bucket, path, endpoint, region: region ?? 'us-east-1', credentials };
 }
 
-export async function openS3Store(to: string, env: Env): Promise<ArchiveStore> {
-  const { bucket, path, endpoint, region, credentials } = settingsOf(to, env);
-  const secrets = Object.values(credentials);
-  const sdk = (await import(sdkName).catch((cause: unknown) => {
+async function loadSdk(): Promise<typeof Sdk> {
+  // Bundlers accept a missing package only inside `try`.
+  try {
+    return await import('@aws-sdk/client-s3');
+  } catch (cause) {
     throw managerError(
       'MANAGER_CONFIG_INVALID',
-      `An S3 URL needs the package ${sdkName}, which cannot be loaded.`,
+      'An S3 URL needs the package @aws-sdk/client-s3, which cannot be loaded.',
       {
-        advice: `Run \`npm install ${sdkName}\` where @cluster/manager is installed.`,
+        advice: 'Run `npm install @aws-sdk/client-s3` where @cluster/manager is installed.',
         cause,
       },
     );
-  })) as typeof Sdk;
+  }
+}
+
+export async function openS3Store(to: string, env: Env): Promise<ArchiveStore> {
+  const { bucket, path, endpoint, region, credentials } = settingsOf(to, env);
+  const secrets = Object.values(credentials);
+  const sdk = await loadSdk();
   const client = new sdk.S3Client({
     region,
     credentials,
