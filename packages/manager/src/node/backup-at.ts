@@ -4,7 +4,7 @@ import { mkdtempDisposable, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fromDiskFailure } from '@cluster/core/node/support';
-import { CallChecks, rules, snapshotsOf, throwIfAborted } from '@cluster/core/support';
+import { CallChecks, onAbort, rules, snapshotsOf, throwIfAborted } from '@cluster/core/support';
 import { restoreBackup, startRaft } from '@cluster/raft/node';
 import { snapshotInBackup } from '@cluster/raft/node/support';
 import type { Database, QueryRows, SqlValue } from '@cluster/transactions';
@@ -168,9 +168,14 @@ export async function databaseAt(
   if (warning !== null) onWarning?.(warning);
   // A replica waits for disk space for ever.
   const stuck = new AbortController();
-  database.onDiskProblem?.(
-    (error, isPaused = true) => void (error !== null && isPaused && stuck.abort(error)),
-  );
+  database.onDiskProblem?.((error, isPaused = true) => {
+    if (error !== null && isPaused) stuck.abort(error);
+  });
+  stack.defer(onAbort(signal, () => stuck.abort()));
+  const throwIfStuck = (): void => {
+    throwIfAborted(signal);
+    stuck.signal.throwIfAborted();
+  };
   const { stateMachine } = database;
   const raft = await startRaft(
     {
@@ -180,15 +185,15 @@ export async function databaseAt(
       nodeId,
       voters,
       wal: componentDefaults.shardWal,
-      signal: AbortSignal.any([stuck.signal, ...(signal ? [signal] : [])]),
+      signal: stuck.signal,
     },
     { stateMachine },
   ).catch((error: unknown) => {
-    throw stuck.signal.aborted ? stuck.signal.reason : error;
+    throwIfStuck();
+    throw error;
   });
   stack.defer(() => raft.stop());
-  stuck.signal.throwIfAborted();
-  throwIfAborted(signal);
+  throwIfStuck();
   async function* snapshot(): AsyncGenerator<Uint8Array> {
     requireOpen();
     if (snapshotsOf(stateMachine) === undefined)

@@ -10,6 +10,7 @@ import type { NewLogWriter } from './new-log-writer.ts';
 
 type Target = Pick<NewLogWriter, 'append' | 'beginWith'>;
 
+/** Passes on the snapshot, the entries and the closing commands of the current log. */
 export async function restoreContents(source: BackupDecoder, head: BackupHead, log: Target): Promise<void> {
   if (head.snapshot !== null) await copySnapshot(source, head, log);
   for await (const entries of entriesIn(source, head)) await log.append(entries);

@@ -8,6 +8,7 @@ import { crc32c } from '../crc32c.ts';
 const notOneCut =
   'The shards in this backup were captured at different moments, because it is stale or from a release before 0.4. A transaction may be in only some of its shards, or in doubt.';
 
+/** Reads the logs of a backup, and verifies their checksums. */
 export class BackupDecoder {
   readonly #name: string;
   readonly #chunks: AsyncGenerator<Uint8Array>;

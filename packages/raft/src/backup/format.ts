@@ -143,6 +143,7 @@ export const isInside = (folder: unknown): boolean =>
 export const toHex = (bytes: Uint8Array): string =>
   Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 
+/** Encodes consecutive entries as one piece. */
 export function encodeEntries(entries: readonly Entry[]): Uint8Array {
   const writer = new ByteWriter(64 * 1024);
   for (const entry of entries) {

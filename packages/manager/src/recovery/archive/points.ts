@@ -96,6 +96,7 @@ function* spansOf(timeline: Timeline): Generator<Span> {
   }
 }
 
+/** The periods of a timeline, as its names show them. */
 export function describeTimeline(timeline: Timeline): ArchivedTimeline {
   const ranges: { fromMs: number; toMs: number; readonly state: Span['state'] }[] = [];
   for (const { fromMs, toMs, state } of spansOf(timeline)) {

@@ -1,5 +1,5 @@
 /** Reads the objects of increments and bases. */
-import { assert, decodeJson, throwIfAborted } from '@cluster/core/support';
+import { assert, decodeJson, onAbort, throwIfAborted } from '@cluster/core/support';
 import type * as z from 'zod';
 import { concatBytes } from '../../replication/snapshot-chunks.ts';
 import { decodeEntries, type LogEntry } from './archive-adapter.ts';
@@ -48,10 +48,11 @@ export class Prefetch implements Disposable {
   readonly #onObject: (bytes: number) => void;
   readonly #ahead: Promise<Uint8Array>[] = [];
   readonly #done = new AbortController();
+  readonly #stopListening: () => void;
 
   constructor(place: ArchivePlace, names: readonly string[], onObject: (bytes: number) => void) {
-    const { signal } = this.#done;
-    this.#place = { ...place, signal: place.signal ? AbortSignal.any([place.signal, signal]) : signal };
+    this.#stopListening = onAbort(place.signal, () => this.#done.abort(place.signal?.reason));
+    this.#place = { ...place, signal: this.#done.signal };
     this.#names = names.values();
     this.#onObject = onObject;
   }
@@ -73,6 +74,7 @@ export class Prefetch implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    this.#stopListening();
     this.#done.abort();
   }
 }

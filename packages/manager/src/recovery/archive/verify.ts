@@ -16,6 +16,7 @@ export const listArchive = async (
   options: ArchiveReadOptions = {},
 ): Promise<readonly ArchivedTimeline[]> => (await readTimelines(store, options)).map(describeTimeline);
 
+/** Reads every object. What is missing or corrupt is in `problems`. @throws the store's error. */
 export async function verifyArchive(
   store: ArchiveStore,
   options: ArchiveReadOptions = {},
@@ -45,7 +46,7 @@ async function problemsIn(
   onObject: (bytes: number) => void,
 ): Promise<readonly { readonly id: string; readonly message: string }[]> {
   const problems: { id: string; message: string }[] = [];
-  const check = (id: string, work: () => Promise<void>): Promise<void> =>
+  const check = (id: string, work: () => Promise<unknown>): Promise<unknown> =>
     work().catch((error: unknown) => {
       if (!ClusterError.is(error) || !['MANAGER_ARCHIVE_DAMAGED', 'RAFT_BACKUP_DAMAGED'].includes(error.code))
         throw error;
@@ -84,7 +85,7 @@ async function problemsIn(
       if (manifest && !covers(manifest, head.groups))
         throw archiveDamaged(object, 'does not follow its base');
     });
-    while (payloads.left > 0) await check(name.id, async () => void (await next()));
+    while (payloads.left > 0) await check(name.id, next);
   }
   return problems;
 }

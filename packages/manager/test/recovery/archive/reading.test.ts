@@ -139,13 +139,13 @@ it('the branch of a deposed uploader does not win by its clock or its length', a
 
 it('once() keys return to the time, but revocations are the newest', async () => {
   const { archive, store } = await threePoints();
-  const states = [
+  const states: Record<string, string>[] = [
     { 'once/a': '1', 'once/b': '1' },
     { 'once/b': '1', 'once/c': '1' },
     { 'once/d': '1', 'revoked/web': '1' },
   ];
   for (const [step, records] of states.entries()) {
-    archive.records = records as Record<string, string>;
+    archive.records = records;
     await archive.round(20 + step);
   }
   expect((await restored(store, at(21)))[2]?.join().match(/once\/\w|revoked\/web/g)).toEqual([
@@ -163,7 +163,7 @@ describe('a lost or corrupt object', () => {
     );
     expect(needed).toHaveLength(4);
     for (const [name, bytes] of needed) {
-      const flipped = bytes.with(-1, (bytes.at(-1) ?? 0) ^ 1);
+      const flipped = bytes.map((byte, place) => byte ^ Number(place === bytes.length - 1));
       for (const wrong of [null, flipped, bytes.slice(0, -1), new Uint8Array(0)]) {
         if (wrong === null) store.objects.delete(name);
         else store.objects.set(name, wrong);
