@@ -20,6 +20,7 @@ export {
   staleBeyondItsBound,
 } from './groups/mutants.ts';
 export { clusterWorld } from './cluster/cluster-world.ts';
+export { archiveWorld } from './archive/archive-world.ts';
 export { placementWorld } from './placement/placement-world.ts';
 export { showDatacenters } from './datacenters/show-datacenters.ts';
 export { groupsWorld, groupsWorldWith } from './groups/groups-world.ts';

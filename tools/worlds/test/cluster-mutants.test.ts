@@ -3,6 +3,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { stresses } from '../src/archive/build.ts';
+import { archiveMutants } from '../src/archive/mutants.ts';
 import { clusterMutants } from '../src/cluster/mutants.ts';
 import { placementMutants } from '../src/placement/mutants.ts';
 
@@ -13,15 +15,19 @@ const sources = readdirSync(packages).flatMap((name) => {
   return readdirSync(src, { recursive: true, encoding: 'utf8' }).map((path) => join(src, path));
 });
 
-test.each(Object.entries({ ...clusterMutants, ...placementMutants }))(
-  'each patch of %s changes exactly one file',
-  (_name, { patches }) => {
-    for (const { file, find, replace } of patches) {
-      const changed = sources
-        .filter((path) => path.replaceAll('\\', '/').endsWith(file))
-        .map((path) => readFileSync(path, 'utf8'))
-        .filter((text) => text.replace(find, replace) !== text);
-      expect(changed.length, `${String(find)} in ${file}`).toBe(1);
-    }
-  },
-);
+test.each(
+  Object.entries({
+    ...clusterMutants,
+    ...placementMutants,
+    ...archiveMutants,
+    stresses: { patches: stresses },
+  }),
+)('each patch of %s changes exactly one file', (_name, { patches }) => {
+  for (const { file, find, replace } of patches) {
+    const changed = sources
+      .filter((path) => path.replaceAll('\\', '/').endsWith(file))
+      .map((path) => readFileSync(path, 'utf8'))
+      .filter((text) => text.replace(find, replace) !== text);
+    expect(changed.length, `${String(find)} in ${file}`).toBe(1);
+  }
+});

@@ -34,6 +34,7 @@ export const simCommand: MakeCommand = ({ out, err }, done) =>
     .option('--json', 'print one line of JSON at the end')
     .action(async (worlds: string[], options: Options) => {
       const {
+        archiveWorld,
         asTyped,
         clusterWorld,
         isWorldFile,
@@ -47,7 +48,7 @@ export const simCommand: MakeCommand = ({ out, err }, done) =>
       const [file = ''] = worlds;
       if (isWorldFile(file))
         return done(await runOwnWorld(await loadWorld(asTyped(file)), { ...options, out, err }));
-      const kinds = [...worldKinds, clusterWorld, placementWorld];
+      const kinds = [...worldKinds, clusterWorld, placementWorld, archiveWorld];
       const isOneSeed = !options.seeds.includes('..');
       if (options.workers === 1 || isOneSeed)
         return done(await runSim(kinds, worlds, { ...options, out, err }));

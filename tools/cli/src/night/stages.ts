@@ -211,7 +211,7 @@ async function mutation({ seed }: NightOptions): Promise<Stage[]> {
 const nodesRestSeconds = 45;
 
 async function sim({ seed, seeds, out }: NightOptions): Promise<Stage[]> {
-  const { clusterWorld, placementWorld, worldKinds } = await import('@cluster/worlds');
+  const { archiveWorld, clusterWorld, placementWorld, worldKinds } = await import('@cluster/worlds');
   const { fuzzTargets } = await import('@cluster/fuzz');
   const sweep = (name: string, count: number, { world = name, first = seed, rest = 8 } = {}): Task => ({
     name,
@@ -235,6 +235,7 @@ async function sim({ seed, seeds, out }: NightOptions): Promise<Stage[]> {
     [clusterWorld, placementWorld].map(({ name }) => sweep(name, half, { first, rest: nodesRestSeconds }));
   const worlds = [
     sweep('sql-concurrent', seeds / 100, { world: './tools/fuzz/src/concurrent/world.ts' }),
+    sweep(archiveWorld.name, seeds / 10, { rest: 20 }),
     ...worldKinds.map(({ name }) => sweep(name, seeds)),
   ];
   const models = ['beats', 'slot'].map((name): Task => ({ name, seconds: 60, args: () => ['model', name] }));

@@ -119,13 +119,13 @@ export class Workload {
   }
 
   /** Begins one operation, by default in any shard and at any caller. */
-  begin(preferred?: number, node?: string): void {
+  begin(preferred?: number, node?: string, kind?: Kind): void {
     const { callers } = this;
     const process = callers.find(({ name }) => name === node) ?? this.#prng.pick(callers);
     const order = sample(this.#prng, [...this.#keys.keys()], Infinity);
     const [group, other] = order.toSorted((a, b) => Number(b === preferred) - Number(a === preferred));
     if (process !== undefined && group !== undefined && this.inFlight < inFlightMax)
-      this.#begin(pick(this.#prng, kinds), process, group, other);
+      this.#begin(kind ?? pick(this.#prng, kinds), process, group, other);
   }
 
   /** A transaction holds the write lock of a shard for a while, and every caller then uses the shard. */
