@@ -21,19 +21,20 @@ export type ArchiveEvent =
   | { readonly type: 'BASE_UPLOADED' }
   | { readonly type: 'BASE_FAILED' }
   | { readonly type: 'PRUNED' }
-  | { readonly type: 'PRUNE_FAILED' };
+  | { readonly type: 'PRUNE_FAILED' }
+  /** `isIntact`: the store has responded, and has all objects of this uploader's chain. */
+  | { readonly type: 'CHECKED'; readonly isIntact: boolean };
 
 interface Context {
   readonly everyMs: number;
-  /** The rounds since the store was last listed. */
-  readonly rounds: number;
+  /** The next round has to find the end of the archive first. */
+  readonly isListingDue: boolean;
   readonly wasOneCut: boolean;
   readonly roundFailures: number;
   /** The bases that were begun since one last became usable. */
   readonly baseAttempts: number;
 }
 
-/** How often the store is listed, to notice lost objects. */
 const checkEveryMs = 3_600_000;
 const backoff = { firstMs: 1000, roundMaxMs: 15_000, baseMaxMs: 600_000, doublings: 11 };
 const oneMore = (count: number): number => Math.min(count + 1, backoff.doublings);
@@ -43,20 +44,22 @@ export const archiveMachine = setup({
   types: { context: {} as Context, events: {} as ArchiveEvent, input: {} as Pick<Context, 'everyMs'> },
   guards: {
     isNew: ({ event }) => event.type === 'COLLECTED' && event.isNew,
-    isListingDue: ({ context }) => context.rounds * context.everyMs >= checkEveryMs,
+    isListingDue: ({ context }) => context.isListingDue,
+    isIntact: ({ event }) => event.type === 'CHECKED' && event.isIntact,
   },
   delays: {
     interval: ({ context }) => Math.min(context.everyMs, context.wasOneCut ? Infinity : backoff.roundMaxMs),
     roundBackoff: ({ context: { everyMs, roundFailures } }) =>
       backoffMs(Math.min(everyMs, backoff.firstMs), roundFailures, Math.min(3 * everyMs, backoff.roundMaxMs)),
+    checkInterval: checkEveryMs,
     baseBackoff: ({ context }) => backoffMs(backoff.firstMs / 2, context.baseAttempts, backoff.baseMaxMs),
   },
   actions: {
     reset: assign({ roundFailures: 0, baseAttempts: 0 }),
-    listingDue: assign({ rounds: checkEveryMs }),
-    listed: assign({ rounds: 0 }),
+    listingDue: assign({ isListingDue: true }),
+    listed: assign({ isListingDue: false }),
     collected: assign({ wasOneCut: ({ event }) => event.type === 'COLLECTED' && event.isOneCut }),
-    roundDone: assign({ rounds: ({ context }) => context.rounds + 1, roundFailures: 0 }),
+    roundDone: assign({ roundFailures: 0 }),
     roundFailed: assign({ roundFailures: ({ context }) => oneMore(context.roundFailures) }),
     uploaded: assign({
       baseAttempts: ({ context, event }) =>
@@ -68,6 +71,7 @@ export const archiveMachine = setup({
     uploadIncrement: effect(),
     uploadBase: effect(),
     prune: effect(),
+    check: effect(),
   },
 }).createMachine({
   id: 'manager.archive',
@@ -82,7 +86,7 @@ export const archiveMachine = setup({
   }),
   context: ({ input }) => ({
     everyMs: input.everyMs,
-    rounds: 0,
+    isListingDue: true,
     wasOneCut: true,
     roundFailures: 0,
     baseAttempts: 0,
@@ -143,13 +147,25 @@ export const archiveMachine = setup({
           },
         },
         base: {
-          description: 'Takes the full backups that increments are replayed on.',
+          description: 'Takes the full backups that increments are replayed on, and maintains the store.',
           initial: 'idle',
           states: {
             idle: {
               description:
                 'A base is due after a gap, daily, and when the increments have outgrown the last one.',
               on: { BASE_DUE: 'uploading' },
+              after: { checkInterval: 'checking' },
+            },
+            checking: {
+              description:
+                'Lists the store to notice lost objects. That can take a minute, so rounds continue.',
+              entry: 'check',
+              on: {
+                CHECKED: [
+                  { guard: 'isIntact', target: 'idle' },
+                  { target: 'idle', actions: 'listingDue' },
+                ],
+              },
             },
             uploading: {
               description: 'Takes a backup and uploads it in parts, with its manifest last.',

@@ -159,6 +159,14 @@ export class UploadSession {
     }
   }
 
+  /** @returns whether the archive's chain is complete, and has the increments uploaded so far. If not, `resume()` finds out why. */
+  async check(): Promise<boolean> {
+    const { end } = this.#chain;
+    const timeline = await readTimeline(this.#place).catch(() => null);
+    if (!timeline?.tip || timeline.missingFor(timeline.tip) !== null) return false;
+    return timeline.chain.some(({ id }) => id === end?.name.id);
+  }
+
   async prune(): Promise<void> {
     const { context, settings } = this.#options;
     await prune(this.#place, { nowMs: context.wallClock.nowMs(), keepMs: settings.keepMs });

@@ -64,6 +64,7 @@ export class Uploader {
         UPLOADED: ['uploadIncrement'],
         BASE_UPLOADED: ['uploadBase'],
         PRUNED: ['prune'],
+        CHECKED: ['check'],
       },
       core: this.#core,
       clock: context.clock,
@@ -132,7 +133,7 @@ export class Uploader {
   }
 
   #execute(effect: MachineEffect<typeof archiveMachine>['type'], term: Term): void {
-    const { announced, context } = this.#options;
+    const { announced, context, onBug } = this.#options;
     const { session } = term;
     if (effect === 'resume')
       this.#run(term, session.resume(announced()), 'ROUND_FAILED', () => ({ type: 'RESUMED' }));
@@ -151,6 +152,11 @@ export class Uploader {
     else if (effect === 'uploadBase')
       this.#run(term, session.uploadBase(), 'BASE_FAILED', () => ({ type: 'BASE_UPLOADED' }));
     else if (effect === 'prune') this.#run(term, session.prune(), 'PRUNE_FAILED', () => ({ type: 'PRUNED' }));
+    else if (effect === 'check')
+      session
+        .check()
+        .then((isIntact) => term === this.#term && this.#driver.dispatch({ type: 'CHECKED', isIntact }))
+        .catch(onBug);
   }
 
   /** Drops the result if the term has ended meanwhile. */

@@ -19,8 +19,9 @@ const completions: Partial<Record<Work, readonly ArchiveEvent[]>> = {
   ],
   uploadBase: [{ type: 'BASE_UPLOADED' }, { type: 'BASE_FAILED' }],
   prune: [{ type: 'PRUNED' }, { type: 'PRUNE_FAILED' }],
+  check: bothWays((isIntact) => ({ type: 'CHECKED', isIntact }) as const),
 };
-const regionOf = (work: Work): string => (work === 'uploadBase' || work === 'prune' ? 'base' : 'log');
+const regionOf = (work: Work): string => (['uploadBase', 'prune', 'check'].includes(work) ? 'base' : 'log');
 
 class Model {
   readonly core = new MachineCore(archiveMachine, { everyMs: 1_800_000 });
@@ -53,7 +54,7 @@ class Model {
     const { type } = effect;
     assert(this.isLeader, 'only the leader uploads');
     assert(!this.inFlight.map(regionOf).includes(regionOf(type)), 'one step of each kind at a time');
-    assert(this.isResumed || type === 'resume', 'it lists the store first');
+    assert(this.isResumed || type === 'resume' || type === 'check', 'it lists the store first');
     assert(type !== 'uploadIncrement' || ('isNew' in input && input.isNew), 'only a new round is uploaded');
     assert(type !== 'prune' || input.type === 'BASE_UPLOADED', 'it prunes only after a base');
     this.inFlight.push(effect.type);
@@ -76,11 +77,26 @@ it('never overlaps its steps, never stalls as the leader, and does nothing on st
         inFlight.map(regionOf).includes('log') || timers.keys().some((name) => name.includes('.log.'));
       assert(isRoundComing === isLeader, `a round is coming in ${core.state}`);
       assert(isLeader || timers.size === 0, 'standby has no timer');
-      const key = JSON.stringify([core.state, isResumed, Math.min(2, Number(core.view['rounds']))]);
+      const key = JSON.stringify([core.state, isResumed, core.view['isListingDue']]);
       if (!seen.has(key)) seen.set(key, next);
     }
-  // Standby, and each pair of the five states of the log and the four of the base.
-  expect(new Set(seen.values().map(({ core }) => core.state || 'standby')).size).toBe(1 + 5 * 4);
+  // Standby, and each pair of the five states of the log and the five of the base.
+  expect(new Set(seen.values().map(({ core }) => core.state || 'standby')).size).toBe(1 + 5 * 5);
+});
+
+it.each([
+  { isIntact: true, next: 'collect' },
+  { isIntact: false, next: 'resume' },
+])('continues its rounds during the hourly listing, and then does $next', ({ isIntact, next }) => {
+  const model = new Model().send({ type: 'ELECTED' }).send({ type: 'RESUMED' }, 'resume');
+  const fire = (name: string): Model =>
+    model.send({ type: 'TIMER', timer: model.timers.keys().find((timer) => timer.includes(name)) ?? '' });
+  const round = (): Model => model.send({ type: 'COLLECTED', isNew: false, isOneCut: true }, 'collect');
+  round();
+  fire('checkInterval');
+  expect(fire('.log.').inFlight).toEqual(['check', 'collect']);
+  round().send({ type: 'CHECKED', isIntact }, 'check');
+  expect(fire('.log.').inFlight).toEqual([next]);
 });
 
 it('waits longer before each base until an increment names one', () => {
