@@ -17,7 +17,10 @@ it.each([withCredentials, 's3://bucket/shop?key=SECRET'])(
     vi.stubEnv('CLUSTER_BACKUPS_TO', to);
     let said = '';
     const say = (text: string): void => void (said += text);
-    await configCommand({ out: say, err: say, terminal: null, colour: false }, () => undefined).parseAsync([], { from: 'user' });
+    await configCommand({ out: say, err: say, terminal: null, colour: false }, () => undefined).parseAsync(
+      [],
+      { from: 'user' },
+    );
     expect(said).toMatch(/backups\.to +s3:/);
     expect(said).not.toContain('SECRET');
   },
