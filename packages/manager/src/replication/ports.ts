@@ -135,6 +135,8 @@ interface LogEntry extends AppliedEntry {
 export interface StoredEntries {
   /** Undefined for an index outside the log. */
   termAt(index: number): number | undefined;
+  /** The CRC-32C of the command of an applied entry; undefined if it cannot be read. */
+  checksumAt(index: number): Promise<number | undefined>;
   /** The size of the retained entries after this index. */
   bytesAfter(index: number): number;
   /** A page of applied entries. @throws ClusterError `RAFT_CHANGES_GONE` */

@@ -1,5 +1,5 @@
 import { toPromise } from '@cluster/core/support';
-import type { Raft, RaftEvent, RaftStatus } from '@cluster/raft';
+import { crc32c, type Raft, type RaftEvent, type RaftStatus } from '@cluster/raft';
 import type { ReplicaHistory } from '../network/messaging/lineage-schemas.ts';
 import type { LeaderContact } from './leader-contact.ts';
 import type { LogPort, LogStatus, LogChange, StoredEntries } from './ports.ts';
@@ -106,8 +106,16 @@ export function logComponent(
 function storedEntriesOf(raft: Raft): StoredEntries {
   const { replica } = raft;
   let retained: number | null = null;
+  /** An idle group is asked for the same entry in every round. */
+  let known = { index: 0, checksum: undefined as number | undefined };
   return {
     termAt: (index) => replica.core.log.termAt(index),
+    checksumAt: async (index) => {
+      if (index === known.index) return known.checksum;
+      if (index > replica.core.appliedIndex) return undefined;
+      const [entry] = await raft.appliedEntries(index, index, 0).catch(() => []);
+      return entry && (known = { index, checksum: crc32c(entry.command) }).checksum;
+    },
     bytesAfter: (index) => replica.core.log.bytesAfter(Math.min(index, replica.core.log.lastIndex)),
     read: (from, to, bytesMax) => raft.appliedEntries(from, to, bytesMax),
     retain: (index) => {

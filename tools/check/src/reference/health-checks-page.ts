@@ -72,7 +72,7 @@ const blocks: readonly string[] = [
       [
         '`backups`',
         'no',
-        '[continuous backup](../guides/backups.md#monitor-it) has had no new restore point for twelve intervals',
+        '[continuous backup](../guides/backups.md#monitor-it) has had no new restore point for twelve intervals, or its store lacks a point that was uploaded',
       ],
       [
         '`eventLoop`',

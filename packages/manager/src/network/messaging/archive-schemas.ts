@@ -30,6 +30,9 @@ const logViewSchema = z.object({
   holder: id.nullable(),
   /** The term of the entry at `after`; null if the log does not reach back that far. */
   termAfter: index.nullable(),
+  /** Of the commands at `index` and at `after`, unless they are compacted. */
+  checksum: index.optional(),
+  checksumAfter: index.optional(),
   locks: z.array(lockEntrySchema).readonly(),
 });
 export type LogView = z.output<typeof logViewSchema>;
@@ -52,6 +55,7 @@ export const archiveAnnouncementSchema = z.object({
   everyMs: z.number(),
   point: archivePointSchema,
   problem: z.string().nullable(),
+  isIncomplete: z.boolean(),
   /** The last archived index of each Raft group, for the members of the main group. Null if it is not known. */
   positions: z
     .array(z.tuple([index, index]).readonly())

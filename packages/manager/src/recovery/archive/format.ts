@@ -26,6 +26,8 @@ export const incrementHeadSchema = z.object({
         index: count,
         /** The term of the entry at `index`. */
         term: count,
+        /** The CRC-32C of its command, if known. After cold copies were put back, another entry can have that index and term. */
+        checksum: count.optional(),
         /** The commands that a restore appends, in Base64. */
         closing: z.array(z.base64()).readonly().optional(),
       }),

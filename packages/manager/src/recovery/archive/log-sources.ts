@@ -180,9 +180,12 @@ export class LogSources {
       return 'has a replica that is not ready';
     if (logId !== (wanted ?? logId)) return 'has a replica of another generation';
     const termAfter = stored?.termAt(after) ?? null;
-    const locks = barrierMs === null ? [] : await locksIn(replica, after, index);
+    const found =
+      barrierMs === null
+        ? { locks: [], checksumAfter: await stored?.checksumAt(after) }
+        : { locks: await locksIn(replica, after, index), checksum: await stored?.checksumAt(index) };
     return replicas.of(group) === replica
-      ? { log: logId, index, term, holder, termAfter, locks }
+      ? { log: logId, index, term, holder, termAfter, ...found }
       : 'has closed its replica';
   }
 

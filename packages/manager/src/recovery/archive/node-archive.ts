@@ -23,6 +23,8 @@ export interface ArchiveStatus {
   readonly uploader: string | null;
   /** Why the archive is not current, or cannot be pruned. */
   readonly problem: string | null;
+  /** True for an hour after the uploader has found that its store lacks a point that was uploaded. */
+  readonly isIncomplete?: boolean;
   readonly everyMs: number;
 }
 
@@ -105,6 +107,7 @@ export class NodeArchive {
       problem: isSilent
         ? 'No node is uploading. The main group needs a leader that has the `backups` setting, and release 0.11 or later.'
         : (heard?.problem ?? null),
+      isIncomplete: heard?.isIncomplete === true && !isSilent,
       everyMs,
     };
   }
@@ -146,8 +149,16 @@ export class NodeArchive {
     const { learners = [], log: timeline, role, term = 0, voters = [] } = replicas.mainLog?.status() ?? {};
     if (role !== 'leader' || !timeline || this.#uploader === null) return;
     const { everyMs = 0 } = context.config.backups ?? {};
-    const { positions, problem } = this.#uploader;
-    const announcement = { timeline, term, everyMs, point: this.#announcedPoint, problem, positions };
+    const { isIncomplete, positions, problem } = this.#uploader;
+    const announcement = {
+      timeline,
+      term,
+      everyMs,
+      point: this.#announcedPoint,
+      problem,
+      isIncomplete,
+      positions,
+    };
     this.#hear(context.nodeId, announcement);
     const members = new Set([...voters, ...learners]);
     for (const to of others().filter((id) => members.has(id) || messenger.isConnected(id))) {

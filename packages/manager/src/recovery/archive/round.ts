@@ -25,7 +25,6 @@ export interface RoundOptions {
 }
 
 export interface Collected extends Round {
-  /** The groups that do not continue the previous increment: their entries are compacted, or they have another history. */
   readonly broken: readonly number[];
   /** Why the round is not one cut. */
   readonly problem: string | null;
@@ -33,6 +32,7 @@ export interface Collected extends Round {
 
 /** A group during a round. */
 interface Tracked extends LockHistory {
+  readonly start: Found;
   readonly log: string;
   readonly source: string;
   /** Its lock entries are known up to this index. */
@@ -103,9 +103,11 @@ export async function collectRound(
 
   // A commit before these positions precedes the first barrier, so only later ones can have a prepare beyond it.
   const broken = new Set<number>();
-  const checkContinuity = ({ log, termAfter }: Found, group: number): void => {
+  const checkContinuity = ({ checksumAfter, log, termAfter }: Found, group: number): void => {
     const last = before.get(group);
-    if (last === undefined || (last.log === log && last.term === termAfter)) broken.delete(group);
+    const isSameCommand = (last?.checksum ?? checksumAfter) === (checksumAfter ?? last?.checksum);
+    if (last === undefined || (last.log === log && last.term === termAfter && isSameCommand))
+      broken.delete(group);
     else broken.add(group);
   };
   const wanted = ids.flatMap((group) => {
@@ -174,7 +176,8 @@ export async function collectRound(
         closing: (last.closing ?? []).map((text) => fromBase64(text)),
       };
     }
-    const [{ holder: id, index, outcome, term }, { log, source }] = [at, tracked];
+    const [{ holder: id, index, outcome, term }, { log, source, start }] = [at, tracked];
+    const checksum = index === start.index ? start.checksum : undefined;
     // A log that is behind its archive has been put back from a copy.
     if (last !== undefined && last.index > index) broken.add(group);
     const after = last === undefined || broken.has(group) ? index : last.index;
@@ -184,7 +187,16 @@ export async function collectRound(
       ? undefined
       : replicas.databaseOf(group)?.transactions?.encode({ kind: 'finish', id, outcome });
     const entries = sources.entries({ group, log, source, after, to: index }, signal);
-    return { group, log, after, index, term, entries, closing: finish === undefined ? [] : [finish] };
+    return {
+      group,
+      log,
+      after,
+      index,
+      term,
+      checksum,
+      entries,
+      closing: finish === undefined ? [] : [finish],
+    };
   });
   return {
     startedMs,

@@ -5,6 +5,7 @@ import type { ManagerConfig } from '../../base/config.ts';
 import { codeOf } from '../../base/errors.ts';
 import type { Backups } from '../backup/backup.ts';
 import type { IncrementHead } from './format.ts';
+import { sequenceOf } from './names.ts';
 import { type ArchivePlace, partBytes } from './objects.ts';
 import { readHead } from './reader.ts';
 import { prune } from './retention.ts';
@@ -21,6 +22,8 @@ export interface UploadOptions extends RoundOptions {
 /** One branch of the archive. A base belongs to the branch on which it was begun. */
 interface Chain {
   end: ChainEnd | null;
+  /** The highest sequence number in a store that has lost its newest increments. A lower one would count as expired or incomplete. */
+  readonly floor: number;
   /** The newest base: when it was taken, and its size. Null if another one is needed. */
   base: { readonly timeMs: number; readonly bytes: number } | null;
   /** A complete base that no increment names yet. */
@@ -31,6 +34,7 @@ interface Chain {
 
 /** An idle cluster uploads an empty increment within this time. Otherwise a restore could not tell it from a stalled archive. */
 const idlePointMs = 58_000;
+const incompleteMs = 3_600_000;
 const dayMs = 86_400_000;
 /** Fewer increments than this replay quickly, however small the base is. */
 const replayBytesMin = 128 * 1024 * 1024;
@@ -40,9 +44,10 @@ export class UploadSession {
   baseBytes: number | null = null;
   readonly #options: UploadOptions;
   readonly #place: ArchivePlace & { readonly signal: AbortSignal };
-  #chain: Chain = { end: null, base: null, unnamed: null, bytes: 0 };
+  #chain: Chain = { end: null, floor: 0, base: null, unnamed: null, bytes: 0 };
   #round: (Collected & { readonly base: Base | null }) | null = null;
   #isResumed = false;
+  #lackedAtMs = -Infinity;
 
   constructor(options: UploadOptions, place: ArchivePlace & { readonly signal: AbortSignal }) {
     this.#options = options;
@@ -57,6 +62,11 @@ export class UploadSession {
   /** The last archived index of each group; null until the store has been listed. */
   get positions(): readonly (readonly [number, number])[] | null {
     return this.#isResumed ? (this.end?.head?.groups ?? []).map(({ group, index }) => [group, index]) : null;
+  }
+
+  /** Whether the store has lately lacked a point that was uploaded. New points would otherwise hide that. */
+  get isIncomplete(): boolean {
+    return this.#options.context.clock.nowMs() - this.#lackedAtMs < incompleteMs;
   }
 
   /** Why the last round was not one cut. */
@@ -75,11 +85,17 @@ export class UploadSession {
 
   /** @param announced the ID of a point that the store should have. */
   async resume(announced: string | null): Promise<void> {
-    const { logger } = this.#options.context;
+    const { clock, logger } = this.#options.context;
     const timeline = await readTimeline(this.#place);
     const { tip } = timeline;
-    if (announced !== null && !timeline.increments.has(announced))
+    if (
+      announced !== null &&
+      !timeline.increments.has(announced) &&
+      sequenceOf(announced) >= timeline.expiredBelow
+    ) {
+      this.#lackedAtMs = clock.nowMs();
       logger.log('warn', 'the backup store lacks the newest announced point: check that all nodes share it');
+    }
     const lack = tip && timeline.missingFor(tip);
     if (lack) logger.log('warn', 'the backup store has lost an object; taking a new base', { object: lack });
     if (tip !== null && tip.id === this.end?.name.id && !lack) return;
@@ -89,6 +105,7 @@ export class UploadSession {
     this.#isResumed = true;
     this.#chain = {
       end: tip && { name: { ...tip, base: base?.id ?? null }, head },
+      floor: timeline.lostEnd === null ? 0 : timeline.sequence,
       base: base ? { timeMs: base.timeMs, bytes: base.parts * partBytes } : null,
       unnamed: null,
       bytes: parts * partBytes,
@@ -116,10 +133,12 @@ export class UploadSession {
     if (round === null) return false;
     const { base, broken } = round;
     const last = chain.end?.head ?? null;
-    // Without its former position, the writer records a gap even for a log that has the same length.
-    const head = last && { ...last, groups: last.groups.filter(({ group }) => !broken.includes(group)) };
-    const previous = chain.end && { ...chain.end, head };
-    const end = await writeIncrement(this.#place, round, { previous, base, prng });
+    const end = await writeIncrement(this.#place, round, {
+      previous: chain.end,
+      floor: chain.floor,
+      base,
+      prng,
+    });
     if (broken.length > 0)
       context.logger.log(
         'warn',
@@ -145,7 +164,7 @@ export class UploadSession {
     const { backups, context, prng } = this.#options;
     const chain = this.#chain;
     context.logger.log('info', 'uploading a base backup');
-    const options = { previous: chain.end, prng, timeMs: context.wallClock.nowMs() };
+    const options = { previous: chain.end, floor: chain.floor, prng, timeMs: context.wallClock.nowMs() };
     this.baseBytes = 0;
     try {
       chain.unnamed = await writeBase(

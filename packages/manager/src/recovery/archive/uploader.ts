@@ -81,6 +81,10 @@ export class Uploader {
     return this.#term?.session.positions ?? null;
   }
 
+  get isIncomplete(): boolean {
+    return this.#term?.session.isIncomplete === true;
+  }
+
   /** Why the archive is not current, or cannot be pruned. */
   get problem(): string | null {
     if (this.#term === null) return null;

@@ -30,6 +30,7 @@ export interface RoundGroup {
   readonly index: number;
   /** The term of the entry at `index`. */
   readonly term: number;
+  readonly checksum?: number | undefined;
   /** The entries after `after`, up to `index`, in batches. They are read once, one group after another. */
   readonly entries: Iterable<readonly LogEntry[]> | AsyncIterable<readonly LogEntry[]>;
   /** Commands that release the lock at `index`. */
@@ -43,6 +44,8 @@ export interface Round extends Pick<IncrementHead, 'startedMs' | 'environment'> 
   readonly isOneCut: boolean;
   /** Every group of the cluster. One that is unavailable stays at its previous position. */
   readonly groups: readonly RoundGroup[];
+  /** The groups that do not continue the previous increment: their entries are compacted, or they have another history. */
+  readonly broken?: readonly number[];
   readonly catalogue: CatalogueRecord | null;
   /** All kept records of the control store; null if it is unavailable. */
   readonly records: readonly { readonly key: string; readonly value: string }[] | null;
@@ -65,13 +68,15 @@ export interface Base {
 interface WriteOptions {
   /** The last increment that is known to be stored; null in an empty timeline. */
   readonly previous: ChainEnd | null;
+  /** A sequence number that the new one must also exceed. */
+  readonly floor?: number;
   readonly prng: Pick<Prng, 'u32'>;
 }
 
 const skewMsMax = 60_000;
 
-const nextId = ({ previous, prng }: WriteOptions): string =>
-  drawId(previous === null ? 1 : sequenceOf(previous.name.id) + 1, prng);
+const nextId = ({ floor = 0, previous, prng }: WriteOptions): string =>
+  drawId(Math.max(floor, sequenceOf(previous?.name.id ?? '0')) + 1, prng);
 
 /** Hides the skew between two uploaders. A larger step back is recorded, or one wrong clock would misdate all later points. */
 const timeAfter = (previousMs: number, nowMs: number): number =>
@@ -90,14 +95,14 @@ export async function writeIncrement(
   const { previous, base: newest } = options;
   const before = new Map(previous?.head?.groups.map((one) => [one.group, one]));
   let [progress, isAfterGap] = [previous?.name.progress ?? 0, false];
-  const groups = round.groups.map(({ group, log, after, index, term, closing }) => {
+  const groups = round.groups.map(({ group, log, after, index, term, checksum, closing }) => {
     const last = before.get(group);
-    const isContinued = last?.log === log && last.index === after;
+    const isContinued = last?.log === log && last.index === after && round.broken?.includes(group) !== true;
     isAfterGap ||= !isContinued;
     progress += last?.log === log ? Math.max(0, index - last.index) : 1;
     const since = isContinued ? last.since : after;
     const commands = closing.length === 0 ? undefined : closing.map((command) => toBase64(command));
-    return { group, log, since, after, index, term, closing: commands };
+    return { group, log, since, after, index, term, checksum, closing: commands };
   });
   const inherited = isAfterGap ? null : (previous?.name.base ?? null);
   const base = newest !== null && covers(newest.manifest, groups) ? newest.name.id : inherited;

@@ -52,7 +52,7 @@ export const healthCheckNames = [
  * - `members`, `paths`: the other nodes, and the network paths to them.
  * - `eventLoop`: in the last 30 s, this process has not stalled for longer than 1.5 s and `stallToleranceMs`.
  * - `snapshots`: snapshots and flushes neither stall nor keep failing, so the Raft logs can be compacted.
- * - `backups`: with continuous backup, the newest restorable point is at most twelve intervals old.
+ * - `backups`: with continuous backup, the newest restorable point is at most twelve intervals old, and the store has not lost it.
  */
 export type HealthCheckName = (typeof healthCheckNames)[number];
 

@@ -67,11 +67,15 @@ export const integrityChecks = ({ corruption, unconfirmed }: StorageInput): Heal
 const staleIntervals = 12;
 /** A leader election must not fail the check, however short the interval is. */
 const staleMsMin = 10_000;
+const incomplete =
+  'the backup store lacks a point that was uploaded. Check that all voters use the same store, and run `cluster backup verify`. This warning ends after an hour.';
 
 /** The detail omits the age, so that all nodes share one line of the status. */
 export function backupChecks({ archive }: StorageInput): HealthCheck[] {
   const limitMs = Math.max(staleMsMin, staleIntervals * (archive?.everyMs ?? 0));
-  if (archive === null || archive.ageMs <= limitMs) return [];
+  if (archive === null) return [];
+  if (archive.ageMs <= limitMs)
+    return archive.isIncomplete === true ? failure('backups', incomplete, false) : [];
   const cause =
     archive.problem ??
     `An upload of ${archive.uploader ?? 'the leader'} has not finished. Check that node's connection to the backup store, or wait for a large base backup.`;
