@@ -114,7 +114,10 @@ export class NodeArchive {
 
   /** Uploads a last round before this node leaves. Null if it has nothing to do. */
   flush(): Promise<void> | null {
-    return this.#uploader?.flush(this.#options.context.config.leaveTimeoutMs / 4) ?? null;
+    if (this.#uploader === null) return null;
+    // The first write may be more recent than the last check.
+    this.#check();
+    return this.#uploader.flush(this.#options.context.config.leaveTimeoutMs / 4);
   }
 
   stop(): void {

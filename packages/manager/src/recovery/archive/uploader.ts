@@ -49,7 +49,7 @@ export class Uploader {
   #term: Term | null = null;
   /** When the last round began, and how many have. */
   #round = { atMs: 0, number: 0 };
-  #lastRound: { readonly after: number; readonly done: () => void } | null = null;
+  #lastRound: { readonly after: number; readonly done: (isArchived?: true) => void } | null = null;
 
   constructor(options: UploaderOptions) {
     this.#options = options;
@@ -117,12 +117,21 @@ export class Uploader {
 
   /** Archives the writes so far, unless the store is failing or slow. Never rejects. */
   async flush(timeoutMs: number): Promise<void> {
-    if (this.#term === null || this.#term.failures.has('ROUND_FAILED')) return;
-    await new Deadline(this.#options.context.clock, timeoutMs, undefined).sleep(lastRoundMs, (done) => {
-      this.#lastRound = { after: this.#round.number, done };
-      this.#driver.dispatch({ type: 'ROUND_DUE' });
-      return () => (this.#lastRound = null);
-    });
+    if (this.#term === null) return;
+    const { clock, logger } = this.#options.context;
+    const last = { isArchived: false };
+    if (!this.#term.failures.has('ROUND_FAILED'))
+      await new Deadline(clock, timeoutMs, undefined).sleep(lastRoundMs, (wake) => {
+        const done = (isArchived = false): void => {
+          last.isArchived = isArchived;
+          wake();
+        };
+        this.#lastRound = { after: this.#round.number, done };
+        this.#driver.dispatch({ type: 'ROUND_DUE' });
+        return () => (this.#lastRound = null);
+      });
+    if (!last.isArchived)
+      logger.log('warn', 'leaving before the last writes are archived; the next leader will upload them');
   }
 
   stop(): void {
@@ -192,9 +201,11 @@ export class Uploader {
     this.#options.onRound(
       isRestorable ? { id: name.id, timeMs: head.startedMs, currentAtMs: this.#round.atMs } : null,
     );
-    if (this.#lastRound === null) {
-      if (session.isBaseDue) this.#driver.dispatch({ type: 'BASE_DUE' });
-    } else if (this.#lastRound.after < this.#round.number) this.#lastRound.done();
+    const lacksBase = name?.isOneCut === true && name.base === null;
+    if (session.isBaseDue && (this.#lastRound === null || lacksBase))
+      this.#driver.dispatch({ type: 'BASE_DUE' });
+    else if (this.#lastRound === null) return;
+    else if (this.#lastRound.after < this.#round.number && !lacksBase) this.#lastRound.done(true);
     else this.#driver.dispatch({ type: 'ROUND_DUE' });
   }
 }
