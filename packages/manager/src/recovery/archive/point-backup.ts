@@ -2,7 +2,6 @@
 import { encodeJson, formatDuration, fromBase64 } from '@cluster/core/support';
 import { codeOf, managerError } from '../../base/errors.ts';
 import { catalogueSeed } from '../../replication/catalogue/catalogue-file.ts';
-import { describeShards } from '../../replication/catalogue/catalogue.ts';
 import { controlStoreSeed, type GroupSeed } from '../../replication/durable-state.ts';
 import { backupOfSeed } from '../../replication/raft-groups.ts';
 import { backupWithTails, crc32c, encodeEntries } from './archive-adapter.ts';
@@ -220,13 +219,11 @@ async function seedsOf(
       onWarning?.('The newest increment is corrupt, so recent revocations may be missing.');
   }
   if (records === null) onWarning?.('The point lacks once() keys: the control store was unavailable.');
-  if (catalogue !== null && catalogue.retired.length > 0)
-    onWarning?.(`The backup omits the retired ${describeShards(catalogue.retired)}.`);
   const kept = [...(records ?? []), ...(newest?.revocations ?? revocations ?? [])]
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .map(([key, value]) => ({ key, value, revision: 0 }));
-  const { count = null, shards = [], retired = [], replicas } = catalogue ?? {};
+  const { count = null, shards = [], replicas } = catalogue ?? {};
   const contents = { count, shards, retired: [], ...(replicas !== undefined && { replicas }) };
-  const seeds = [shards.length + retired.length > 0 ? catalogueSeed(contents) : null, controlStoreSeed(kept)];
+  const seeds = [shards.length > 0 ? catalogueSeed(contents) : null, controlStoreSeed(kept)];
   return seeds.filter((seed) => seed !== null);
 }
