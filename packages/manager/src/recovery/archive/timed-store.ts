@@ -6,6 +6,8 @@ import { managerError } from '../../base/errors.ts';
 import type { ArchiveCallOptions, ArchiveStore } from './store.ts';
 
 const timeoutMs = 60_000;
+/** The error of a custom store may quote a URL with a password or a signature. */
+const urlSecrets = /(:\/\/)(?:[^\s/]*@)?([^\s?#]*)\S*/g;
 
 export function timedStore(store: ArchiveStore, clock: Clock): ArchiveStore {
   async function timed<T>(
@@ -19,7 +21,9 @@ export function timedStore(store: ArchiveStore, clock: Clock): ArchiveStore {
     } catch (cause) {
       throwIfAborted(signal);
       const reason =
-        deadline.leftMs > 0 ? describeError(cause) : `no response within ${formatDuration(timeoutMs, 's')}.`;
+        deadline.leftMs > 0
+          ? describeError(cause).replaceAll(urlSecrets, '$1$2')
+          : `no response within ${formatDuration(timeoutMs, 's')}.`;
       throw managerError('MANAGER_BACKUP_FAILED', `Cannot ${what} the backup store: ${reason}`, { cause });
     }
   }

@@ -80,3 +80,25 @@ it('fails the check on every node if a failover shows that the store is not shar
   for (const name of voters.filter((one) => one !== leader))
     expect((await cluster.failing(name))['backups']).toContain('same store');
 });
+
+it('a node that leaves right after its first write completes a base, or warns', async () => {
+  for (const fault of [null, 'hang'] as const) {
+    const cluster = new ArchivedCluster({ count: 1 });
+    const { createOptions, store } = cluster;
+    store.faultOf = () => fault;
+    cluster.createOptions = (name) => ({ ...createOptions(name), config: { backups: { to: store } } });
+    await cluster.start('n1');
+    await write(cluster, 1);
+    await cluster.leave('n1');
+    expect(cluster.timeline.latest !== null).toBe(fault === null);
+    expect(cluster.warnings.some((text) => text.includes('last writes'))).toBe(fault !== null);
+  }
+});
+
+it('hides the credentials in a URL that the error of a custom store quotes', async () => {
+  const cluster = await ArchivedCluster.archiving(1, { count: 1 });
+  cluster.store.put = () => Promise.reject(new Error('PUT https://me:secret@host/a?sig=secret failed'));
+  await write(cluster, 1);
+  await cluster.world.pass(15_000);
+  expect((await cluster.failing('n1'))['backups']).toContain('PUT https://host/a failed');
+});
