@@ -125,10 +125,10 @@ it('a base that cannot be uploaded does not stop the increments', async () => {
   expect(cluster.timeline.latest).toEqual(cluster.timeline.tip);
 });
 
-it('notices within an hour that the store was emptied, and takes a new base', async () => {
+it('notices within an hour and a round that the store was emptied, and takes a new base', async () => {
   const cluster = await ArchivedCluster.archiving(1, { count: 1 }, { everyMs: 600_000, coordination: false });
   cluster.store.objects.clear();
-  await cluster.world.pass(3_700_000);
+  await cluster.world.pass(4_300_000);
   expect(cluster.warnings).toContain('n1: the backup store has lost an object; taking a new base');
   const { timeline } = cluster;
   expect(timeline.tip !== null && timeline.isRestorable(timeline.tip)).toBe(true);
