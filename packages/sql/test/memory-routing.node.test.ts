@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 import { Reader } from '../src/node/reads/worker/read-worker.ts';
 import { systemWorkerPorts } from '../src/node/threads/worker/system-worker-ports.ts';
 import { mayBeLong } from '../src/results.ts';
@@ -45,3 +45,29 @@ it.each(['json_group_array', 'group_concat'])(
     expect(read()).toBe(mayBeLong);
   },
 );
+
+describe('large values', () => {
+  replica.run(`CREATE TABLE files (id INTEGER PRIMARY KEY, body); INSERT INTO files VALUES (1, 'small'), (2, zeroblob(9e6));
+    CREATE VIEW generated AS SELECT printf('%.9000000c', id) AS body FROM t WHERE id = 1`);
+  const copies = (count: number): string => `length(max(${Array(count).fill('body').join()}))`;
+  const read = (sql: string): unknown => reader.read({ sql, params: [] }, 1000);
+
+  it.each([
+    `SELECT ${copies(30)} FROM files WHERE id = 2`,
+    `SELECT ${copies(30)} FROM generated`,
+    `SELECT ${Array(30).fill('body').join()} FROM files WHERE id = 2`,
+  ])('are not copied many times in a thread %#', (sql) => {
+    expect(read(sql)).toBe(mayBeLong);
+    reader.beginSnapshot();
+    expect(reader.readBounded({ kind: 'sql', sql, params: [] }, {}, 1000)).toBe(mayBeLong);
+    reader.endSnapshot();
+  });
+
+  it('do not keep other queries from a thread', () => {
+    expect(read(`SELECT ${copies(30)} FROM files WHERE id = 1`)).toMatchObject({ rows: [[5]] });
+    expect(read(`SELECT ${copies(2)} FROM files WHERE id = 2`)).toMatchObject({ rows: [[9e6]] });
+  });
+
+  it('send a stream with many copies to a process, because it cannot start again', () =>
+    expect(reader.open({ sql: `SELECT ${copies(100)} FROM files`, params: [] })).toBe(mayBeLong));
+});

@@ -79,6 +79,18 @@ export class DatabaseFile {
     this.#database.setAuthorizer(authorizer);
   }
 
+  /** Runs work with a lower limit for the length of a text or blob. */
+  withValueLimit<T>(valueBytesMax: number, work: () => T): T {
+    const { limits } = this.#database;
+    const before = limits.length;
+    limits.length = Math.min(before, valueBytesMax);
+    try {
+      return work();
+    } finally {
+      limits.length = before;
+    }
+  }
+
   /** Runs work that may update `sqlite_schema`, and then reloads the schema. */
   editSchema(work: () => void): void {
     this.#database.enableDefensive(false);

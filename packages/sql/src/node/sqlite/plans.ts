@@ -140,6 +140,13 @@ export function mayNeedMuchMemory(sql: string, operations: readonly Operation[],
   );
 }
 
+/** How many values a program may hold besides its stored rows: the results of functions, and further copies of a column. */
+export function copiesIn(program: readonly Operation[]): number {
+  const reads = program.filter(({ opcode }) => opcode === 'Column').map(({ p1, p2 }) => `${p1} ${p2}`);
+  const made = program.filter(({ opcode }) => /^(?:Function|PureFunc|Concat|AggStep|S?Copy)/.test(opcode));
+  return made.length + reads.length - new Set(reads).size;
+}
+
 /** The operations that end a loop over the rows of a table or a subquery. Each jumps back to `p2`. */
 const loopsIn = (program: readonly Operation[]): readonly Operation[] =>
   program.filter(

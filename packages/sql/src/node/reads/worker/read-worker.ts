@@ -18,12 +18,13 @@ import {
   type Step,
 } from '../../../script.ts';
 import { checkCount, followsSchemaChange, parseStatements, type Statement } from '../../../statements.ts';
-import { Connection, type Cursor } from '../../sqlite/connection.ts';
+import { Connection, type Cursor, valueBytesMax } from '../../sqlite/connection.ts';
 import { checkStructure } from '../../files/file-inspection.ts';
 import { metaValue } from '../../sqlite/internal-schema.ts';
 import type { ReaderCalls } from '../../threads/messages.ts';
 import { describeOn } from '../../sqlite/describe.ts';
 import { withoutInternalTables } from '../../sqlite/internal-tables.ts';
+import { copiesIn } from '../../sqlite/plans.ts';
 import { RowMeter } from '../../sqlite/row-meter.ts';
 import { bytesOf, plainValue } from '../../sqlite/rows.ts';
 import {
@@ -45,11 +46,16 @@ const verdictsMax = 1024;
 const visitsMax = { alone: 10_000, inTransaction: 100_000 };
 /** A query that has visited more goes to a process so many times, before it is tried again. */
 const skipsAfterExcess = 32;
+/** In a thread, the values of one row share so much memory. A query with a value above its share starts again in a process. */
+const rowMemory = { bytes: 128 * 1024 * 1024, shareMin: 256 * 1024 };
+/** A stream cannot start again, so one with more copies of values begins in a process. */
+const streamCopiesMax = 64;
 
 /** What the plan of a query shows, and how often the meter is not worth trying. */
 interface Verdict {
   isShort?: boolean;
   isProportional?: boolean;
+  copies?: number;
   skipsLeft: number;
 }
 
@@ -102,7 +108,8 @@ export class Reader implements ReaderCalls {
     const [query, ...others] = queries;
     if (query === undefined || others.length > 0)
       return { ok: false, error: 'rows() accepts only one query' };
-    if (!this.#mayRun(queries)) return mayBeLong;
+    if (!this.#mayRun(queries) || (this.#isOnlyForShort && this.#copiesOf(query) > streamCopiesMax))
+      return mayBeLong;
     this.#connection.output = 'plain';
     this.#connection.counters = {};
     return this.#connection.asUser('query', () => {
@@ -160,12 +167,15 @@ export class Reader implements ReaderCalls {
     this.#checkSchema();
     const verdict = this.#verdictOf(step.sql);
     verdict.isProportional ??= this.isProportional(step.sql);
-    if (verdict.isProportional) return this.readTyped(step, counters, resultBytesMax);
     this.#connection.output = 'typed';
     this.#connection.counters = counters;
     const queries = queriesOf(step.sql, step.params);
     if ('error' in queries) return queries;
-    return this.#readMetered(queries, step.params, resultBytesMax, visitsMax.inTransaction);
+    return this.#withinRowMemory(queries, () =>
+      verdict.isProportional
+        ? this.#read(step, resultBytesMax)
+        : this.#readMetered(queries, step.params, resultBytesMax, visitsMax.inTransaction),
+    );
   }
 
   watch(request: WatchRequest): WatchPage {
@@ -189,7 +199,37 @@ export class Reader implements ReaderCalls {
   #read({ sql, params }: StatementWithValues, resultBytesMax: number): SqlResult {
     const queries = queriesOf(sql, params);
     if ('error' in queries) return queries;
-    if (!this.#mayRun(queries)) return this.#tryMetered(queries, params, resultBytesMax);
+    if (!this.#isOnlyForShort) return this.#execute(queries, params, resultBytesMax);
+    const mayRun = this.#mayRun(queries);
+    return this.#withinRowMemory(queries, () =>
+      mayRun
+        ? this.#execute(queries, params, resultBytesMax)
+        : this.#tryMetered(queries, params, resultBytesMax),
+    );
+  }
+
+  /** No meter can stop a query within a row, but SQLite can limit each of its values. */
+  #withinRowMemory(queries: readonly Statement[], read: () => SqlResult): SqlResult {
+    const copies = Math.max(1, ...queries.map((query) => this.#copiesOf(query)));
+    const share = Math.max(rowMemory.shareMin, Math.floor(rowMemory.bytes / copies));
+    if (share >= valueBytesMax) return read();
+    const result = this.#connection.database.withValueLimit(share, read);
+    return !result.ok && result.error.includes('too big') ? mayBeLong : result;
+  }
+
+  #copiesOf({ sql }: Statement): number {
+    const count = (): number => {
+      try {
+        return copiesIn(this.#connection.programOf(sql));
+      } catch {
+        // It does not compile.
+        return 0;
+      }
+    };
+    return (this.#verdictOf(sql).copies ??= this.#inSnapshot(count));
+  }
+
+  #execute(queries: readonly Statement[], params: readonly SqlValue[], resultBytesMax: number): SqlResult {
     const run = (): SqlResult[] =>
       queries.map((query) =>
         this.#connection.execute(query, params.slice(0, query.paramCount), resultBytesMax),
