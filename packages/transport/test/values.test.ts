@@ -91,3 +91,11 @@ it.each<[string, unknown]>([
   });
   expect(() => codec.encode('job', { data: value })).toThrow('Cannot encode job');
 });
+
+it('rejects the key __proto__ of a record, which zod would drop', () => {
+  const Labels = defineMessage(72, z.object({ sets: z.array(z.record(z.string(), z.unknown())) }));
+  const service = new Service();
+  const a = service.start('a');
+  const sets = [JSON.parse('{"__proto__":1}') as Record<string, unknown>];
+  expect(() => Labels.post(a, 'b', { sets })).toThrow('the key __proto__');
+});

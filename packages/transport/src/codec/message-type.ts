@@ -98,6 +98,8 @@ function encode<T>(schema: z.ZodType<T>, value: T, name: string): Uint8Array {
   try {
     const encoded = z.safeEncode(schema, value);
     if (!encoded.success) throw cannotEncode(name, firstIssue(encoded.error));
+    if (dropsProtoKey(value, encoded.data))
+      throw cannotEncode(name, 'it contains the key __proto__, which would not arrive equal');
     return new Uint8Array(encoded.data === undefined ? [] : packValue(packr, encoded.data, packOptions));
   } catch (error) {
     // By name: the schema may come from another copy of zod, and its `core` namespace would put sixty locales into the bundle.
@@ -105,6 +107,14 @@ function encode<T>(schema: z.ZodType<T>, value: T, name: string): Uint8Array {
       throw unsupportedSchema(name, 'a transform cannot be reversed for encoding; use z.codec');
     throw ClusterError.is(error) ? error : cannotEncode(name, describeError(error));
   }
+}
+
+/** zod silently omits this key from the objects that it copies, so the packer never sees it. */
+function dropsProtoKey(given: unknown, copy: unknown): boolean {
+  if (given === copy || typeof given !== 'object' || typeof copy !== 'object') return false;
+  if (given === null || copy === null || ArrayBuffer.isView(copy)) return false;
+  if (Object.hasOwn(given, '__proto__')) return true;
+  return Object.keys(copy).some((key) => dropsProtoKey(Reflect.get(given, key), Reflect.get(copy, key)));
 }
 
 function decode<T>(schema: z.ZodType<T>, bytes: Uint8Array, name: string, retry: 'useless' | 'unsafe'): T {
