@@ -110,6 +110,13 @@ const diskDenied: Advice = {
   retry: 'useless',
 };
 
+const pathDenied: Advice = {
+  fault: 'environment',
+  advice:
+    "Node's permission model denies this path: pass --allow-fs-read and --allow-fs-write. A node with a data directory must run without --permission, which disables fsync.",
+  retry: 'useless',
+};
+
 const networkDenied: Advice = {
   fault: 'environment',
   advice: "Node's permission model denies network access: pass --allow-net.",
@@ -131,7 +138,8 @@ const make = (
 
 /** @param message what happened, in one line, naming the path. */
 export function diskError(code: DiskErrorCode, message: string, cause?: unknown): ClusterError {
-  return make(code, isDeniedByNode(cause) ? diskDenied : disk[code], message, cause);
+  if (!isDeniedByNode(cause)) return make(code, disk[code], message, cause);
+  return make(code, (cause as { resource?: string }).resource ? pathDenied : diskDenied, message, cause);
 }
 
 /** @param message what happened, in one line, naming the address. */

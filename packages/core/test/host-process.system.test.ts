@@ -89,6 +89,14 @@ it("names Node's permission model when it locks an existing directory", { timeou
   expect(await printedBy(program, ...flags)).toMatch(/^DISK_PERMISSION: .* permission model disables fsync/);
 });
 
+it('names the missing grant when it may not write an output file', { timeout: 60_000 }, async () => {
+  const program = `
+    const { fromDiskFailure } = await import('@cluster/core/node/support');
+    const { writeFile } = await import('node:fs/promises');
+    await writeFile(${JSON.stringify(`${directory}/out`)}, '').catch((error) => console.log(fromDiskFailure(error, 'x').advice));`;
+  expect(await printedBy(program, '--permission', '--allow-fs-read=*')).toContain('--allow-fs-write');
+});
+
 it.each(['return', 'abort', 'finish'])(
   'ends a waiting iterator on %s, and releases the signal',
   async (how) => {
