@@ -6,6 +6,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { Reader } from '../src/node/reads/worker/read-worker.ts';
 import { systemWorkerPorts } from '../src/node/threads/worker/system-worker-ports.ts';
 import { mayBeLong } from '../src/results.ts';
+import { initialCounters } from '../src/script.ts';
 import { Replica } from './support/replica.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'sql-memory-'));
@@ -59,7 +60,7 @@ describe('large values', () => {
   ])('are not copied many times in a thread %#', (sql) => {
     expect(read(sql)).toBe(mayBeLong);
     reader.beginSnapshot();
-    expect(reader.readBounded({ kind: 'sql', sql, params: [] }, {}, 1000)).toBe(mayBeLong);
+    expect(reader.readBounded({ kind: 'sql', sql, params: [] }, initialCounters, 1000)).toBe(mayBeLong);
     reader.endSnapshot();
   });
 
