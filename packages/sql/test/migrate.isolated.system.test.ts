@@ -187,6 +187,12 @@ describe('schema migrations', () => {
     expect(made.reduce((sum, one) => sum + one, 0)).toBe(4);
   });
 
+  it.each(['?1', '?', ':name'])('reject the parameter %s, which has no value', async (parameter) => {
+    const script = `CREATE TABLE bound (a);\nINSERT INTO bound VALUES ('?'), (${parameter})`;
+    await expect(migrate(node, [script])).rejects.toThrow(/line 2.*parameter/is);
+    await expect(node.rows('SELECT * FROM bound')).rejects.toThrow(/no such table/);
+  });
+
   it('are applied atomically, and earlier ones stay applied', async () => {
     const failing = "CREATE TABLE half (a); INSERT INTO half VALUES ('x;y'); INSERT INTO absent VALUES (1)";
     await expect(migrate(node, [first, failing])).rejects.toThrow(

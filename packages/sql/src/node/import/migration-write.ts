@@ -1,11 +1,12 @@
 /** Turns the script of a migration into one write. */
 import type { SqlValue } from '@cluster/transactions';
+import { sqlTokens } from '@cluster/transactions/thread';
 import { dropsTable } from '../../declared-settings.ts';
 import { initialCounters, packScript, type PragmaStep, scriptSql, flagPragmas } from '../../script.ts';
 import { invalidScript } from './import-errors.ts';
 import { checkRecorded, recordVersion } from './migration-table.ts';
 import { ScriptLanguage } from './script-language.ts';
-import { isIgnoredCommand, LineEndings, ScriptReader } from './script-reader.ts';
+import { isIgnoredCommand, LineEndings, ScriptReader, type ScriptStatement } from './script-reader.ts';
 
 export interface MigrationWrite {
   readonly sql: string;
@@ -30,7 +31,7 @@ export function migrationWrite(script: string, version: number, table: string): 
   const language = new ScriptLanguage('migration');
   const actions = [...reader.add(script), ...reader.end()]
     .filter((one) => !isIgnoredCommand(one))
-    .map((one) => language.translate(one));
+    .map((one) => language.translate(withoutParameters(one)));
   const sets = (name: string, isOn: boolean): boolean =>
     actions.some((one) => one.kind === 'flag' && one.name === name && one.isOn === isOn);
   const statements = [
@@ -58,4 +59,10 @@ export function migrationWrite(script: string, version: number, table: string): 
   ];
   const packed = packScript({ steps, counters: initialCounters, foreignKeys: rebuilds ? 'rebuild' : 'on' });
   return { sql: scriptSql('write', sql), params: [packed], vacuums };
+}
+
+/** A parameter would be bound to the version or the text of the migration. */
+function withoutParameters(statement: ScriptStatement): ScriptStatement {
+  if (!sqlTokens(statement.sql).some(({ kind }) => kind === 'parameter')) return statement;
+  throw invalidScript(statement.line, 'a migration cannot have parameters.', 'Write the value as a literal.');
 }
