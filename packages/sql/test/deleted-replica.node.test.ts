@@ -6,6 +6,8 @@ import { toPromise } from '@cluster/core/support';
 import type { DatabaseHost } from '@cluster/transactions';
 import { expect, it, onTestFinished } from 'vitest';
 import { sqlite } from '../src/node.ts';
+import { MainDescriptor } from '../src/node/files/main-descriptor.ts';
+import { systemPorts } from '../src/node/system-ports.ts';
 
 it('a deleted replica frees its file, and a late read does not create it again', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'deleted-'));
@@ -15,6 +17,8 @@ it('a deleted replica frees its file, and a late read does not create it again',
   const host = { manager: {}, channel: { serve: () => undefined }, mayOpenFiles: () => isHosted };
   database.attachShard(host as unknown as DatabaseHost);
   await toPromise((done) => database.stateMachine.restore(done));
+  // As a connection that has not been garbage collected yet.
+  (await MainDescriptor.open(join(dir, 'data.db'), systemPorts(null).files)).keepFor(database);
   isHosted = false;
   await database.released();
   const file = await open(join(dir, 'data.db'));
