@@ -99,3 +99,12 @@ it('rejects the key __proto__ of a record, which zod would drop', () => {
   const sets = [JSON.parse('{"__proto__":1}') as Record<string, unknown>];
   expect(() => Labels.post(a, 'b', { sets })).toThrow('the key __proto__');
 });
+
+it.each([
+  ['Error', new Error('lost')],
+  ['Map', new Map([['a', 1]])],
+])('rejects what a loose object would copy as an empty one: %s', (name, details) => {
+  const Report = defineMessage(73, z.object({ details: z.looseObject({}) }));
+  const a = new Service().start('a');
+  expect(() => Report.post(a, 'b', { details: details as never })).toThrow(`an instance of ${name}`);
+});

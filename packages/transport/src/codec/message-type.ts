@@ -98,8 +98,8 @@ function encode<T>(schema: z.ZodType<T>, value: T, name: string): Uint8Array {
   try {
     const encoded = z.safeEncode(schema, value);
     if (!encoded.success) throw cannotEncode(name, firstIssue(encoded.error));
-    if (dropsProtoKey(value, encoded.data))
-      throw cannotEncode(name, 'it contains the key __proto__, which would not arrive equal');
+    const lost = lostInCopy(value, encoded.data);
+    if (lost !== null) throw cannotEncode(name, `it contains ${lost}, which would not arrive equal`);
     return new Uint8Array(encoded.data === undefined ? [] : packValue(packr, encoded.data, packOptions));
   } catch (error) {
     // By name: the schema may come from another copy of zod, and its `core` namespace would put sixty locales into the bundle.
@@ -109,12 +109,22 @@ function encode<T>(schema: z.ZodType<T>, value: T, name: string): Uint8Array {
   }
 }
 
-/** zod silently omits this key from the objects that it copies, so the packer never sees it. */
-function dropsProtoKey(given: unknown, copy: unknown): boolean {
-  if (given === copy || typeof given !== 'object' || typeof copy !== 'object') return false;
-  if (given === null || copy === null || ArrayBuffer.isView(copy)) return false;
-  if (Object.hasOwn(given, '__proto__')) return true;
-  return Object.keys(copy).some((key) => dropsProtoKey(Reflect.get(given, key), Reflect.get(copy, key)));
+/** What zod has silently omitted from the objects that it copies, so that the packer never sees it. */
+function lostInCopy(given: unknown, copy: unknown): string | null {
+  if (given === copy || typeof given !== 'object' || typeof copy !== 'object') return null;
+  if (given === null || copy === null || ArrayBuffer.isView(copy)) return null;
+  if (Object.hasOwn(given, '__proto__')) return 'the key __proto__';
+  const keys = Object.keys(copy);
+  if (keys.length === 0 && !Array.isArray(copy)) {
+    const type = Object.prototype.toString.call(given).slice('[object '.length, -1);
+    const isEmpty = (given instanceof Map || given instanceof Set) && given.size === 0;
+    return type === 'Object' || type === 'Array' || isEmpty ? null : `an instance of ${type}`;
+  }
+  for (const key of keys) {
+    const lost = lostInCopy(Reflect.get(given, key), Reflect.get(copy, key));
+    if (lost !== null) return lost;
+  }
+  return null;
 }
 
 function decode<T>(schema: z.ZodType<T>, bytes: Uint8Array, name: string, retry: 'useless' | 'unsafe'): T {
