@@ -1,5 +1,6 @@
 /** What the uploader of a backup archive asks of the replicas, and tells all nodes: `recovery/archive/`. */
 import * as z from 'zod';
+import { openEnum } from './open-schemas.ts';
 
 const index = z.int().min(0);
 const id = z.string().max(1024);
@@ -17,7 +18,7 @@ const lockEntrySchema = z.object({
   index,
   term: index,
   id,
-  kind: z.enum(['prepare', 'committed', 'aborted']),
+  kind: openEnum(['prepare', 'committed', 'aborted', 'unknown'], 'unknown'),
 });
 export type LockEntry = z.output<typeof lockEntrySchema>;
 

@@ -129,7 +129,12 @@ export class LogSources {
       failFast: true,
       signal,
     });
-    if (reply.type === 'response') return reply.value;
+    if (reply.type === 'response')
+      return reply.value.map((view) =>
+        typeof view !== 'string' && view.locks.some(({ kind }) => kind === 'unknown')
+          ? 'has transactions of a later release, so upgrade the leader of the main group'
+          : view,
+      );
     return reply.type === 'unsupported'
       ? 'must be upgraded: its release has no continuous backup'
       : `is unavailable (${describeError(reply.error)})`;

@@ -73,7 +73,7 @@ const routine: Readonly<Record<string, string>> = {
   'manager.tombstones': 'OUTDATED, ACKNOWLEDGED, after backoff',
   'manager.autopilot': 'OBSERVED, CHANGE_COMMITTED, after backoff',
   'manager.archive':
-    'ELECTED, DEPOSED, RESUMED, COLLECTED, UPLOADED, ROUND_DUE, BASE_DUE, BASE_UPLOADED, PRUNED, after interval, after roundBackoff, after baseBackoff',
+    'ELECTED, DEPOSED, RESUMED, COLLECTED, UPLOADED, ROUND_DUE, BASE_DUE, BASE_UPLOADED, PRUNED, CHECKED, after checkInterval, after interval, after roundBackoff, after baseBackoff',
   'manager.growth': 'OBSERVED, VERIFIED, SUCCEEDED, after backoff',
   'manager.lifecycle': 'START, JOIN, LEAVE, STOP, OPENED, MEMBER_SEEN, JOINED, LEFT, DRAINED, CLOSED',
   'manager.rollingRestart': 'STARTED, RESUMED, READY, DRAINED, RESTARTED, REJOINED, HEALTHY, after pause',
