@@ -37,6 +37,7 @@ it('they refer only to metrics that a node has', async () => {
     dataDir,
     database: sqlite({ dir: cluster.path('sql') }),
     shards: { count: 1, open: ({ dir }) => sqlite({ dir }) },
+    backups: { to: cluster.path('archive') },
   });
   // The shards are sampled every five seconds.
   const metrics = await vi.waitFor(

@@ -90,15 +90,19 @@ it(
       await vi.waitFor(async () => {
         expect(await metricsOf(id)).toContain('cluster_check_failed{check="backups"} 1');
         expect(await metricsOf(id)).toContain('cluster_ready 1');
+        // The gauge is sampled, so it may follow the check.
+        const age = /^cluster_backup_age_seconds (.*)/m.exec(await metricsOf(id))?.[1];
+        expect(Number(age)).toBeGreaterThan(12);
       }, patiently);
-    expect(Number(/^cluster_backup_age_seconds (.*)/m.exec(await metricsOf(survivor))?.[1])).toBeGreaterThan(
-      12,
-    );
     await untilMoreTransfers();
     const status = await cluster(`status --data ${survivor}`);
     expect(status).toContain('backups: ');
     resume();
     await untilArchived(survivor);
+    await vi.waitFor(
+      async () => expect(await metricsOf(survivor)).not.toContain('cluster_check_failed{check="backups"} 1'),
+      patiently,
+    );
     await untilMoreTransfers();
     const lastMs = Date.now();
     await untilArchived(survivor);
