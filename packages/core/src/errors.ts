@@ -7,6 +7,24 @@ export type Fault = 'peer' | 'caller' | 'environment' | 'bug';
 /** Whether to retry the failed call: `safe` = it had no effect, `unsafe` = it may have taken effect, `useless` = it will fail again. */
 export type Retry = 'safe' | 'unsafe' | 'useless';
 
+/** A value in the `details` of an error. */
+export type ClusterErrorDetail =
+  | string
+  | number
+  | bigint
+  | boolean
+  | null
+  | undefined
+  | Uint8Array
+  | Date
+  | readonly ClusterErrorDetail[]
+  | ClusterErrorDetails;
+
+/** The fields that a storage engine has added to its error, such as the current revision. */
+export interface ClusterErrorDetails {
+  readonly [field: string]: ClusterErrorDetail;
+}
+
 /** The fields of a {@link ClusterError}. */
 export interface ClusterErrorOptions<Code extends string = string> {
   /** Stable and documented, `PACKAGE_NOUN_PROBLEM`, e.g. `SWIM_PACKET_TOO_LARGE`; `…_ABORTED` for an aborted call. */
@@ -21,10 +39,13 @@ export interface ClusterErrorOptions<Code extends string = string> {
   /** Default `useless` for the caller's mistakes and bugs, `safe` otherwise. */
   readonly retry?: Retry;
   readonly cause?: unknown;
+  /** Data for the caller of a query, also in another process. Default: none. */
+  readonly details?: ClusterErrorDetails | undefined;
 }
 
 // A registered symbol, so that two copies of this package in one process recognise each other's errors.
 const brand = Symbol.for('@cluster/core/ClusterError');
+const noDetails: ClusterErrorDetails = Object.freeze({});
 
 /** The one error type of every package: a stable code, whose fault it is, and what to do. */
 export class ClusterError<Code extends string = string> extends Error {
@@ -37,6 +58,8 @@ export class ClusterError<Code extends string = string> extends Error {
   readonly stateChanged: boolean;
   /** Whether the call can be retried. */
   readonly retry: Retry;
+  /** The fields that a storage engine has added to its error, such as the current revision. Empty for most errors. */
+  declare readonly details: ClusterErrorDetails;
 
   constructor(options: ClusterErrorOptions<Code>) {
     super(options.message, options.cause === undefined ? undefined : { cause: options.cause });
@@ -48,6 +71,15 @@ export class ClusterError<Code extends string = string> extends Error {
     this.stateChanged = options.stateChanged ?? false;
     this.retry =
       options.retry ?? (options.fault === 'caller' || options.fault === 'bug' ? 'useless' : 'safe');
+    const { details = noDetails } = options;
+    // A printed error shows them only if it has some.
+    const enumerable = details !== noDetails;
+    Object.defineProperty(this, 'details', {
+      value: details,
+      enumerable,
+      writable: true,
+      configurable: true,
+    });
     Object.defineProperty(this, brand, { value: true });
   }
 
@@ -69,13 +101,18 @@ export class ClusterError<Code extends string = string> extends Error {
 
 /**
  * {@link ClusterError} with the codes that a package throws: after `ClusterError.is(error)`, a misspelt code does not compile. Codes of
- * your own are named in the call: `ClusterError.is<'STOCK_EMPTY'>(error)`.
+ * your own are named in the call: `ClusterError.is<'STOCK_EMPTY'>(error)`. So are their `details`, which then have that type after a
+ * comparison of the `code`: `ClusterError.is<'CONFLICT', { revision: number }>(error) && error.code === 'CONFLICT'`.
  */
 export interface ClusterErrorClass<Code extends string> {
   new (options: ClusterErrorOptions<Code>): ClusterError<Code>;
   readonly prototype: ClusterError<Code>;
   /** True for an error of any package of the cluster. */
   is<Own extends string = never>(value: unknown): value is ClusterError<Code | Own>;
+  /** The same, and an error with one of your own codes has these `details`. */
+  is<Own extends string, Details extends object>(
+    value: unknown,
+  ): value is ClusterError<Code> | (ClusterError<Own> & { readonly details: Details });
 }
 
 /** Sets the signal's reason as the cause of an error, if the signal aborted the call. @returns the same error. */

@@ -10,6 +10,8 @@ export { Driver, type DriverOptions } from './driver.ts';
 export {
   ClusterError,
   type ClusterErrorClass,
+  type ClusterErrorDetail,
+  type ClusterErrorDetails,
   type ClusterErrorOptions,
   type Fault,
   type Retry,

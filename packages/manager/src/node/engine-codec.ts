@@ -3,12 +3,15 @@
  *
  *     command  [statement, params]
  *     result   [columns, rows, rowsAffected, lastInsertRowid], or [code, message] for a rejected write
+ *
+ * The `details` of an error follow its message, after a separator: 0.10 would take a third element for a result.
  */
-import { ClusterError } from '@cluster/core';
+import { ClusterError, type ClusterErrorDetails } from '@cluster/core';
 import { describeError } from '@cluster/core/support';
 import type { SqlValue, StatementResult } from '@cluster/transactions';
 import { isSqlValue } from '@cluster/transactions/database';
 import * as z from 'zod';
+import { decodeDetails, encodeDetails, ownFieldsOf } from '../base/error-details.ts';
 import { RecordPacker } from '../network/messaging/record-codec.ts';
 import { databaseError } from '../data/queries/database-error.ts';
 import type { EngineChange } from './engine-watch/engine-changes.ts';
@@ -20,7 +23,8 @@ export interface EngineRequest {
 }
 
 /**
- * The result of a write; missing fields are empty. An `Error` rejects the write, and its caller gets its `code` and message. `changes` has
+ * The result of a write; missing fields are empty. An `Error` rejects the write, and its caller gets its `code`, its message,
+ * and its other fields as `details`. `changes` has
  * the rows that it has changed, in order, for `watch()`.
  */
 export type EngineResult =
@@ -75,6 +79,29 @@ const noResult = 'The write was applied, but has no result.';
 /** Takes the place of the result of a write that was applied. */
 export const invalidResult = (problem: string): Error => new Error(`${noResult} ${problem}`);
 
+/** The text of `encodeDetails` has no control characters. */
+const detailsSeparator = '\n\0details ';
+
+const detailsOf = (error: Error): string | null =>
+  encodeDetails(ClusterError.is(error) ? (error.details ?? {}) : ownFieldsOf(error));
+
+function withDetails(error: ClusterError, details: ClusterErrorDetails | undefined): ClusterError {
+  const { advice, cause, code, fault, message, retry, stateChanged } = error;
+  return details
+    ? new ClusterError({ advice, cause, code, details, fault, message, retry, stateChanged })
+    : error;
+}
+
+/**
+ * Converts what `read` or `classify` has thrown, so that callers in this process get the same `details` as the others. An error without a
+ * `code` is rarely meant for the caller, and gets none.
+ * @param convert is `databaseError`, or calls it.
+ */
+export const thrownError = (error: unknown, convert: (error: unknown) => ClusterError): unknown => {
+  const text = error instanceof Error && 'code' in error ? detailsOf(error) : null;
+  return text === null ? error : withDetails(convert(error), decodeDetails(text));
+};
+
 export class EngineCodec {
   // Raft applies its own limit to a command.
   readonly #packer = new RecordPacker({ structures: [], bytesMax: 256 * 1024 * 1024, copyBytes: true });
@@ -97,7 +124,12 @@ export class EngineCodec {
   encodeResult(result: EngineResult): Uint8Array {
     if (result instanceof Error) {
       const { code, message } = databaseError(result);
-      return this.#packer.pack([code.toWellFormed(), message.toWellFormed()], false);
+      const text = String(message).toWellFormed();
+      const details = detailsOf(result) ?? (text.includes(detailsSeparator) ? '{}' : null);
+      return this.#packer.pack(
+        [code.toWellFormed(), details === null ? text : text + detailsSeparator + details],
+        false,
+      );
     }
     try {
       const { columns, rows, rowsAffected, lastInsertRowid } = completeResult(result);
@@ -110,8 +142,12 @@ export class EngineCodec {
   decodeResult(bytes: Uint8Array): StatementResult {
     const stored = this.#packer.unpack(bytes) as StoredResult;
     if (stored.length === 2) {
-      const [code, message] = stored;
-      if (!message.startsWith(noResult)) throw databaseError(Object.assign(new Error(message), { code }));
+      const [code, text] = stored;
+      const end = text.lastIndexOf(detailsSeparator);
+      const details = end < 0 ? undefined : decodeDetails(text.slice(end + detailsSeparator.length));
+      const message = details ? text.slice(0, end) : text;
+      if (!message.startsWith(noResult))
+        throw withDetails(databaseError(Object.assign(new Error(message), { code })), details);
       const advice = "Do not repeat the write. Correct the result that the engine's apply() returns.";
       throw new ClusterError({ code, fault: 'caller', message, advice, stateChanged: true });
     }

@@ -13,6 +13,7 @@ import type { Database, DatabaseRules, SqlValue } from '@cluster/transactions';
 import { enableWatchSql } from '@cluster/transactions/support';
 import { managerError } from '../base/errors.ts';
 import { forwardingSignal, takesSignal } from '../base/takes-signal.ts';
+import { databaseError, userError } from '../data/queries/database-error.ts';
 import type { Classifier } from '../data/queries/statement.ts';
 import {
   completeResult,
@@ -20,6 +21,7 @@ import {
   type EngineRequest,
   type EngineResult,
   requestOf,
+  thrownError,
 } from './engine-codec.ts';
 import { WatchedEngine, withHistorySeed } from './engine-watch/watched-engine.ts';
 import type { QueryEngine } from './query-engine.ts';
@@ -65,7 +67,9 @@ export function engineDatabase<Record extends SnapshotRecord>(
   Object.assign(stateMachine, { sharedCommands: true });
   const read: Database['read'] = async (statement, params, signal) => {
     const { columns, rows } = completeResult(
-      await stateMachine.read((engine) => engine.read(requestOf(statement, params), signal)),
+      await stateMachine
+        .read((engine) => engine.read(requestOf(statement, params), signal))
+        .catch((error: unknown) => Promise.reject(thrownError(error, databaseError))),
     );
     return { columns, rows };
   };
@@ -117,7 +121,12 @@ function versionsOf(stateMachine: EngineStateMachine): DatabaseRules & { agreed(
 /** Adapts an engine's `classify` to that of a `Database`. */
 export const classifierOf = (classify: EngineDatabaseOptions['classify']): Classifier => ({
   classify: (statement, params) => {
-    const kind: unknown = statement === enableWatchSql ? 'write' : classify(requestOf(statement, params));
+    let kind: unknown;
+    try {
+      kind = statement === enableWatchSql ? 'write' : classify(requestOf(statement, params));
+    } catch (error) {
+      throw thrownError(error, (thrown) => userError('classify()', thrown));
+    }
     if (kind === 'read' || kind === 'write') return { readOnly: kind === 'read' };
     throw argumentError(
       'MANAGER_ARGUMENT_INVALID',

@@ -23,11 +23,10 @@ import type { BatchedRead } from './reads/local-reads.ts';
 import type { Writing } from './writes/write-pipeline.ts';
 
 /** A failed statement is an ordinary outcome. */
-export const failedAt = (nodeId: string, error: unknown): CallOutcome => ({
-  failure: failureOf(errorForSender(nodeId, databaseError(error))),
-  nodeId,
-  index: rejectionIndex(error),
-});
+export function failedAt(nodeId: string, error: unknown): CallOutcome {
+  const sent = errorForSender(nodeId, databaseError(error));
+  return { failure: { ...failureOf(sent), details: sent.details }, nodeId, index: rejectionIndex(error) };
+}
 
 /** @param refusalOf checks the sender's permission for a call. */
 export function executeRequest(

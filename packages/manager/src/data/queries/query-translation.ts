@@ -24,6 +24,7 @@ import { orThrow, tryControl } from '../../network/messaging/peer-support.ts';
 import type { MessengerComponent, PeerContext, SendOptions } from '../../network/messaging/ports.ts';
 import {
   type CallOutcome,
+  type Failure,
   noReport,
   type QueryCall,
   type QueryRequest,
@@ -88,6 +89,8 @@ export function toOutcome(result: Result): Exclude<CallOutcome, { thrown: unknow
     : { failure, nodeId, index };
 }
 
+const withoutDetails = ({ details: _, ...failure }: Failure): Result['failure'] => failure;
+
 function toResult(outcome: ReturnType<typeof toOutcome>, load: Result['load']): Result {
   const { index, nodeId } = outcome;
   const nothing = { columns: [], rows: [], rowsAffected: 0, lastInsertRowid: null };
@@ -100,7 +103,7 @@ function toResult(outcome: ReturnType<typeof toOutcome>, load: Result['load']): 
     lastInsertRowid,
     nodeId,
     index,
-    failure: 'failure' in outcome ? outcome.failure : null,
+    failure: 'failure' in outcome ? withoutDetails(outcome.failure) : null,
     load,
   };
 }

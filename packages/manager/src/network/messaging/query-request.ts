@@ -4,10 +4,12 @@
  * Every part is a msgpack array. It may grow at its end: a receiver ignores further elements, and must treat a new one as optional.
  * The checks are written by hand, because they run for every query.
  */
+import type { ClusterErrorDetails } from '@cluster/core';
 import { describeError, failureSchema } from '@cluster/core/support';
 import type { QueryResult, SqlValue } from '@cluster/transactions';
 import { isSqlValue } from '@cluster/transactions/database';
 import * as z from 'zod';
+import { decodeDetails, encodeDetails } from '../../base/error-details.ts';
 import { managerError } from '../../base/errors.ts';
 import type { LoadReport } from '../../base/types.ts';
 import { queryMax } from './messages.ts';
@@ -60,14 +62,25 @@ export type QueryStep =
   /** Without positions, it cancels all calls, and the sender collects nothing more. */
   | { readonly step: 'cancel'; readonly id: number; readonly positions: readonly number[] };
 
-export type Failure = z.output<typeof failureSchema>;
+/** A `QueryResult` message has no room for them. */
+interface Detailed {
+  readonly details?: ClusterErrorDetails | undefined;
+}
+
+export type Failure = z.output<typeof failureSchema> & Detailed;
+
+export type Thrown = {
+  readonly code: string;
+  readonly message: string;
+  readonly isFinal: boolean;
+} & Detailed;
 
 export type CallOutcome =
   | QueryResult
   /** `index`: the log entry whose result the failure is. */
   | { readonly failure: Failure; readonly nodeId: string; readonly index: number | null }
   /** The error of the application's `Query` handler. */
-  | { readonly thrown: { readonly code: string; readonly message: string; readonly isFinal: boolean } };
+  | { readonly thrown: Thrown };
 
 /** What a response says about the node. */
 export interface ServerReport {
@@ -107,7 +120,7 @@ const tags = { result: 0, failure: 1, thrown: 2 } as const;
 /** Only the transport limits a request, because a node forwards whatever its database accepts. */
 const requests = new RecordPacker({ structures: [], bytesMax: Infinity, copyBytes: true });
 const responses = new RecordPacker({ structures: [], bytesMax: 16 * 1024 * 1024, copyBytes: true });
-const tolerantFailure = z.object(failureSchema.shape);
+const tolerantFailure = z.object({ ...failureSchema.shape, details: z.unknown().optional() });
 
 const isIndex = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 const isAmount = (value: unknown): value is number =>
@@ -165,10 +178,18 @@ export function callSize(
   return 32 + 3 * (sql.length + keyLength + (idempotencyKey?.length ?? 0)) + sizeOf(params);
 }
 
+const detailsText = ({ details }: Detailed): string | null => (details ? encodeDetails(details) : null);
+const textLength = (error: Failure | Thrown): number =>
+  error.message.length + (detailsText(error)?.length ?? 0);
+
+function detailsIn(text: unknown): Detailed {
+  const details = decodeDetails(text);
+  return details ? { details } : {};
+}
+
 export function outcomeSize(outcome: CallOutcome): number {
-  if ('thrown' in outcome) return 512 + 3 * outcome.thrown.message.length;
-  if ('failure' in outcome)
-    return 1024 + 3 * (outcome.failure.message.length + outcome.failure.advice.length);
+  if ('thrown' in outcome) return 512 + 3 * textLength(outcome.thrown);
+  if ('failure' in outcome) return 1024 + 3 * (textLength(outcome.failure) + outcome.failure.advice.length);
   let bytes = 192 + sizeOf(outcome.columns);
   for (const row of outcome.rows) bytes += sizeOf(row);
   return bytes;
@@ -279,12 +300,14 @@ const hasValidFields = (columns: unknown, rowsAffected: unknown, rowid: unknown)
 const isSame = (a: readonly string[], b: readonly string[] | undefined): boolean =>
   a.length === b?.length && a.every((name, at) => name === b[at]);
 
-const failureFields = (failure: Failure): unknown => new Map(Object.entries(failure));
+const failureFields = (failure: Failure): unknown =>
+  new Map(Object.entries({ ...failure, details: detailsText(failure) }));
 
 function decodeFailure(fields: unknown): Failure {
   const { data } = tolerantFailure.safeParse(fields);
   check(data !== undefined, 'error');
-  return data;
+  const { details, ...failure } = data;
+  return { ...failure, ...detailsIn(details) };
 }
 
 /** @throws ClusterError `MANAGER_MESSAGE_INVALID` if a result is invalid or too large. */
@@ -293,8 +316,10 @@ export function encodeResponse(response: QueryResponse): Uint8Array {
   const { isDefault, load, nodeId, tookMs, waitedMs } = response;
   let previous: readonly string[] | undefined;
   const finished = response.finished.map(({ at, outcome }) => {
-    if ('thrown' in outcome)
-      return [at, tags.thrown, outcome.thrown.code, outcome.thrown.message, outcome.thrown.isFinal];
+    if ('thrown' in outcome) {
+      const { code, isFinal, message } = outcome.thrown;
+      return [at, tags.thrown, code, message, isFinal, detailsText(outcome.thrown)];
+    }
     // Null stands for this node, and for the previous columns.
     const servedBy = outcome.nodeId === nodeId ? null : outcome.nodeId;
     if ('failure' in outcome)
@@ -336,7 +361,8 @@ export function decodeResponse(bytes: Uint8Array): QueryResponse {
     check(isIndex(at), 'position');
     if (tag === tags.thrown) {
       check(isText(index) && isText(server), 'error');
-      return { at, outcome: { thrown: { code: index, message: server, isFinal: head === true } } };
+      const thrown = { code: index, message: server, isFinal: head === true, ...detailsIn(rows) };
+      return { at, outcome: { thrown } };
     }
     const servedBy = server ?? nodeId;
     check((index === null || isIndex(index)) && isText(servedBy), 'outcome');

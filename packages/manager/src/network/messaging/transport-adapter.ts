@@ -2,6 +2,7 @@ import { RemoteHandlerError, type Transport } from '@cluster/transport';
 import { engineOf } from '@cluster/transport/engine';
 import { handlerError } from '@cluster/transport/support';
 import type { MessengerComponent, SendOptions, IsFar } from './ports.ts';
+import type { Thrown } from './query-request.ts';
 import { managerError } from '../../base/errors.ts';
 import { type ClusterError, complete, type Done, type MetricsRegistry } from '@cluster/core';
 import { CallbackList, onAbort, toPromise, withReason } from '@cluster/core/support';
@@ -20,10 +21,7 @@ const compressible: ReadonlySet<number> = new Set([
 type Call = ReturnType<ReturnType<typeof engineOf>['call']>;
 
 /** The error that a sender gets for what the `Query` handler of a peer has thrown. A final one is not retried. */
-export const remoteHandlerError = (
-  peer: string,
-  { code, isFinal, message }: { readonly code: string; readonly message: string; readonly isFinal: boolean },
-): ClusterError =>
+export const remoteHandlerError = (peer: string, { code, details, isFinal, message }: Thrown): ClusterError =>
   new RemoteHandlerError(
     peer,
     code,
@@ -32,9 +30,10 @@ export const remoteHandlerError = (
       ? {
           fault: 'caller',
           retry: 'useless',
+          details,
           message: `The Query handler of ${peer} failed with ${code}: ${message}`,
         }
-      : {},
+      : { details },
   );
 
 const peerLost = (peer: string, cause: ClusterError): ClusterError =>

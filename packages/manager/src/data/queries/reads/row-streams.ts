@@ -8,6 +8,7 @@ import type { SqlParams, SqlValue, ShardKey } from '@cluster/transactions';
 import { messageTimeoutMs } from '../../../base/deadline.ts';
 import type { Priority } from '../../../base/types.ts';
 import type { MessengerComponent, PeerContext, SendOptions } from '../../../network/messaging/ports.ts';
+import { decodeDetails, encodeDetails } from '../../../base/error-details.ts';
 import { asClusterError, managerError } from '../../../base/errors.ts';
 import { controlMessages } from '../../../network/messaging/control-messages.ts';
 import { orThrow, tryControl } from '../../../network/messaging/peer-support.ts';
@@ -122,7 +123,10 @@ export class RowStreams {
         else this.#end(stream);
       }
     } catch (error) {
-      return { ...page, failure: failureOf(asClusterError(error)) };
+      const failed = asClusterError(error);
+      // The layout of a failure is fixed, and a failed page needs no columns.
+      const details = encodeDetails(failed.details ?? {});
+      return { ...page, columns: details === null ? [] : [details], failure: failureOf(failed) };
     }
   }
 
@@ -283,7 +287,8 @@ async function* pagesAt(
     close: (id: number) => proceed({ id, step: 'close' }, pageTimeoutMs),
   };
   for await (const page of readPages(source, signal)) {
-    if (page.failure !== null) throw new ClusterError(page.failure);
+    if (page.failure !== null)
+      throw new ClusterError({ ...page.failure, details: decodeDetails(page.columns[0]) });
     yield page;
   }
 }
