@@ -41,6 +41,6 @@ export interface ProtocolCore<I extends Typed, E extends Typed> {
    * The approximate minimum size of a checkpoint, in bytes. A core whose state may become large reports it, because a large
    * checkpoint takes so long that it is better skipped.
    */
-  readonly checkpointBytes?: number;
+  readonly checkpointBytes?: number | undefined;
   restore(bytes: Uint8Array): void;
 }

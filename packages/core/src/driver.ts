@@ -6,6 +6,7 @@
 import type { AnyStateMachine } from 'xstate';
 import type { ProtocolCore, Sink, TimerEffect, TimerInput, Typed } from './core.ts';
 import { ClusterError } from './errors.ts';
+import { withoutUndefined } from './optional.ts';
 import type { Clock, Logger, TimerHandle } from './ports.ts';
 import type { MachineStep } from './stepper.ts';
 import type { CoreState, PackStep, TraceCheckpoint, TraceTimer, TraceView } from './trace.ts';
@@ -26,9 +27,9 @@ export interface DriverOptions<I extends Typed, E extends Typed> {
   /** Executes an effect. Completions come back through `dispatch`, synchronously or later. */
   readonly execute: (effect: E) => void;
   /** How much later than the core has asked a timer fires. It lets an overloaded process postpone periodic work. Default: 0. */
-  readonly postponeMs?: (timer: string) => number;
+  readonly postponeMs?: ((timer: string) => number) | undefined;
   /** What sets this timer in place of `clock`, such as a `StallMeter` for the timeout of a failure detector. */
-  readonly clockOf?: (timer: string) => Pick<Clock, 'setTimer'> | undefined;
+  readonly clockOf?: ((timer: string) => Pick<Clock, 'setTimer'> | undefined) | undefined;
   /** Called if the core throws, which is a bug. The driver has stopped; the owner must release its resources and report the error. */
   readonly onBug: (error: unknown) => void;
   readonly tracer?: Tracer | undefined;
@@ -39,7 +40,7 @@ export interface DriverOptions<I extends Typed, E extends Typed> {
    *
    * @param reason the one that the machine declares.
    */
-  readonly explain?: (step: MachineStep, reason: string) => FailureDetails | null;
+  readonly explain?: ((step: MachineStep, reason: string) => FailureDetails | null) | undefined;
   /**
    * A few named plain values that the trace shows for the core, e.g. its term. Called only while tracing.
    *
@@ -48,11 +49,11 @@ export interface DriverOptions<I extends Typed, E extends Typed> {
    */
   readonly view?: ((changed: readonly MachineStep[] | null) => TraceView) | undefined;
   /** The inputs that complete an effect's operation. The trace names the step of that effect as their cause, whatever port did the work. */
-  readonly completions?: Completions<I, E>;
+  readonly completions?: Completions<I, E> | undefined;
   /** Packs steps that have many objects, for the ring of a live node. */
-  readonly pack?: PackStep<I | TimerInput, E | TimerEffect>;
+  readonly pack?: PackStep<I | TimerInput, E | TimerEffect> | undefined;
   /** The state from which a simulator can continue. Called only while the node is inspected. */
-  readonly saved?: () => Pick<CoreState, 'settings' | 'state'>;
+  readonly saved?: (() => Pick<CoreState, 'settings' | 'state'>) | undefined;
 }
 
 interface QueuedInput<I> {
@@ -193,7 +194,7 @@ export class Driver<I extends Typed, E extends Typed> {
     const reason = this.#details?.reason ?? rule.on[event] ?? event;
     const explained = this.#options.explain?.(step, reason);
     if (explained === null) return;
-    const details = { warns: rule.warns, ...this.#details, reason, ...explained };
+    const details = { warns: rule.warns, ...this.#details, reason, ...withoutUndefined(explained) };
     const code = ClusterError.is(details.error) ? details.error.code : rule.code;
     (this.#failures ??= new FailureLog(this.#options)).record(
       { ...details, what: rule.what, code },

@@ -35,9 +35,9 @@ export interface ClusterErrorOptions<Code extends string = string> {
   /** What to do about it, in one line. */
   readonly advice: string;
   /** Whether the failed call has changed any state, or may have. Default false. */
-  readonly stateChanged?: boolean;
+  readonly stateChanged?: boolean | undefined;
   /** Default `useless` for the caller's mistakes and bugs, `safe` otherwise. */
-  readonly retry?: Retry;
+  readonly retry?: Retry | undefined;
   readonly cause?: unknown;
   /** Data for the caller of a query, also in another process. Default: none. */
   readonly details?: ClusterErrorDetails | undefined;

@@ -28,13 +28,13 @@ export interface EventsOverflow {
 /** How events are queued for slow readers. */
 export interface EventHubOptions<T, O = T> {
   /** Events queued per subscriber. Default 1,024. */
-  readonly capacity?: number;
+  readonly capacity?: number | undefined;
   /** Makes the event that a slow reader gets in place of those that were dropped. */
   readonly onOverflow: (dropped: number) => O;
   /** Receives the errors of listeners that throw or reject. */
   readonly logger?: Logger | undefined;
   /** Which queued events an event replaces. Default: none. */
-  readonly coalesce?: (event: T) => Coalescing;
+  readonly coalesce?: ((event: T) => Coalescing) | undefined;
 }
 
 interface Subscriber<T, O> {

@@ -95,7 +95,7 @@ export class MetricsRegistry implements Metrics {
    * @param options with `baseUnits`, times are in seconds and rates in bytes per second, as Prometheus recommends, and names get the
    * matching suffix.
    */
-  prometheus({ baseUnits = false }: { readonly baseUnits?: boolean } = {}): string {
+  prometheus({ baseUnits = false }: { readonly baseUnits?: boolean | undefined } = {}): string {
     const lines: string[] = [];
     for (const [name, family] of this.#families) {
       const unit = baseUnits ? baseUnitOf(name) : { name, factor: 1 };

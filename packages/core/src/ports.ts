@@ -178,7 +178,7 @@ export interface Histogram {
 export interface MetricOptions {
   readonly help: string;
   /** Label values, e.g. `{ reason: 'crc' }`; each combination is a series of its own, so keep them few. */
-  readonly labels?: Readonly<Record<string, string>>;
+  readonly labels?: Readonly<Record<string, string>> | undefined;
 }
 
 /** Creates metrics. The name of a metric contains its unit (`ping_duration_ms`, `bytes_sent`). */

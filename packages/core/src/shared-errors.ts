@@ -3,6 +3,7 @@
  * these packages used to be one.
  */
 import { ClusterError, describeError, type Fault, type Retry } from './errors.ts';
+import { withoutUndefined } from './optional.ts';
 
 /** Whose fault an error is, and what to do. */
 export interface ErrorKind {
@@ -15,10 +16,10 @@ export interface ErrorKind {
 export interface ErrorDetails {
   readonly cause?: unknown;
   /** Default: whether `retry` is `unsafe`. */
-  readonly stateChanged?: boolean;
-  readonly retry?: Retry;
+  readonly stateChanged?: boolean | undefined;
+  readonly retry?: Retry | undefined;
   /** Replaces the advice of the code. */
-  readonly advice?: string;
+  readonly advice?: string | undefined;
 }
 
 /** Makes an error of a package from one of its codes. */
@@ -74,7 +75,7 @@ export const aborted = (signal: AbortSignal, details: ErrorDetails = {}): Cluste
   sharedError('MANAGER_ABORTED', 'The call was aborted.', {
     cause: signal.reason as unknown,
     retry: 'unsafe',
-    ...details,
+    ...withoutUndefined(details),
   });
 
 /** @throws ClusterError `MANAGER_ABORTED` when the signal has fired. */

@@ -4,6 +4,7 @@ export { assert, describeError, unreachable, withReason } from './errors.ts';
 export type { Coalescing } from './events.ts';
 export type { StateColumn } from './machine-table.ts';
 export { normalizePath } from './memory-disk.ts';
+export { type Defined, type Optional, withoutUndefined } from './optional.ts';
 export { plainDifference, plainEqual } from './plain-equality.ts';
 export { parsePlain, stringifyPlain } from './plain.ts';
 export type { MarkShared } from './ports.ts';

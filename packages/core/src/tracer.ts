@@ -21,14 +21,14 @@ import type {
 export interface TracerOptions {
   readonly sink: TraceSink;
   /** The minimum number of steps between two checkpoints of a core. Default 256. */
-  readonly checkpointEvery?: number;
+  readonly checkpointEvery?: number | undefined;
   /**
    * Cores whose checkpoint takes more bytes than this are not checkpointed: on a live node the work would stall it. Their steps are
    * still recorded. A core that does not report the size beforehand is checkpointed once too often. Default: no limit.
    */
-  readonly checkpointBytesMax?: number;
+  readonly checkpointBytesMax?: number | undefined;
   /** The time that all nodes share, where their own clocks differ from it: simulated time, or the wall clock. Default: none. */
-  readonly sharedMs?: () => number;
+  readonly sharedMs?: (() => number) | undefined;
 }
 
 /** What a running core shows on request. */
@@ -129,7 +129,7 @@ export class Tracer {
     place: {
       readonly t: number;
       readonly cause: number | null;
-      readonly agoMs?: number;
+      readonly agoMs?: number | undefined;
       readonly node?: string | undefined;
     },
   ): number {
@@ -191,7 +191,10 @@ export class Tracer {
    *
    * @param steps those of this core since its last checkpoint.
    */
-  stepsToWait({ checkpointBytes = 0 }: { readonly checkpointBytes?: number }, steps: number): number {
+  stepsToWait(
+    { checkpointBytes = 0 }: { readonly checkpointBytes?: number | undefined },
+    steps: number,
+  ): number {
     if (checkpointBytes > this.#bytesMax) return this.#every;
     return Math.max(0, Math.ceil(checkpointBytes / checkpointBytesPerStep) - steps);
   }

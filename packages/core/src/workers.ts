@@ -15,7 +15,7 @@ export interface WorkersOptions {
    * Whether heavy statements never get the last worker: those that take more than four times as long as the average one. In a mix, the
    * slowest light statements then take half of the time, and the slowest heavy ones a sixth more. Default true; needs two workers.
    */
-  readonly lightFirst?: boolean;
+  readonly lightFirst?: boolean | undefined;
 }
 
 interface Waiting {

@@ -5,6 +5,7 @@ import { withRecording } from '@cluster/core/node/support';
 import {
   argumentError,
   nodeIdIn,
+  type Optional,
   recordedPorts,
   splitTelemetry,
   startWithSignal,
@@ -39,7 +40,7 @@ export interface StartHealthOptions extends HealthConfigInput, TelemetryOptions,
  */
 export async function startHealth(
   options: StartHealthOptions = {},
-  ports: Partial<Omit<HealthPorts, 'recording'>> = {},
+  ports: Optional<Omit<HealthPorts, 'recording'>> = {},
 ): Promise<HealthMonitor> {
   calls.check('startHealth', { options, ports });
   const [{ hosts: given = [], endpoints = [], signal, trace, inspect, ...settings }, all] = splitTelemetry(
@@ -74,7 +75,7 @@ export async function startHealth(
 export function watchHosts(
   hosts: readonly string[],
   config: HealthConfigInput = {},
-  ports: Partial<HealthPorts> = {},
+  ports: Optional<HealthPorts> = {},
 ): HealthMonitor {
   const { timeoutMs } = parseHealthConfig(config);
   const { clock = systemClock, prober = defaultProber(timeoutMs), seed = systemRandom.u32() } = ports;

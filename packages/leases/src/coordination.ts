@@ -45,9 +45,9 @@ export interface CoordinationOptions {
   readonly randomId: () => string;
   readonly controlStore: ControlStore;
   /** Reload a store that is at an older revision than this node has seen. Default: reject it with `MANAGER_RECORDS_RESTORED`. */
-  readonly followsRollback?: boolean;
+  readonly followsRollback?: boolean | undefined;
   /** While it returns true, the control store may not be the cluster's, so no lock is granted and no job runs. */
-  readonly isUnconfirmed?: () => boolean;
+  readonly isUnconfirmed?: (() => boolean) | undefined;
   readonly ask: Ask;
   /** This node's replica of the control store. Null if it has none, or if the store is etcd. */
   readonly replica: () => LogStore | null;
@@ -58,7 +58,7 @@ export interface CoordinationOptions {
   /** Whether this node should be the lease controller, as far as it knows. */
   readonly mayServe: () => boolean;
   /** Called when the lease controller reports that it cannot acknowledge heartbeats because the control store is unreachable. */
-  readonly onControllerUnable?: () => void;
+  readonly onControllerUnable?: (() => void) | undefined;
   /** A core with an injected bug, for testing the invariant checkers. */
   readonly controllerCore?: LeaseControllerCore | undefined;
   readonly claimsCore?: ClaimsCore | undefined;

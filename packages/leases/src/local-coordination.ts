@@ -10,7 +10,9 @@ import { leaseTimings } from './timings.ts';
 export const localCoordination = ({
   ttlMs = 400,
   ...node
-}: Pick<CoordinationOptions, 'nodeId' | 'clock' | 'wallClock'> & { readonly ttlMs?: number }): Coordination =>
+}: Pick<CoordinationOptions, 'nodeId' | 'clock' | 'wallClock'> & {
+  readonly ttlMs?: number | undefined;
+}): Coordination =>
   new Coordination({
     ...node,
     tracer: undefined,

@@ -29,8 +29,8 @@ export interface StandaloneOptions {
   /** Shared by all processes. */
   readonly controlStore: ControlStore;
   /** How long an unresponsive process keeps its locks. Must be equal in all processes; default 4000 ms. */
-  readonly ttlMs?: number;
-  readonly logger?: AnyLogger;
+  readonly ttlMs?: number | undefined;
+  readonly logger?: AnyLogger | undefined;
 }
 
 /** A process ends its lease after this many heartbeat intervals without a claim: a minute by default. */

@@ -2,7 +2,7 @@
 import type { Disk, TelemetryOptions } from '@cluster/core';
 import { fileDisk } from '@cluster/core/node';
 import { checkUnlocked, lockFolder } from '@cluster/core/node/support';
-import { runTask, splitTelemetry, type Task, toPromise } from '@cluster/core/support';
+import { type Optional, runTask, splitTelemetry, type Task, toPromise } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { WalConfigInput } from './generated/options.ts';
 import { dataNotTaken } from './errors.ts';
@@ -60,7 +60,7 @@ export { restoreBackup, type RestoredLog, type RestoreOptions } from './node/res
 export interface StartRaftConfig extends ReplicaOptions {
   /** The directory of the Raft log and snapshots. It is locked until the replica stops or the process exits. */
   readonly dataDir: string;
-  readonly wal?: WalConfigInput;
+  readonly wal?: WalConfigInput | undefined;
 }
 
 /** Everything that {@link startRaft} needs, in one object. */
@@ -110,11 +110,11 @@ async function alone<T>(
  */
 export function startRaft(
   options: StartRaftOptions,
-  ports?: Partial<Omit<StartRaftPorts, 'stateMachine'>>,
+  ports?: Optional<Omit<StartRaftPorts, 'stateMachine'>>,
 ): Promise<Raft>;
 export function startRaft(
   options: Omit<StartRaftOptions, 'stateMachine'> & { readonly stateMachine: EngineStateMachine },
-  ports?: Partial<Omit<StartRaftPorts, 'stateMachine'>>,
+  ports?: Optional<Omit<StartRaftPorts, 'stateMachine'>>,
 ): Promise<Raft>;
 export function startRaft(
   options: StartRaftConfig & TelemetryOptions,
@@ -128,7 +128,7 @@ export async function startRaft(
   options: Omit<StartRaftOptions, 'stateMachine'> & {
     readonly stateMachine?: SimpleStateMachine | EngineStateMachine;
   },
-  given: Partial<OptionalChannel<AnyPorts>> = {},
+  given: Optional<OptionalChannel<AnyPorts>> = {},
 ): Promise<Raft> {
   calls.check('startRaft', { dataDir: options?.dataDir });
   const [{ dataDir, wal, channel, stateMachine, ...config }, others] = splitTelemetry(options, { ...given });

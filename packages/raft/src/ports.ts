@@ -110,7 +110,7 @@ export interface LogOutline {
 /** How a log is recovered. */
 export interface RecoverOptions {
   /** The storage may return an `outline`, because the caller gets the commands from `read`. */
-  readonly acceptsOutline?: boolean;
+  readonly acceptsOutline?: boolean | undefined;
 }
 
 /** What a log held when it was opened. */
@@ -146,7 +146,7 @@ export interface LogWrite {
   readonly truncateAfter: number | null;
   readonly entries: readonly Entry[];
   /** Replaces the storage identity record. Present only together with `hardState`. */
-  readonly storage?: StorageRecord;
+  readonly storage?: StorageRecord | undefined;
 }
 
 /** Stores the logs of one or several groups. */
@@ -270,7 +270,7 @@ export interface RaftPorts {
    * Sets the election timeout and the leader's quorum check. That of `openLogFolder` extends them by the stalls of this process. It is
    * ignored if it names another `clock` than the replica's. Default: `clock`.
    */
-  readonly stalls?: (Pick<Clock, 'setTimer'> & { readonly clock?: Clock }) | undefined;
+  readonly stalls?: (Pick<Clock, 'setTimer'> & { readonly clock?: Clock | undefined }) | undefined;
   readonly logger?: AnyLogger | undefined;
   readonly metrics?: Metrics | undefined;
   readonly tracer?: Tracer | undefined;

@@ -199,9 +199,9 @@ export class Raft {
   async backup(
     options: Pick<WaitOptions, 'signal'> &
       BackupLabel & {
-        readonly folder?: string;
+        readonly folder?: string | undefined;
         readonly closingCommands?: readonly Uint8Array[] | undefined;
-        readonly onPinned?: () => void;
+        readonly onPinned?: (() => void) | undefined;
       } = {},
   ): Promise<Backup> {
     const held = await this.#call<HeldState>(calls.mistake('backup', {}, options), options, (done) =>
@@ -233,7 +233,7 @@ export class Raft {
    * @param options `bytesMax` limits the page size; default 1 MiB. A larger command is returned alone.
    * @throws ClusterError `RAFT_CHANGES_GONE`, `RAFT_ARGUMENT_INVALID`; with a `logCache`, also `RAFT_ENTRY_EVICTED`
    */
-  applied(fromIndex: number, options: { readonly bytesMax?: number } = {}): AppliedCommands {
+  applied(fromIndex: number, options: { readonly bytesMax?: number | undefined } = {}): AppliedCommands {
     calls.check('applied', { fromIndex }, options);
     return this.#applied.read(fromIndex, options.bytesMax ?? 1024 * 1024);
   }
@@ -245,7 +245,7 @@ export class Raft {
    */
   async readApplied(
     fromIndex: number,
-    options: { readonly bytesMax?: number } = {},
+    options: { readonly bytesMax?: number | undefined } = {},
   ): Promise<AppliedCommands> {
     calls.check('readApplied', { fromIndex }, options);
     return this.#applied.readBack(fromIndex, options.bytesMax ?? 1024 * 1024);

@@ -60,7 +60,7 @@ export interface SessionEngineOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   /** Numbers the first event of a session. Default: `clock`. */
-  readonly wallClock?: WallClock;
+  readonly wallClock?: WallClock | undefined;
   /** Tracks which request makes a call, to detect call cycles. */
   readonly running?: AsyncContext<PendingRequest> | undefined;
   /** Keeps handlers and callers from transferring memory that holds other requests or responses. */
@@ -83,7 +83,7 @@ export interface SessionEngineOptions {
   readonly afterCallback?: ((run: () => void) => void) | undefined;
   readonly limits: SessionLimits;
   /** Default 1,024. Only small simulated clusters have another number. */
-  readonly slotCount?: number;
+  readonly slotCount?: number | undefined;
   /** Absent: this node does not track which datacenters call its sessions. */
   readonly homes?: HomeOptions | undefined;
   readonly onMoved: (move: SlotMove) => void;
@@ -98,7 +98,7 @@ export interface Sender {
   /** `node/<id>` or `client/<id>`. */
   readonly identity: string;
   /** Why a client may not call sessions; null: it may. */
-  readonly refusal?: ClusterError | null;
+  readonly refusal?: ClusterError | null | undefined;
 }
 
 /** How many client requests this node may forward concurrently. */

@@ -42,7 +42,7 @@ export interface SessionHandler {
    * Allows a request to run while another request of this session waits for it, in a call cycle through other
    * sessions. Otherwise such a call fails with `MANAGER_SESSION_CIRCLE`.
    */
-  readonly reentrant?: boolean;
+  readonly reentrant?: boolean | undefined;
 }
 
 /** Opens a session, synchronously. @param state the last result of `save`, from any node. Null for a new session. */

@@ -15,7 +15,7 @@ export function localSessions({
   readonly clock: Clock;
   readonly wallClock: WallClock;
   /** Receives the errors of `close()` handlers. */
-  readonly logger?: AnyLogger;
+  readonly logger?: AnyLogger | undefined;
 }): {
   readonly sessions: Sessions;
   readonly stop: () => void;

@@ -1,5 +1,6 @@
 /** Runs a seed without a trace. If the run fails, it is repeated with a trace. So tracing costs nothing while runs succeed. */
 import type { TraceRecord } from '@cluster/core';
+import { withoutUndefined } from '@cluster/core/support';
 import { SimulationFailure } from './failure.ts';
 import type { TraceAbout } from './world-trace.ts';
 import type { World } from './world.ts';
@@ -43,5 +44,5 @@ function traceOfFailure<T>(
   } catch (error) {
     if (!(error instanceof SimulationFailure)) throw error;
   }
-  return world?.trace({ note: failure.message, ...about }) ?? [];
+  return world?.trace({ note: failure.message, ...withoutUndefined(about) }) ?? [];
 }

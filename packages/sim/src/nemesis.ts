@@ -3,7 +3,7 @@
  * can check liveness.
  */
 import type { Prng } from '@cluster/core';
-import { unreachable } from '@cluster/core/support';
+import { type Optional, unreachable, withoutUndefined } from '@cluster/core/support';
 import type { Fault, ScriptedFault } from './faults.ts';
 
 /** Which faults are generated, how often, and for which nodes. */
@@ -12,15 +12,15 @@ export interface NemesisOptions {
   /** At this time all faults end. */
   readonly durationMs: number;
   /** Mean interval between faults. Default: a twelfth of the duration. */
-  readonly everyMs?: number;
+  readonly everyMs?: number | undefined;
   /** The longest time that a fault lasts. Default: a quarter of the duration. */
-  readonly lastsMaxMs?: number;
+  readonly lastsMaxMs?: number | undefined;
   /** How many nodes may be down at the same time by separate crashes; a blackout stops all. Default: all but one. */
-  readonly downMax?: number;
+  readonly downMax?: number | undefined;
   /** The maximum clock drift. Keep it within the margin that the protocol assumes. Default 0.04. */
-  readonly driftMax?: number;
+  readonly driftMax?: number | undefined;
   /** The relative frequency of each kind of fault; 0 disables it. */
-  readonly weights?: Partial<Record<NemesisFault, number>>;
+  readonly weights?: Optional<Record<NemesisFault, number>> | undefined;
 }
 
 /** A kind of generated fault. */
@@ -83,7 +83,7 @@ export function nemesis(prng: Prng, options: NemesisOptions): readonly ScriptedF
   const { durationMs } = options;
   const everyMs = options.everyMs ?? durationMs / 12;
   const lastsMaxMs = options.lastsMaxMs ?? durationMs / 4;
-  const weights = { ...defaultWeights, ...options.weights };
+  const weights = { ...defaultWeights, ...withoutUndefined(options.weights) };
   const script: ScriptedFault[] = [];
   for (let atMs = prng.exponential(everyMs); atMs < durationMs; atMs += prng.exponential(everyMs)) {
     const lastsMs = (0.05 + 0.95 * prng.float()) * lastsMaxMs;

@@ -10,7 +10,7 @@ import type { NodePorts } from './process.ts';
  */
 export function runCore<I extends Typed, E extends Typed>(
   { name: node, clock, tracer }: NodePorts,
-  core: ProtocolCore<I, E> & { readonly view?: TraceView },
+  core: ProtocolCore<I, E> & { readonly view?: TraceView | undefined },
   execute: (effect: E) => void,
 ): (input: I) => void {
   const onBug = (error: unknown): never => {

@@ -24,6 +24,7 @@ import {
   formatDuration,
   type TraceBreak,
   type TraceSubject,
+  withoutUndefined,
 } from '@cluster/core/support';
 import { hostClock, worldWallClock } from './clock.ts';
 import type { Counters } from './counters.ts';
@@ -47,12 +48,12 @@ import { headerOf, nodesNamed, type TraceAbout } from './world-trace.ts';
 /** Options of a simulated world. */
 export interface WorldOptions {
   readonly seed: number;
-  readonly network?: NetworkOptions;
-  readonly disk?: DiskOptions;
+  readonly network?: NetworkOptions | undefined;
+  readonly disk?: DiskOptions | undefined;
   /** Records every step for {@link World.trace}. Default false: tracing makes a run several times slower. */
-  readonly trace?: boolean;
+  readonly trace?: boolean | undefined;
   /** A node's logger. Default: no output. */
-  readonly logger?: (node: string) => Logger;
+  readonly logger?: ((node: string) => Logger) | undefined;
 }
 
 /** A datagram or message in flight. A duplicated one is listed twice. */
@@ -163,10 +164,10 @@ export class World {
   spawn(
     name: string,
     boot: (ports: NodePorts) => Process,
-    { down = false }: { readonly down?: boolean } = {},
+    { down = false }: { readonly down?: boolean | undefined } = {},
   ): void {
     assert(!this.#nodes.has(name), `node ${name} is new`);
-    const { socketBufferBytes } = { ...quietNetwork, ...this.#options.network };
+    const { socketBufferBytes } = { ...quietNetwork, ...withoutUndefined(this.#options.network) };
     const host = new Host(name, this.#nodes.size, socketBufferBytes);
     const disk = new SimulatedDisk(this.#kernel, host, this.#diskSeeds.fork(name), this.#options.disk ?? {});
     const starvation = new Starvation(this.#kernel, host, this.#starvationSeeds.fork(name));
@@ -180,7 +181,7 @@ export class World {
    * @param keepsMemory only the process crashes: nothing that it wrote is lost, even without a sync. Default: the whole
    * machine goes down.
    */
-  crash(name: string, { keepsMemory = false }: { readonly keepsMemory?: boolean } = {}): void {
+  crash(name: string, { keepsMemory = false }: { readonly keepsMemory?: boolean | undefined } = {}): void {
     const node = this.#node(name);
     if (!node.host.up) return;
     this.#note(name, { type: 'CRASHED', keepsMemory });
@@ -204,7 +205,7 @@ export class World {
    *
    * @param setup tells this process and later ones how to run. Default: as for the last process.
    */
-  restart(name: string, { setup }: { readonly setup?: string } = {}): void {
+  restart(name: string, { setup }: { readonly setup?: string | undefined } = {}): void {
     const node = this.#node(name);
     const { host } = node;
     if (host.up) return;

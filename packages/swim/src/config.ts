@@ -5,7 +5,7 @@
  * shared with Serf, where all members should have the same timings.
  */
 import { type Address, parseConfig } from '@cluster/core';
-import { refuseSetting } from '@cluster/core/support';
+import { refuseSetting, withoutUndefined } from '@cluster/core/support';
 import * as z from 'zod';
 import { isText } from './arguments.ts';
 import { bytes, decimal, ms, whole } from './settings.ts';
@@ -424,7 +424,7 @@ export const swimPresets: Readonly<Record<SwimPreset, Partial<z.input<typeof swi
 /** @throws ClusterError `SWIM_CONFIG_INVALID` naming every invalid key. */
 export function parseSwimConfig(input: z.input<typeof swimConfigSchema>): SwimConfig {
   const preset = swimPresets[input.preset ?? 'default'] ?? {};
-  const given = Object.fromEntries(Object.entries(input).filter(([, value]) => value !== undefined));
+  const given = withoutUndefined(input);
   return parseConfig(swimConfigSchema, { ...preset, ...given }, 'SWIM_CONFIG_INVALID', given);
 }
 

@@ -370,7 +370,11 @@ export class SwimEngine {
    * Sends an event to every member once, this one included. Members that join later, or come back after a restart, do not get it.
    * @throws ClusterError `SWIM_EVENT_TOO_LARGE`, `SWIM_EVENTS_BUSY`, `SWIM_LEFT`, `SWIM_NOT_RUNNING` or `SWIM_SERF_OFF`.
    */
-  sendEvent(name: string, payload: Uint8Array, { coalesce = false }: { coalesce?: boolean } = {}): void {
+  sendEvent(
+    name: string,
+    payload: Uint8Array,
+    { coalesce = false }: { coalesce?: boolean | undefined } = {},
+  ): void {
     this.#running().sendEvent(name, payload, coalesce);
   }
 

@@ -14,9 +14,10 @@ import {
   recordedPorts,
   splitTelemetry,
   startWithSignal,
-  toAddress,
   TimerLag,
+  toAddress,
   withCallerFrames,
+  withoutUndefined,
 } from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import type { SwimConfigInput } from './generated/options.ts';
@@ -82,7 +83,7 @@ export function swimPorts(config: SwimConfigInput, extras: SwimExtras = {}): Swi
     cipher: gossipKeys.length === 0 ? undefined : keyring(gossipKeys),
     resolver: { resolve: resolveAddress },
     ...stores,
-    ...extras,
+    ...withoutUndefined(extras),
   };
 }
 
@@ -92,7 +93,10 @@ export function swimPorts(config: SwimConfigInput, extras: SwimExtras = {}): Swi
  */
 export async function startDatacenter(
   { signal, ...config }: DatacenterConfigInput & Cancellable,
-  extras: Pick<SwimExtras, 'logger'> & { readonly lan?: SwimExtras; readonly wan?: SwimExtras } = {},
+  extras: Pick<SwimExtras, 'logger'> & {
+    readonly lan?: SwimExtras | undefined;
+    readonly wan?: SwimExtras | undefined;
+  } = {},
 ): Promise<Datacenter> {
   const { lan, wan } = parseDatacenterConfig(config);
   const { logger } = extras;
@@ -100,8 +104,8 @@ export async function startDatacenter(
     { ...signalCodes, signal, logger: extras.lan?.logger ?? logger },
     () =>
       Datacenter.start(config, {
-        lan: swimPorts(lan, { logger, ...extras.lan }),
-        wan: swimPorts(wan, { logger, ...extras.wan }),
+        lan: swimPorts(lan, { logger, ...withoutUndefined(extras.lan) }),
+        wan: swimPorts(wan, { logger, ...withoutUndefined(extras.wan) }),
       }),
   );
   for (const pool of [datacenter.lan, datacenter.wan]) withCallerFrames(pool);

@@ -253,7 +253,11 @@ export class Swim {
    * @param payload a string is sent as UTF-8.
    * @throws ClusterError `SWIM_EVENT_TOO_LARGE` above `serf.eventBytesMax`, `SWIM_EVENTS_BUSY` if the queue is full, or `SWIM_LEFT`.
    */
-  sendEvent(name: string, payload: Uint8Array | string = '', options: { coalesce?: boolean } = {}): void {
+  sendEvent(
+    name: string,
+    payload: Uint8Array | string = '',
+    options: { coalesce?: boolean | undefined } = {},
+  ): void {
     calls.check('sendEvent', { name, payload }, options);
     this.#engine.sendEvent(name, bytesOf(payload), options);
   }

@@ -1,6 +1,6 @@
 /** The errors of this package. A refusal by a peer has the code that the peer gave. */
 import { ClusterError, type ClusterErrorOptions, type Fault, type Retry } from '@cluster/core';
-import { describeError, formatDuration } from '@cluster/core/support';
+import { describeError, formatDuration, type Optional, withoutUndefined } from '@cluster/core/support';
 import { transportErrors } from './error-codes.ts';
 import type { Refusal } from './peer/lifecycle/refusal.ts';
 import type { SessionEnd } from './peer/lifecycle/session.machine.ts';
@@ -250,7 +250,7 @@ export class RemoteHandlerError extends ClusterError {
   readonly remoteMessage: string;
 
   /** @param more for streams, whose errors also use the peer's code as their own. */
-  constructor(peer: string, code: string, message: string, more: Partial<ClusterErrorOptions> = {}) {
+  constructor(peer: string, code: string, message: string, more: Optional<ClusterErrorOptions> = {}) {
     super({
       code: 'TRANSPORT_REMOTE_ERROR',
       fault: 'peer',
@@ -266,7 +266,7 @@ export class RemoteHandlerError extends ClusterError {
         retry: 'safe',
         stateChanged: false,
       }),
-      ...more,
+      ...withoutUndefined(more),
     });
     this.remoteCode = code;
     this.remoteMessage = message;

@@ -100,13 +100,13 @@ export interface TransportPorts {
   /** Unique to this start of the process: letters, digits, `.`, `_`, `-`. */
   readonly bootId: string;
   /** Runs at the end of the current callback (a microtask): a lone message on an idle transport is sent then. Default: with `defer`. */
-  readonly soon?: (run: () => void) => void;
+  readonly soon?: ((run: () => void) => void) | undefined;
   /** Runs after the current event-loop turn: what is sent within a turn is written together. Default: a timer of 0 ms. */
-  readonly defer?: (run: () => void) => void;
+  readonly defer?: ((run: () => void) => void) | undefined;
   /** A buffer of its own that need not be zeroed; every byte is written before it is used. Default: `new Uint8Array`. */
-  readonly allocate?: (bytes: number) => Uint8Array;
+  readonly allocate?: ((bytes: number) => Uint8Array) | undefined;
   /** Keeps handlers from transferring memory that holds several messages; on Node: `markShared` of `@cluster/core/node`. */
-  readonly markShared?: MarkShared;
+  readonly markShared?: MarkShared | undefined;
   /** Needed where `compression` is on. */
   readonly compressor?: Compressor | undefined;
   /** Called once if the transport stops because of a bug (`TRANSPORT_BUG`). */

@@ -153,7 +153,7 @@ export class Transport {
     to: string,
     typeId: number,
     bytes: Uint8Array,
-    options: SendOptions & { readonly ack?: 'handled' | 'received' } = noOptions,
+    options: SendOptions & { readonly ack?: 'handled' | 'received' | undefined } = noOptions,
   ): Promise<void> {
     const mistake = argumentErrorOf('send', to, typeId, bytes, options);
     if (mistake !== null) return Promise.reject(mistake);

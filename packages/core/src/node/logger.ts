@@ -5,7 +5,7 @@ import { systemWallClock } from './clock.ts';
 
 /** Options of the line and JSON loggers. */
 export interface LineLoggerOptions {
-  readonly wallClock?: WallClock;
+  readonly wallClock?: WallClock | undefined;
 }
 
 const rank: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3 };

@@ -1,4 +1,5 @@
 /** Records failures as `FAILURE` steps of one shape, and logs those that an operator cares about. Both are rate-limited. */
+import { withoutUndefined } from '../optional.ts';
 import { withoutCredentials } from '../credentials.ts';
 import { ClusterError, describeError } from '../errors.ts';
 import { rateLimitedLogger } from '../loggers.ts';
@@ -12,7 +13,7 @@ export interface FailureDetails {
   /** The lock, job, slot, transaction or Raft group concerned. A redacted trace has a hash in place of a lock or job name. */
   readonly subject?: string | undefined;
   /** The public method that was rejected. */
-  readonly call?: string;
+  readonly call?: string | undefined;
   /** A redacted trace keeps it, so it must not contain application data. */
   readonly reason?: string | undefined;
   /** The underlying error. A redacted trace keeps its code, and its message only if that cannot contain application data. */
@@ -119,9 +120,9 @@ export class FailureLog {
         ? error
         : describeError(error);
     const detail = message === shared ? undefined : message?.slice(0, charactersMax);
-    const fields = defined({ code, reason, nodeId, subject, detail });
+    const fields = withoutUndefined({ code, reason, nodeId, subject, detail });
     if (skipped !== null) {
-      const more = defined({ machine, call, skipped: skipped || undefined });
+      const more = withoutUndefined({ machine, call, skipped: skipped || undefined });
       const input = { type: 'FAILURE', what, ...fields, ...more };
       tracer?.happened(input, { t, cause: call === undefined ? tracer.cause : null, node });
     }
@@ -146,6 +147,3 @@ export class FailureLog {
     return skipped;
   }
 }
-
-const defined = (fields: object): Readonly<Record<string, unknown>> =>
-  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));

@@ -9,7 +9,7 @@ import { connectingProber, hostInvalid } from './connecting-prober.ts';
  * Peers are `host:port`, or `[address]:port` for IPv6. The round trip is the time to connect, without the DNS lookup. The timeout defaults
  * to that of the monitor.
  */
-export function tcpProber({ timeoutMs }: { readonly timeoutMs?: number } = {}): Prober {
+export function tcpProber({ timeoutMs }: { readonly timeoutMs?: number | undefined } = {}): Prober {
   return connectingProber(timeoutMs, (peer) => {
     const [host, port] = parseHost(peer);
     return {

@@ -52,11 +52,11 @@ export interface LeaseKeeperOptions {
   /** Sends a heartbeat to the lease controller. Yields true if it renewed the lease. */
   readonly heartbeat: (controller: string, lease: string, done: Done<boolean>) => void;
   /** Relays a heartbeat through another node. Used while heartbeats go unanswered, in case the direct path is broken. */
-  readonly passHeartbeat?: (controller: string, lease: string, done: Done<boolean>) => void;
+  readonly passHeartbeat?: ((controller: string, lease: string, done: Done<boolean>) => void) | undefined;
   /** False if there is no lease controller to run failovers. Default true. */
-  readonly hasFailovers?: boolean;
+  readonly hasFailovers?: boolean | undefined;
   /** While it returns true, no new lease is acquired. */
-  readonly mustWait?: () => boolean;
+  readonly mustWait?: (() => boolean) | undefined;
   readonly onBug: (error: unknown) => void;
 }
 

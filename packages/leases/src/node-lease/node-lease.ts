@@ -9,9 +9,9 @@ import type { OwnedCommit, OwnedCommitOptions } from '../store/own-record.ts';
 /** What a node lease is used for. It is listed in `life/<node>`, so that the lease controller knows what each node may own. */
 export interface LeaseNeed {
   /** This node may own slots. */
-  readonly sessions?: boolean;
+  readonly sessions?: boolean | undefined;
   /** Databases that take part in transactions here. */
-  readonly participants?: readonly string[];
+  readonly participants?: readonly string[] | undefined;
 }
 
 /** A change of this node's lease. */

@@ -14,9 +14,9 @@ import type { EtcdHttp } from '../store/etcd-store.ts';
 
 /** PEM text. */
 export interface EtcdTls {
-  readonly ca?: string;
-  readonly cert?: string;
-  readonly key?: string;
+  readonly ca?: string | undefined;
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
 }
 
 /** etcd endpoints and TLS credentials. */

@@ -53,7 +53,7 @@ export interface EtcdStoreOptions {
   /** Needed if etcd checks roles, because its gateway does not authenticate users by certificate. */
   readonly login?: { readonly user: string; readonly password: string } | undefined;
   /** Called when etcd begins to fail or to refuse this node, at most once a minute. */
-  readonly onProblem?: (error: ClusterError) => void;
+  readonly onProblem?: ((error: ClusterError) => void) | undefined;
 }
 
 const encoder = new TextEncoder();

@@ -25,9 +25,9 @@ export interface OwnedCommit {
 /** Options of a commit that is conditional on a record of this node. */
 export interface OwnedCommitOptions {
   /** Rewrites the node's own record in the same commit, so that commits which depend on its older revision are refused. */
-  readonly rewrite?: boolean | ((value: string) => string);
+  readonly rewrite?: boolean | ((value: string) => string) | undefined;
   /** How long a commit with an unknown outcome is retried; default 30 s. The caller then gets the last error. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
 }
 
 export class OwnRecord {

@@ -31,9 +31,9 @@ export interface RecordsViewOptions {
   /** Receives the rejections of `async` listeners. */
   readonly logger?: Logger | undefined;
   /** Called once, when a part of this node needs the control store. */
-  readonly onStart?: () => void;
+  readonly onStart?: (() => void) | undefined;
   /** Called when a full read shows an older version of a record than the view has. */
-  readonly onRolledBack?: () => void;
+  readonly onRolledBack?: (() => void) | undefined;
   /** The view treats an unreadable record as absent. The conditions of commits still keep the record from being overwritten. */
   readonly onUnreadable: (error: ClusterError) => void;
 }

@@ -24,27 +24,25 @@ export interface RecoveredPlace extends LogPlace {
 /** The new data directory, its node, and the groups to recover. */
 export interface RecoverOptions extends NewLogOwner {
   /** Default: group 0 in the data directory itself. */
-  readonly logs?: readonly LogPlace[];
+  readonly logs?: readonly LogPlace[] | undefined;
   /**
    * An entry that ends the process, or never ends. The new log has an empty command in its place, which the state machine must reject with
    * a result. If a data directory has applied the entry, the group is recovered from that one instead.
    */
   readonly skipEntry?: { readonly groupId: number; readonly index: number } | undefined;
   /** Groups that start anew in the new directory. */
-  readonly seeds?: readonly LogSeed[];
+  readonly seeds?: readonly LogSeed[] | undefined;
   /** Writes further files, which appear in the new directory together with the logs. */
-  readonly addFiles?: (directory: string) => Promise<void>;
+  readonly addFiles?: ((directory: string) => Promise<void>) | undefined;
   /**
    * Opens the state machine that belongs to one of the data directories. It is required for a state machine with
    * `flush`, whose log is compacted without a snapshot. The new directory gets a snapshot of it.
    *
    * @param scratch an unused path on the new directory's disk, for a working copy. Remove it in `close`.
    */
-  readonly openStateMachine?: (
-    dataDir: string,
-    place: LogPlace,
-    scratch: string,
-  ) => Promise<SurvivingStateMachine>;
+  readonly openStateMachine?:
+    | ((dataDir: string, place: LogPlace, scratch: string) => Promise<SurvivingStateMachine>)
+    | undefined;
 }
 
 /** The state machine of a stopped node. */

@@ -34,7 +34,7 @@ export interface EventStreamOptions {
   readonly caller: number;
   readonly send: SendSessionRequest;
   /** How long a request may wait for events. Default 10 s. */
-  readonly waitMs?: number;
+  readonly waitMs?: number | undefined;
 }
 
 /** A request for events. All listeners at the same position of a session share it. */

@@ -33,7 +33,7 @@ export interface SessionCallsOptions {
   readonly idleMs: number;
   readonly send: SendSessionRequest;
   /** The requests that wait for a call that is made now. */
-  readonly callers?: () => readonly CallingRequest[];
+  readonly callers?: (() => readonly CallingRequest[]) | undefined;
   /** Called when a call begins. What it returns is called when the call has ended. */
   readonly beginCall?: (() => () => void) | undefined;
   /** The current trace context. It is read at the call, because a request may be sent in the async context of another. */

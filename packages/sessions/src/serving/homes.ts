@@ -17,9 +17,9 @@ export interface HomeOptions {
   /** `''`: not known. */
   readonly datacenterOf: (nodeId: string) => string;
   /** Sampling interval. Default 15 s. */
-  readonly lookMs?: number;
+  readonly lookMs?: number | undefined;
   /** Minimum number of calls to a slot per sample. Default 20. */
-  readonly callsMin?: number;
+  readonly callsMin?: number | undefined;
 }
 
 interface Parts {

@@ -66,7 +66,7 @@ export class SlotTable {
 
   /** Stores the changed records of slots among `keys`. */
   learnFrom(
-    records: Pick<RecordsView, 'get'> & { readonly restarts?: number },
+    records: Pick<RecordsView, 'get'> & { readonly restarts?: number | undefined },
     keys: ReadonlySet<string>,
   ): void {
     // Revisions restart in a control store that replaces another, or was rolled back. The view then reports all its records as changed.

@@ -5,6 +5,7 @@
  * Overlapping operations complete in any order, as in a thread pool.
  */
 import type { Prng, TimerHandle } from '@cluster/core';
+import { type Defined, withoutUndefined } from '@cluster/core/support';
 import type { Host } from '../host.ts';
 import type { Kernel } from '../kernel.ts';
 import { damageBytes, type FileDamage } from './damage.ts';
@@ -14,16 +15,16 @@ import { Names, parentOf } from './names.ts';
 /** How fast a simulated disk is, and how it fails. */
 export interface DiskOptions {
   /** Mean time of a write, a read or a name operation. Default 0.03 ms. */
-  readonly accessMs?: number;
+  readonly accessMs?: number | undefined;
   /** Mean time of a sync. Default 0.3 ms. */
-  readonly syncMs?: number;
+  readonly syncMs?: number | undefined;
   /** The fraction of syncs that take up to 100 times as long. Default 0.01. */
-  readonly stallRate?: number;
+  readonly stallRate?: number | undefined;
   /** Of the unsynced writes that reach the medium at a crash, the fraction that is torn. Default 0.5. */
-  readonly tornRate?: number;
+  readonly tornRate?: number | undefined;
 }
 
-const defaultDiskOptions: Required<DiskOptions> = {
+const defaultDiskOptions: Required<Defined<DiskOptions>> = {
   accessMs: 0.03,
   syncMs: 0.3,
   stallRate: 0.01,
@@ -43,7 +44,7 @@ export class SimulatedDisk {
   /** @internal */
   readonly host: Host;
   readonly prng: Prng;
-  readonly options: Required<DiskOptions>;
+  readonly options: Required<Defined<DiskOptions>>;
   /** @internal */
   names = new Names();
   /**
@@ -73,7 +74,7 @@ export class SimulatedDisk {
     this.kernel = kernel;
     this.host = host;
     this.prng = prng;
-    this.options = { ...defaultDiskOptions, ...options };
+    this.options = { ...defaultDiskOptions, ...withoutUndefined(options) };
   }
 
   /** Calls `spring` in the middle of a write or sync, after `operations` others. Use it to crash a node at the worst moment. */

@@ -6,6 +6,7 @@
  * other, and those that would wait too long are dropped, as by a full queue.
  */
 import type { Prng } from '@cluster/core';
+import { type Defined, withoutUndefined } from '@cluster/core/support';
 import { anySide, type Host } from '../host.ts';
 import type { Kernel } from '../kernel.ts';
 import { type DelayShape, drawDelayMs } from './delays.ts';
@@ -14,32 +15,32 @@ import type { Flight, MessageLog } from './message-log.ts';
 /** The latency, bandwidth and fault rates of a simulated network. */
 export interface NetworkOptions {
   /** The shortest one-way delay. Default 0.2 ms. */
-  readonly delayMinMs?: number;
+  readonly delayMinMs?: number | undefined;
   /** The mean one-way delay. Default 1 ms. */
-  readonly delayMeanMs?: number;
+  readonly delayMeanMs?: number | undefined;
   /** How the part of a delay above the minimum is distributed. Default exponential. */
-  readonly delayShape?: DelayShape;
+  readonly delayShape?: DelayShape | undefined;
   /** The bandwidth of each direction of each link, for datagrams and streams together. Default: unlimited. */
-  readonly bytesPerSecond?: number;
+  readonly bytesPerSecond?: number | undefined;
   /** The maximum queueing delay of a datagram; later ones are dropped. Streams wait. Default 1,000 ms. */
-  readonly queueMaxMs?: number;
+  readonly queueMaxMs?: number | undefined;
   /** The packet loss rate. Streams retransmit after a delay. Default 0. */
-  readonly lossRate?: number;
+  readonly lossRate?: number | undefined;
   /** The packet duplication rate; streams are not affected. Default 0. */
-  readonly duplicateRate?: number;
+  readonly duplicateRate?: number | undefined;
   /** The packet reordering rate; streams are not affected. Default 0. */
-  readonly reorderRate?: number;
+  readonly reorderRate?: number | undefined;
   /** How long a stream with unacknowledged data survives a cut link before it breaks. Default 8,000 ms. */
-  readonly streamPatienceMs?: number;
+  readonly streamPatienceMs?: number | undefined;
   /**
    * How many bytes of datagrams wait in the socket of a process that does not read them; later ones are dropped. The
    * same holds for what waits to be sent. It cannot be changed during a run. Default 212,992, as in Linux.
    */
-  readonly socketBufferBytes?: number;
+  readonly socketBufferBytes?: number | undefined;
 }
 
 /** A fault-free network. */
-export const quietNetwork: Required<NetworkOptions> = {
+export const quietNetwork: Required<Defined<NetworkOptions>> = {
   delayMinMs: 0.2,
   delayMeanMs: 1,
   delayShape: 'exponential',
@@ -62,7 +63,7 @@ export class Links {
   readonly #kernel: Kernel;
   /** Decides delays, losses and duplicates. */
   readonly prng: Prng;
-  readonly #base: Required<NetworkOptions>;
+  readonly #base: Required<Defined<NetworkOptions>>;
   readonly #cut = new Set<number>();
   /** Options of single links that differ from those of the network. */
   readonly #own = new Map<number, NetworkOptions>();
@@ -70,18 +71,18 @@ export class Links {
   /** When a link of limited bandwidth will have sent everything that waits for it. */
   readonly #freeAtMs = new Map<number, number>();
   #linksMax = linksMax;
-  #options: Required<NetworkOptions>;
+  #options: Required<Defined<NetworkOptions>>;
 
   constructor(kernel: Kernel, prng: Prng, options: NetworkOptions) {
     this.#kernel = kernel;
     this.prng = prng;
-    this.#base = { ...quietNetwork, ...options };
+    this.#base = { ...quietNetwork, ...withoutUndefined(options) };
     this.#options = this.#base;
   }
 
   /** Changes the options of the network. Those that are not named return to the options of the world. */
   change(options: NetworkOptions): void {
-    this.#options = { ...this.#base, ...options };
+    this.#options = { ...this.#base, ...withoutUndefined(options) };
   }
 
   /** Gives one direction of a link options of its own. Empty options make it like the other links again. */
@@ -92,9 +93,9 @@ export class Links {
   }
 
   /** The options of one direction of a link. */
-  of(from: Host, to: Host): Required<NetworkOptions> {
+  of(from: Host, to: Host): Required<Defined<NetworkOptions>> {
     const own = this.#own.size === 0 ? undefined : this.#own.get(keyOf(from, to));
-    return own === undefined ? this.#options : { ...this.#options, ...own };
+    return own === undefined ? this.#options : { ...this.#options, ...withoutUndefined(own) };
   }
 
   cut(from: Host, to: Host): void {
@@ -184,7 +185,7 @@ export class Links {
     from: Host,
     to: Host,
     bytes: number,
-    { reorderRate, delayMeanMs }: Required<NetworkOptions>,
+    { reorderRate, delayMeanMs }: Required<Defined<NetworkOptions>>,
     message: number,
     arrive: () => void,
   ): void {

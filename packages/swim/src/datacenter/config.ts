@@ -1,5 +1,6 @@
 /** The configuration of a member of a datacenter: its two pools, and how they are joined. */
 import { parseConfig } from '@cluster/core';
+import { withoutUndefined } from '@cluster/core/support';
 import * as z from 'zod';
 import type { SwimConfigInput } from '../generated/options.ts';
 import { ms } from '../settings.ts';
@@ -24,9 +25,9 @@ type Pool = Omit<SwimConfigInput, 'name'>;
 /** A datacenter's settings, as the application passes them. */
 export type DatacenterConfigInput = z.input<typeof shape> & {
   /** The LAN pool. */
-  readonly lan?: Pool;
+  readonly lan?: Pool | undefined;
   /** The WAN pool; `preset` is `wan` if not given. */
-  readonly wan?: Pool;
+  readonly wan?: Pool | undefined;
 };
 
 /** The settings of a datacenter, with every default filled in. */
@@ -46,11 +47,16 @@ export function parseDatacenterConfig({
   return {
     ...config,
     // Different labels keep pools apart when a wrong address is given.
-    lan: { label: `lan.${datacenter}`, ...lan, name, tags: { ...lan.tags, [datacenterTag]: datacenter } },
+    lan: {
+      label: `lan.${datacenter}`,
+      ...withoutUndefined(lan),
+      name,
+      tags: { ...lan.tags, [datacenterTag]: datacenter },
+    },
     wan: {
       preset: 'wan',
       label: 'wan',
-      ...wan,
+      ...withoutUndefined(wan),
       name: wanName(name, datacenter),
       tags: { ...wan.tags, [datacenterTag]: datacenter },
     },

@@ -21,9 +21,9 @@ export interface ObjectCodecOptions<S extends Schemas> {
   /** The kinds of objects, each a `z.strictObject`. */
   readonly kinds: S;
   /** The maximum encoded size of an object in bytes. Default 16 MiB. */
-  readonly bytesMax?: number;
+  readonly bytesMax?: number | undefined;
   /** Whether decoded binary fields are copies. Default false: they are views into the encoded bytes. */
-  readonly copyBytes?: boolean;
+  readonly copyBytes?: boolean | undefined;
 }
 
 type Schemas = Readonly<Record<string, z.ZodObject>>;

@@ -23,24 +23,24 @@ export interface IssuedIdentity extends CertificateAndKey {
 /** How long a certificate is valid. */
 export interface ValidityOptions {
   /** Default: five minutes ago, to allow for clock skew. */
-  readonly notBefore?: Date;
+  readonly notBefore?: Date | undefined;
   /** Default: `days` after now. */
-  readonly notAfter?: Date;
+  readonly notAfter?: Date | undefined;
   /** Default 3,650 for a CA, 365 for the certificates it signs. */
-  readonly days?: number;
+  readonly days?: number | undefined;
 }
 
 /** The name and validity period of a CA. */
 export interface AuthorityOptions extends ValidityOptions {
   /** Common name. Default `cluster authority`. */
-  readonly name?: string;
+  readonly name?: string | undefined;
 }
 
 /** The cluster, hosts and validity period of a certificate. */
 export interface IssueOptions extends ValidityOptions {
   readonly clusterName: string;
   /** Host names and addresses to add to `localhost`, `127.0.0.1` and `::1`. */
-  readonly hosts?: readonly string[];
+  readonly hosts?: readonly string[] | undefined;
 }
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
