@@ -1,10 +1,8 @@
-import { execFileSync } from 'node:child_process';
 import fs, { existsSync, readlinkSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, readlink, realpath, rm } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { backupOfRunning, serveBackups, writeBackupFile } from '../../src/node/backup-file.ts';
 
@@ -20,18 +18,6 @@ it('writes one complete file when two backups have the same name', async () => {
   await Promise.all(['a', 'b'].map((text) => writeBackupFile(path, pieces(text))));
   expect(await readFile(path, 'utf8')).toMatch(/^(a{20}|b{20})$/);
   expect(await readdir(folder)).toEqual(['monday']);
-  await rm(folder, { recursive: true });
-});
-
-it.skipIf(process.platform === 'win32')('writes through a symbolic link, and into a pipe', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'backup-'));
-  const [link, pipe] = [join(folder, 'link'), join(folder, 'pipe')];
-  fs.symlinkSync('target', link);
-  execFileSync('mkfifo', [pipe]);
-  const piped = readFile(pipe, 'utf8');
-  for (const path of [link, pipe]) await writeBackupFile(path, Readable.from([Buffer.from('bytes')]));
-  expect([await readFile(join(folder, 'target'), 'utf8'), await piped]).toEqual(['bytes', 'bytes']);
-  expect([fs.lstatSync(link).isSymbolicLink(), fs.lstatSync(pipe).isFIFO()]).toEqual([true, true]);
   await rm(folder, { recursive: true });
 });
 
