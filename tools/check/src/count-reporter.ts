@@ -11,6 +11,10 @@ export default class CountReporter implements Reporter {
     errors: readonly SerializedError[],
     reason: TestRunEndReason,
   ): void {
+    // A file whose process has died stays pending, and has no failed test.
+    for (const testModule of modules)
+      if (!['passed', 'skipped'].includes(testModule.state()))
+        process.stdout.write(`did not pass: ${testModule.relativeModuleId}\n`);
     const counts = countResults(modules, errors.length);
     const failed = reason !== 'passed' && counts.failed === 0 ? 1 : counts.failed;
     process.stdout.write(`${vitestLine({ ...counts, failed })}\n`);
