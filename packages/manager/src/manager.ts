@@ -33,6 +33,7 @@ import { controlStoreMissing, managerError } from './base/errors.ts';
 import { allMetrics, type HealthSummary } from './operations/health/all-metrics.ts';
 import type { ClusterStatus } from './operations/health/cluster-status.ts';
 import type { HealthReport } from './operations/health/health-check.ts';
+import { type ReadyOptions, untilReady } from './operations/health/ready-wait.ts';
 import type { Survival } from './operations/health/survival.ts';
 import type { Lifecycle } from './operations/lifecycle/lifecycle.ts';
 import { ClusterMetadata } from './network/membership/cluster-metadata.ts';
@@ -215,6 +216,18 @@ export class PortableManager implements AsyncDisposable {
     calls.check('joinCluster', { seeds }, options);
     throwIfAborted(options.signal);
     return this.#runtime.join({ seeds: typeof seeds === 'string' ? [seeds] : seeds, signal: options.signal });
+  }
+
+  /**
+   * Waits until this node can serve: its readiness probe passes, a leader is known, and every placed shard is founded. Call it after or
+   * during `start()`. It also waits for the release of `holdReadiness()`. There is no default timeout; after 10 s it logs what is missing.
+   * @throws ClusterError `MANAGER_NOT_READY` on timeout or `MANAGER_ABORTED`, whose messages say what is missing. Immediately if waiting
+   * cannot help: `MANAGER_NOT_RUNNING`, `MANAGER_LEFT`, `MANAGER_STOPPED`, `MANAGER_FAILED`, `MANAGER_LOG_FAILED`, `MANAGER_SPLIT_BRAIN`,
+   * or the error with which the nodes in `join` have refused this one.
+   */
+  async ready(options: ReadyOptions = {}): Promise<void> {
+    calls.check('ready', {}, options);
+    await untilReady(this.#runtime, this.#environment, options);
   }
 
   /** All known members, including this node. Members that are dead or have left are listed until they are reaped. */

@@ -28,6 +28,7 @@ const needsRunning: Uses<ClusterNetworkManager> = {
   getClusterMembers: [(m) => m.getClusterMembers()],
   getAliveMembers: [(m) => m.getAliveMembers()],
   survives: [(m) => m.survives()],
+  ready: [(m, options) => m.ready(options), (m) => m.ready({ survives: -1 })],
   routeQuery: [(m, options) => m.routeQuery('SELECT 1', options), (m) => m.routeQuery(wrong)],
   explainRoute: [(m, options) => m.explainRoute('SELECT 1', options), (m) => m.explainRoute(wrong)],
   query: [(m, options) => m.query('SELECT 1', options), (m) => m.query(wrong)],

@@ -138,6 +138,8 @@ await manager.readmit('client/report');
 //: forClient
 
 //## Health, metrics and traces
+//: ready
+await manager.ready({ signal: AbortSignal.timeout(30_000) });
 //: healthCheck
 const { ready, reasons } = await manager.healthCheck();
 console.log(ready, reasons); // → true []

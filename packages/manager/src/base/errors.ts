@@ -19,6 +19,11 @@ export const managerErrors = {
   ...sessionsErrors,
   ...transactionsErrors,
   MANAGER_NOT_RUNNING: { fault: 'caller', advice: 'Call start() and await it first.' },
+  MANAGER_NOT_READY: {
+    fault: 'environment',
+    advice: 'Supply what the message names as missing, or wait longer. The node keeps running.',
+    retry: 'safe',
+  },
   MANAGER_ALREADY_STARTED: {
     fault: 'caller',
     advice: 'A manager can be started only once. Create a new one.',

@@ -156,6 +156,7 @@ export const calls = new CallChecks('MANAGER_ARGUMENT_INVALID', {
   },
   options: {
     joinCluster: { signal: rules.signal },
+    ready: { ...waitRules, survives: rules.whole(0, 1000) },
     events: { signal: rules.signal },
     leave: { signal: rules.signal },
     routeQuery: routing,

@@ -82,6 +82,7 @@ export type { ShardStatus } from '../operations/health/shard-status.ts';
 export type { Survival } from '../operations/health/survival.ts';
 export type { HealthCheck, HealthCheckName } from '../operations/health/checks/check.ts';
 export type { HealthReport } from '../operations/health/health-check.ts';
+export type { ReadyOptions } from '../operations/health/ready-wait.ts';
 export type { AllMetrics, MetricValues } from '../base/metrics.ts';
 export type { NodeHealth } from '../network/messaging/health-schemas.ts';
 export type { RaftChannel } from '../replication/application-channel-adapter.ts';

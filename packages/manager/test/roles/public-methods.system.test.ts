@@ -270,6 +270,7 @@ const table: Readonly<Record<string, Check>> = {
   planShardRecovery: refusesRecovery,
   recoverShard: refusesRecovery,
   retryShard: refusesRecovery,
+  ready: ({ manager }) => manager.ready({ timeoutMs: 20_000 }),
 
   'sessions.serve': async ({ manager, key }) =>
     expect(decode(await manager.sessions.call(key, encode('')))).toBe('1'),

@@ -32,7 +32,7 @@ export const uncalledMethods: Readonly<Record<string, readonly string[]>> = {
   ],
   'It is another view of what a called method reports.': of(
     'manager',
-    'getClusterMembers events leadership.events leadership.waitForLeader',
+    'ready getClusterMembers events leadership.events leadership.waitForLeader',
   ),
   'It only affects where or when a query runs. The `balancer` world covers routing.': [
     ...of('manager', 'routeQuery explainRoute setRoutingStrategy forClient'),

@@ -12,7 +12,7 @@ import type { MembershipPort } from '../../network/membership/ports.ts';
 /** A node that has recovered should get its share of the queries soon. An idle one should rarely wake up. */
 const pollMs = { announced: 250, changing: 1000, settled: 30_000 };
 /** A check scans every shard, and a node that is starting hundreds of them has no CPU time to spare. */
-const pollMsPerShard = 4;
+export const pollMsPerShard = 4;
 /** Some checks fail only a few seconds after their cause, such as the loss of the leader. */
 const changingMs = 5000;
 /** Shorter failures, as during a start or a leader election, would be over before gossip has spread them. */

@@ -139,7 +139,7 @@ export class Lifecycle {
 
   /** @throws ClusterError `MANAGER_NOT_RUNNING`, `MANAGER_LEFT`, `MANAGER_STOPPED` or `MANAGER_FAILED` */
   assertOpen(what: string): void {
-    if (!this.acceptsCalls && !this.#mayBeFromHandler(what)) throw this.#refusal(what);
+    if (!this.acceptsCalls && !this.#mayBeFromHandler(what)) throw this.refusal(what);
   }
 
   /** A node that has left accepts messages until it stops, and an acknowledged one must not be lost because its handler cannot write. */
@@ -228,7 +228,7 @@ export class Lifecycle {
         return;
       case 'refuse': {
         const waiter = this.#waiting[effect.command].pop();
-        waiter?.reject(this.#refusal(effect.command));
+        waiter?.reject(this.refusal(effect.command));
         return;
       }
       case 'stateChanged':
@@ -268,15 +268,15 @@ export class Lifecycle {
     switch (state) {
       case 'stopped':
         for (const command of ['start', 'join', 'leave'] as const)
-          this.#settle(command, this.#refusal(command));
+          this.#settle(command, this.refusal(command));
         this.#settle('stop', null);
         break;
       case 'stopping':
         for (const command of ['start', 'join', 'leave'] as const)
-          this.#settle(command, this.#refusal(command));
+          this.#settle(command, this.refusal(command));
         break;
       case 'failed':
-        for (const command of ['join', 'leave'] as const) this.#settle(command, this.#refusal(command));
+        for (const command of ['join', 'leave'] as const) this.#settle(command, this.refusal(command));
         break;
       case 'left':
         // The work has either finished or timed out.
@@ -309,7 +309,8 @@ export class Lifecycle {
     }
   }
 
-  #refusal(what: string): ClusterError {
+  /** The error of a call that the current state does not allow. */
+  refusal(what: string): ClusterError {
     const { state } = this;
     const details = this.#failure === null ? {} : { cause: this.#failure };
     const reason = this.#failure === null ? '' : ` ${this.#failure.code}: ${this.#failure.message}`;

@@ -77,6 +77,11 @@ export class Discovery {
     return this.#seedProblem;
   }
 
+  /** Why the seeds have refused this node, if a retry would fail in the same way; null otherwise. */
+  get refusal(): ClusterError | null {
+    return this.#seedFailure?.retry === 'useless' ? this.#seedFailure : null;
+  }
+
   /** `seedProblem`, or else why the search for the lost voters fails. */
   get problem(): string | null {
     return this.#seedProblem ?? this.#voterProblem;

@@ -94,6 +94,10 @@ export class LocalLogs {
     return this.#awaitsRedial(this.#options.redialMs);
   }
 
+  get holdsCalls(): boolean {
+    return this.#awaitsRedial(firstRedialMs);
+  }
+
   #awaitsRedial(waitMs: number): boolean {
     if (this.#aloneSinceMs === null) return false;
     const { clock, redialMs } = this.#options;

@@ -16,6 +16,8 @@ export interface LocalLogsComponent {
   /** Whether the node is an initial voter that must ask for an existing cluster while its log is empty. */
   readonly mustDiscover: boolean;
   readonly growth: GrowthMarker;
+  /** Whether reads and writes are held, because this node has just started alone and a cluster that knows it may redial. */
+  readonly holdsCalls?: boolean;
   /** Null on a gateway. Unlike the status of the logs, it is not masked by the admission. */
   inspect(): LocalLog | null;
   store(state: StoredState): Promise<void>;
