@@ -295,8 +295,8 @@ export class Balancer {
    */
   pick(request: PickRequest = noRequest): Route | null {
     const nowMs = this.#restrict(request);
-    const { candidates, exclude, sessionId } = request;
-    const { pinned, replicas } = this.#restrictions;
+    const { candidates, exclude } = request;
+    const { newSession: sessionId, pinned, replicas } = this.#restrictions;
     const route = this.#route(nowMs);
     if (route === null) {
       this.#add('routing_failures');
@@ -332,7 +332,7 @@ export class Balancer {
 
   /** Counts a request that this process has served, whichever balancer sent it. */
   countServed(key?: string): void {
-    this.#served.count(key, this.#nowMs());
+    this.#served.count(key === '' ? undefined : key, this.#nowMs());
   }
 
   /** The request rate that this process serves. Send it to the other balancers, which pass it to `reportDemand`. */
@@ -486,17 +486,18 @@ export class Balancer {
 
   /** Writes the restrictions from the request, the hot keys and the sessions to `#restrictions`. @returns the time. */
   #restrict(request: PickRequest): number {
-    const { key, candidates, exclude, priority, sessionId, statement } = request;
+    const { candidates, exclude, priority, statement } = request;
     checkNames('candidates', candidates);
     checkNames('exclude', exclude);
     checkNames('preferred', request.preferred);
-    checkText('sessionId', sessionId);
+    checkText('sessionId', request.sessionId);
     checkText('statement', statement);
     checkPriority(priority);
     const nowMs = this.#nowMs();
     const changes = this.#hotspots.advance(nowMs);
     if (changes.length > 0) this.#hotspotsChanged(changes);
-    const holders = key === undefined ? undefined : this.#hotKeys.replicasFor(key, request.readOnly === true);
+    const sessionId = request.sessionId === '' ? undefined : request.sessionId;
+    const holders = this.#holdersOf(request);
     this.#holders = holders;
     const replicas = request.prefersReplicas === true ? undefined : holders;
     const pinned = sessionId === undefined ? undefined : this.#affinity.nodeOf(sessionId, nowMs);
@@ -511,6 +512,13 @@ export class Balancer {
     restrictions.statement = statement;
     restrictions.isUrgent = priority === 'High' || priority === 'Critical' ? true : undefined;
     return nowMs;
+  }
+
+  /** An empty key is no key. Only a replica map that restricts the request still gets it, because data may be stored under it. */
+  #holdersOf({ key, prefersReplicas, readOnly }: PickRequest): readonly string[] | undefined {
+    if (key === undefined) return undefined;
+    if (key !== '') return this.#hotKeys.replicasFor(key, readOnly === true);
+    return prefersReplicas === true ? undefined : this.replicasOf(key);
   }
 
   /** Calls the core directly where possible, else through the driver. */

@@ -71,7 +71,9 @@ export class ReportedDemand {
   keyRates(): ReadonlyMap<string, number> {
     const rates = new Map<string, number>();
     for (const { keys } of this.#byNode.values())
-      for (const { key, queriesPerSecond } of keys) rates.set(key, (rates.get(key) ?? 0) + queriesPerSecond);
+      for (const { key, queriesPerSecond } of keys)
+        // A node of 0.10 counts the empty key.
+        if (key !== '') rates.set(key, (rates.get(key) ?? 0) + queriesPerSecond);
     return rates;
   }
 

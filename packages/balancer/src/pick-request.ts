@@ -1,6 +1,9 @@
 /** The request to route. */
 export interface PickRequest {
-  /** The key that the request accesses. The replica map resolves it to the nodes that can serve it. */
+  /**
+   * The key that the request accesses. The replica map resolves it to the nodes that can serve it. An empty key is never hot, and has no
+   * preferred replicas.
+   */
   readonly key?: string | undefined;
   /**
    * Treats the key's replicas as a preference: `adaptive` picks other nodes while the replicas are much busier.
@@ -17,7 +20,7 @@ export interface PickRequest {
   readonly preferred?: readonly string[] | undefined;
   /** Never these nodes, e.g. those that a retry has already tried. */
   readonly exclude?: readonly string[] | undefined;
-  /** Sticky sessions: requests with the same ID go to the same endpoint while it is in service. */
+  /** Sticky sessions: requests with the same ID go to the same endpoint while it is in service. An empty ID is no session. */
   readonly sessionId?: string | undefined;
   /**
    * The SQL statement without its parameters, or any other label for requests of similar cost. `adaptive` learns its cost on each

@@ -276,7 +276,7 @@ describe('adaptive', () => {
 
   it('retries a node that was slow long ago', () => {
     const { balancer, clock, pick } = over(named('a', 'b'), {});
-    pick('a').done({ ok: true, latencyMs: 500 });
+    for (let i = 0; i < 3; i++) pick('a').done({ ok: true, latencyMs: 500 });
     pick('b').done({ ok: true, latencyMs: 5 });
     expect(distribution(balancer, 10)).toEqual({ b: 10 });
     for (let i = 0; i < 60; i++) {

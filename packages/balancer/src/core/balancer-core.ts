@@ -297,15 +297,18 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     nowMs: number,
     out: Sink<never> = untraced,
   ): boolean {
-    const tookMs = isLatency(latencyMs) ? latencyMs : nowMs - this.#routes.openedAtMs(route);
-    const usualMs = this.#learn(route, slot, tookMs, nowMs, out, load?.queueDepth);
+    const openedAtMs = this.#routes.openedAtMs(route);
+    const tookMs = isLatency(latencyMs) ? latencyMs : nowMs - openedAtMs;
+    // A cold start says nothing about what a statement costs at the endpoint, and does not make it an outlier.
+    const isCold = Number.isNaN(this.#table.columns.latencyMs[slot]);
+    const usualMs = this.#learn(route, slot, tookMs, nowMs, out, isCold ? undefined : load?.queueDepth);
     if (this.#failing > 0) this.#observeTestSuccess(route, slot);
     this.#close(route, slot);
-    this.#countResponse(slot, usualMs);
+    this.#countResponse(slot, isCold ? 0 : usualMs);
     const isUsable = load === undefined || observeLoad(this.#table, slot, load, nowMs, this.#config, true);
     if (this.#failover.observeSuccess(slot, nowMs)) this.#refreshModes();
     this.#failover.observeResponse(slot, tookMs, nowMs);
-    this.#observeLatency(slot, tookMs, nowMs);
+    this.#observeLatency(slot, tookMs, openedAtMs, nowMs);
     return isUsable;
   }
 
@@ -758,13 +761,13 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
       if (ok === null && isMeasured && tookMs > averageMs) {
         // Outlier detection does not see it if the caller has ended it: one caller must not eject an endpoint.
         if (!wasAborted) this.#countResponse(slot, cancelledLatencyFactor * tookMs);
-        this.#observeLatency(slot, cancelledLatencyFactor * tookMs, nowMs);
+        this.#observeLatency(slot, cancelledLatencyFactor * tookMs, openedAtMs, nowMs);
       }
     }
     out.emit({ type: 'closed', nodeId, inFlight: this.inFlightAt(slot) });
     if (!isUsable) out.emit({ type: 'ignored', what: 'report' });
     if (ok === true && wasProbe) this.#raise(nodeId, { type: 'PROBE_SUCCEEDED' }, nowMs, out);
-    if (ok === false) this.#fail(slot, tookMs, wasProbe, errorKind, nowMs, out);
+    if (ok === false) this.#fail(slot, tookMs, openedAtMs, wasProbe, errorKind, nowMs, out);
     if (
       wasAborted &&
       abortedBy === 'timeout' &&
@@ -795,6 +798,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
   #fail(
     slot: number,
     tookMs: number,
+    openedAtMs: number,
     wasProbe: boolean,
     kind: number | undefined,
     nowMs: number,
@@ -805,7 +809,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     this.#countResponse(slot, tookMs);
     if (kind === undefined) errors[slot] = (errors[slot] as number) + 1;
     this.#failover.observeError(slot, nowMs);
-    this.#observeLatency(slot, Math.max(tookMs, errorLatencyMs), nowMs, true);
+    this.#observeLatency(slot, Math.max(tookMs, errorLatencyMs), openedAtMs, nowMs, true);
     if (wasProbe && mode[slot] !== healthyMode) {
       if (kind === undefined || !this.#attribution.isCommon(slot, kind)) this.#failProbe(slot, nowMs, out);
       else this.#raise(this.#table.nameOf(slot), { type: 'PROBE_SUCCEEDED' }, nowMs, out);
@@ -867,8 +871,8 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     out.emit({ type: 'setTimer', timer: comparisonTimer, delayMs: this.#config.ejection.intervalMs });
   }
 
-  #observeLatency(slot: number, latencyMs: number, nowMs: number, isError = false): void {
-    observeLatency(this.#table, slot, latencyMs, nowMs, this.#config, isError);
+  #observeLatency(slot: number, latencyMs: number, sentAtMs: number, nowMs: number, isError = false): void {
+    observeLatency(this.#table, slot, latencyMs, sentAtMs, nowMs, this.#config, isError);
     this.#view.nowMs = nowMs;
     derive(this.#table, slot, this.#view);
   }

@@ -46,6 +46,9 @@ const columnNames = [
   'plainLatencyMs',
   'latencyAtMs',
   'hasAnswered',
+  /** Consecutive round trips measured since its latency was unknown, up to the end of the warm-up; and when the last one ended. */
+  'roundTrips',
+  'roundTripAtMs',
   /** Fraction of its recent responses that were late (see `Hedging`), and when it was updated. */
   'lateShare',
   'lateAtMs',
@@ -183,6 +186,7 @@ export class EndpointTable {
 
   forgetLatency(slot: number): void {
     this.columns.latencyMs[slot] = this.columns.plainLatencyMs[slot] = Number.NaN;
+    this.columns.roundTrips[slot] = 0;
   }
 
   remove(slot: number): void {

@@ -22,6 +22,12 @@ const errorTimesMax = 5;
 const outdatedAge = 0.25;
 const recoveredTimes = 2;
 
+/**
+ * The first responses of an endpoint include a TLS handshake, a JIT compiler or cold caches. Its latency is provisional until this many
+ * consecutive round trips are measured. Concurrent requests count as one, because they all meet the same cold start.
+ */
+const warmUpRoundTrips = 3;
+
 /** The weight of the newest response in the fraction of late responses. */
 const lateAlpha = 0.02;
 /** Large requests make a smaller fraction of responses late than this. Above it, a slow request probably hangs. */
@@ -114,22 +120,40 @@ export function hangingShare(
   return share <= usualLateShare ? 0 : share;
 }
 
-/** @param isError the latency stands for an error. */
+/** Whether the endpoint's average latency rests on its first responses alone. */
+export const isWarmingUp = ({ columns: { roundTrips } }: EndpointTable, slot: number): boolean =>
+  (roundTrips[slot] as number) > 0 && (roundTrips[slot] as number) < warmUpRoundTrips;
+
+/**
+ * @param sentAtMs when the request was picked.
+ * @param isError the latency stands for an error.
+ */
 export function observeLatency(
-  { columns, best }: EndpointTable,
+  table: EndpointTable,
   slot: number,
   latencyMs: number,
+  sentAtMs: number,
   nowMs: number,
   { latencyAlpha, latencyDecayMs }: BalancerConfig,
   isError: boolean,
 ): void {
+  const { columns, best } = table;
   const sample = Math.max(latencyMinMs, latencyMs);
   const before = columns.latencyMs[slot] as number;
   const mostMs = (isError ? errorTimesMax : slowTimesMax) * before;
   const age = (nowMs - (columns.latencyAtMs[slot] as number)) / latencyDecayMs;
+  const isProvisional = isWarmingUp(table, slot);
+  const isFaster = !isError && sample * recoveredTimes < before;
+  if (
+    isProvisional ? sentAtMs >= (columns.roundTripAtMs[slot] as number) : Number.isNaN(before) && !isError
+  ) {
+    columns.roundTrips[slot] = (columns.roundTrips[slot] as number) + 1;
+    columns.roundTripAtMs[slot] = nowMs;
+  }
+  if (isFaster && isProvisional) columns.latencyMs[slot] = sample;
   // A slow endpoint is retried only when its average has decayed. If the average came back in full, it would take minutes of such
   // retries to notice a recovery.
-  if (!isError && age >= outdatedAge && sample * recoveredTimes < before)
+  else if (isFaster && age >= outdatedAge)
     columns.latencyMs[slot] = sample * (before / sample) ** Math.exp(-age);
   else if (!Number.isNaN(before))
     columns.latencyMs[slot] = averaged(before, Math.min(sample, mostMs), latencyAlpha);

@@ -20,7 +20,8 @@
  *   that are idle because they are slow.
  * - An error counts as a slow response, so that failing fast does not attract traffic before the endpoint is ejected. One response,
  *   however slow, at most doubles the average.
- * - An unknown or stale statistic counts as the best known one: a node that was slow long ago is retried.
+ * - An unknown or stale statistic counts as the best known one: a node that was slow long ago is retried. So does a latency that
+ *   only the first responses of an endpoint support: with it, the endpoint would get no request that could correct it.
  * - At low load, picks rotate among the endpoints. Otherwise the one with the lowest latency would get all queries, however small
  *   its advantage, and the rest would get too few to be measured.
  *
@@ -29,7 +30,7 @@
  */
 import type { BalancerConfig } from '../../config.ts';
 import type { EndpointTable } from '../endpoint-table.ts';
-import { faded, hangingShare } from '../observations.ts';
+import { faded, hangingShare, isWarmingUp } from '../observations.ts';
 import type { PickView, Strategy } from '../strategy.ts';
 
 /**
@@ -94,9 +95,10 @@ export function derive(table: EndpointTable, slot: number, { config, nowMs, rout
   const bestLog = Math.log(best.latencyMs);
   const knownMs = columns.latencyMs[slot] as number;
   // An endpoint that has only failed so far counts as twice as slow as the best for each error.
-  const averageLog = Number.isNaN(knownMs)
-    ? bestLog + Math.LN2 * (columns.errorStreak[slot] as number)
-    : Math.log(knownMs);
+  const averageLog =
+    Number.isNaN(knownMs) || isWarmingUp(table, slot)
+      ? bestLog + Math.LN2 * (columns.errorStreak[slot] as number)
+      : Math.log(knownMs);
   // The logarithm decays, so that an endpoint is retried after seconds, however slow it was.
   const latencyLog = faded(averageLog, latencyAtMs, bestLog, latencyDecayMs, nowMs);
   const tier = columns.tier[slot] as number;

@@ -280,7 +280,7 @@ export class GroupQueries {
   #mayReadNow(options: Options, { ownerId = null, own }: Origin): boolean {
     const { key, minIndex = 0, sessionId } = options;
     const { balancer, database } = this.options;
-    const isFree = key === undefined && sessionId === undefined && ownerId === null;
+    const isFree = !key && !sessionId && ownerId === null;
     if (database?.readNow === undefined || !isFree || !seekQuickest.has(balancer.strategy)) return false;
     const isOfOwn = consistencyOf(options) === 'read-your-writes';
     const needs = (isOfOwn ? own?.needs(minIndex) : undefined) ?? { consistency: 'stale', minIndex };
@@ -296,7 +296,7 @@ export class GroupQueries {
   async #readCoalesced(request: ReadRequest, deadline: Deadline): Promise<QueryResult> {
     const { balancer, clock, queryTimeoutMs } = this.options;
     const { key, sql, params, consistency, minIndex, priority, sessionId } = request;
-    const isShared = key !== undefined && consistency === 'stale' && sessionId === undefined;
+    const isShared = key !== undefined && consistency === 'stale' && !sessionId;
     if (!isShared || !balancer.isHotKey(key)) return this.#router.read(request, deadline);
     const question = JSON.stringify([
       this.options.group,

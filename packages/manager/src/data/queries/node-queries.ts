@@ -188,7 +188,7 @@ export class NodeQueries {
   }
 
   #ownerOf(sessionId: string | undefined): string | null {
-    return sessionId === undefined ? null : this.#options.ownerOf(sessionId);
+    return sessionId ? this.#options.ownerOf(sessionId) : null;
   }
 
   /** Waits for bootstrap, and returns the options of the call with its remaining time. */

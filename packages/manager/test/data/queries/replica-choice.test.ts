@@ -30,6 +30,13 @@ function setUp(options: Partial<ReplicaChoiceOptions> = {}) {
   return { choice, to, log, asked, balancer, clock };
 }
 
+it('routes a query with an empty session ID like one without', () => {
+  const { to, asked } = setUp();
+  expect(to({ sessionId: '', readOnly: false })).toBe('n2');
+  expect(to({ sessionId: '', minIndex: 9 })).toBe('n2');
+  expect(asked.map(({ sessionId }) => sessionId)).toEqual([undefined, undefined]);
+});
+
 describe('a read that requires a log index', () => {
   it('goes to a replica that has reached it: this one, the leader, or one that has reported so', () => {
     const { to, choice } = setUp();

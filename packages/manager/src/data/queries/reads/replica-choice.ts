@@ -75,7 +75,8 @@ export class ReplicaChoice {
 
   #choose<T>(request: RouteRequest, ask: (among: PickRequest) => T | null): T | null {
     const { hasDatabase, log, replicas } = this.#options;
-    const { key, sessionId, sql, ownerId = null, readOnly, minIndex = 0, exclude = [] } = request;
+    const { key, sql, ownerId = null, readOnly, minIndex = 0, exclude = [] } = request;
+    const sessionId = request.sessionId === '' ? undefined : request.sessionId;
     const holders = hasDatabase ? replicas() : undefined;
     const hasKey = (id: string): boolean =>
       hasDatabase || key === undefined || this.#options.replicasOf?.(key)?.includes(id) !== false;
