@@ -6,6 +6,32 @@ const object: ValueRule = {
   expected: 'an object',
 };
 
+/** Node validates these options of `fetch`. An unlisted name would be compared with all others, in each call. */
+const standardOptions =
+  'body cache credentials dispatcher duplex headers integrity keepalive method mode redirect referrer referrerPolicy window'.split(
+    ' ',
+  );
+
+/** The options that `run` and `fetch` share. */
+const routing = {
+  attempts: rules.whole(1),
+  attemptTimeoutMs: {
+    accepts: (value: unknown) => typeof value === 'number' && value > 0,
+    expected: 'a positive number of milliseconds',
+  },
+  idempotent: rules.flag,
+  // Validated by `pick`. Listed here so that a misspelt name is refused.
+  candidates: rules.any,
+  exclude: rules.any,
+  key: rules.any,
+  preferred: rules.any,
+  prefersReplicas: rules.any,
+  priority: rules.any,
+  readOnly: rules.any,
+  sessionId: rules.any,
+  statement: rules.any,
+};
+
 export const calls = new CallChecks('BALANCER_ARGUMENT_INVALID', {
   arguments: {
     clock: rules.supplied('nowMs', 'setTimer'),
@@ -25,25 +51,11 @@ export const calls = new CallChecks('BALANCER_ARGUMENT_INVALID', {
       lazySignals: rules.flag,
       onStuck: rules.callable,
     },
-    run: {
-      attempts: rules.whole(1),
-      attemptTimeoutMs: {
-        accepts: (value: unknown) => typeof value === 'number' && value > 0,
-        expected: 'a positive number of milliseconds',
-      },
-      idempotent: rules.flag,
-      isEndpointError: rules.callable,
-      signal: rules.signal,
-      // Validated by `pick`. Listed here so that a misspelt name is refused.
-      candidates: rules.any,
-      exclude: rules.any,
-      key: rules.any,
-      preferred: rules.any,
-      prefersReplicas: rules.any,
-      priority: rules.any,
-      readOnly: rules.any,
-      sessionId: rules.any,
-      statement: rules.any,
+    run: { ...routing, isEndpointError: rules.callable, signal: rules.signal },
+    fetch: {
+      ...routing,
+      signal: { ...rules.signal, accepts: (value: unknown) => value === null || rules.signal.accepts(value) },
+      ...Object.fromEntries(standardOptions.map((name) => [name, rules.any])),
     },
   },
 });

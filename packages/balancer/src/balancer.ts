@@ -41,7 +41,7 @@ import type { BalancerEffect, BalancerInput, EndpointChange, Restrictions } from
 import { slotIn, routeId, usesIn } from './core/open-routes.ts';
 import type { PickRequest } from './pick-request.ts';
 import { type Demand, DemandMeter } from './demand.ts';
-import { aborted, balancerBroken, balancerStopped, endpointInvalid, tooManyEndpoints } from './errors.ts';
+import { aborted, balancerBroken, endpointInvalid, tooManyEndpoints } from './errors.ts';
 import { logEvent } from './event-log.ts';
 import { type Ask, hedge, type HedgeOptions, Hedging } from './hedging.ts';
 import { HotKeys } from './hot-keys.ts';
@@ -121,6 +121,9 @@ function unlessOverloaded<T>(prepare: () => T): T | null {
 /** Decides about hedged requests, for tools that send requests without promises. */
 export let hedgingOf: (balancer: Balancer) => Hedging;
 
+/** The retry policy, which `fetch` shares with `run`. */
+export let runnerOf: (balancer: Balancer) => Runner;
+
 /** Warnings about input that cannot be used. A late outcome is not logged, because its expiry was. */
 const ignoredWarnings = {
   report: 'ignoring load report with invalid values',
@@ -136,6 +139,7 @@ const expiryWarnings = {
 export class Balancer {
   static {
     hedgingOf = (balancer) => balancer.#hedging;
+    runnerOf = (balancer) => balancer.#runner;
   }
 
   readonly config: BalancerConfig;
@@ -280,7 +284,6 @@ export class Balancer {
    */
   async run<T>(send: (attempt: Attempt) => T | PromiseLike<T>, options: RunOptions = {}): Promise<T> {
     calls.check('run', { send }, options);
-    if (this.#isStopped) throw balancerStopped();
     try {
       return await this.#runner.run(send, options);
     } catch (error) {
@@ -457,6 +460,7 @@ export class Balancer {
   /** Cancels the timers. Attempts in flight finish but are not retried, and `pick` returns null from now on. Idempotent. */
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#runner.stop();
     this.#driver.stop();
     this.#events.close();
     await this.#recording.close();

@@ -7,7 +7,8 @@ export const balancerErrors = {
   BALANCER_ATTEMPT_TIMEOUT: 'An endpoint did not respond within `attemptTimeoutMs`.',
   BALANCER_BROKEN: 'The balancer stopped because of an internal error.',
   BALANCER_CONFIG_INVALID: 'A setting is invalid.',
-  BALANCER_ENDPOINT_INVALID: 'An endpoint has no ID, is listed twice, or has a weight that is not positive.',
+  BALANCER_ENDPOINT_INVALID:
+    'An endpoint has no ID, is listed twice, has a weight that is not positive, or is not a URL that `fetch` can use.',
   BALANCER_KEY_OVERLOADED: 'A hot key exceeds the rate limit `hotspots.keyQueriesMax`.',
   BALANCER_NO_ENDPOINT: 'No endpoint is available for the request.',
   BALANCER_STOPPED: 'The balancer is stopped.',

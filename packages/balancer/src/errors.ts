@@ -9,6 +9,15 @@ export const endpointInvalid = (nodeId: string, problem: string): ClusterError =
     advice: 'Correct it and call setEndpoints() again. The previous endpoints are still in use.',
   });
 
+export const endpointNotHttp = (nodeId: string): ClusterError =>
+  new ClusterError({
+    code: 'BALANCER_ENDPOINT_INVALID',
+    fault: 'caller',
+    message: `Endpoint ${JSON.stringify(withoutCredentials(nodeId))} is invalid: fetch() needs an HTTP or HTTPS URL without credentials or a query.`,
+    advice:
+      'Nothing was sent to it. List endpoints like "http://127.0.0.1:8080", and pass credentials in a header.',
+  });
+
 export const tooManyEndpoints = (count: number, max: number): ClusterError =>
   new ClusterError({
     code: 'BALANCER_TOO_MANY_ENDPOINTS',

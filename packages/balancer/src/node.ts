@@ -4,10 +4,28 @@ import { systemClock, systemRandom } from '@cluster/core/node';
 import { withRecording } from '@cluster/core/node/support';
 import { nodeIdIn, recordedPorts, splitTelemetry, startWithSignal } from '@cluster/core/support';
 import { calls } from './arguments.ts';
-import { Balancer } from './balancer.ts';
+import { Balancer, runnerOf } from './balancer.ts';
 import type { EndpointInput } from './core/endpoint.ts';
 import type { BalancerConfigInput } from './generated/options.ts';
+import { Fetcher, type FetchOptions } from './node/fetch.ts';
 import type { BalancerPorts } from './ports.ts';
+
+export type { FetchOptions };
+
+/** A balancer that can send HTTP requests itself. */
+export interface NodeBalancer extends Balancer {
+  /**
+   * The standard `fetch`, over endpoints that are base URLs. It needs no `this`, so a library can take it. The path and query of `input`
+   * are appended to the picked endpoint; the origin of an absolute URL is ignored.
+   *
+   * An idempotent request is retried after a network error or a 5xx status, and any other only if it was not sent. Both count against
+   * the endpoint. A request is in flight until its response body ends, or has been unread for a second.
+   * @returns the first response below 500, or else the last response.
+   * @throws what `fetch` throws, such as the reason of `signal`; ClusterError `BALANCER_ATTEMPT_TIMEOUT`, `BALANCER_NO_ENDPOINT`,
+   * `BALANCER_ENDPOINT_INVALID` or `BALANCER_STOPPED`; or what `pick` throws.
+   */
+  readonly fetch: (input: string | URL | Request, init?: FetchOptions) => Promise<Response>;
+}
 
 /** The settings of a balancer, and how to start it. */
 export interface StartBalancerOptions extends BalancerConfigInput, TelemetryOptions, TraceOptions {
@@ -28,7 +46,7 @@ const except = ['pick', 'run', 'countServed'];
 export async function startBalancer(
   options: StartBalancerOptions = {},
   ports: Partial<Omit<BalancerPorts, 'recording'>> = {},
-): Promise<Balancer> {
+): Promise<NodeBalancer> {
   calls.check('startBalancer', { options, ports });
   const [{ endpoints = [], signal, trace, inspect, ...settings }, all] = splitTelemetry(options, ports);
   const config = { ...settings, nodeId: settings.nodeId ?? nodeIdIn(trace) };
@@ -40,7 +58,7 @@ export async function startBalancer(
       withRecording({ trace, inspect }, source, (recording) => {
         const balancer = new Balancer(config, { ...all, clock, seed, ...recordedPorts(recording) });
         balancer.setEndpoints(endpoints);
-        return balancer;
+        return Object.assign(balancer, { fetch: new Fetcher(runnerOf(balancer), clock).fetch });
       }),
   );
 }

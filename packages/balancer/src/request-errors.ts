@@ -36,6 +36,31 @@ export function wasNotSent(error: unknown, nodeId: string, depth = 0): boolean {
   return cause !== undefined && wasNotSent(cause, nodeId, depth + 1);
 }
 
+/** The request is invalid, so that every endpoint would fail it. */
+const invalidRequestCodes =
+  /^(?:UND_ERR_(?:INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT_LENGTH_MISMATCH|CLOSED|DESTROYED)|ERR_INVALID_\w+)$/;
+/** The TLS handshake has failed, which precedes the request. */
+const handshakeCodes =
+  /^(?:ERR_TLS_CERT_ALTNAME_INVALID|ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)|CERT_\w+|UNABLE_TO_\w+|\w*SELF_SIGNED_CERT\w*)$/;
+
+/**
+ * Classifies an error of Node's `fetch`.
+ * @returns `connect` if the last request was not sent; `unknown` if it may have been; null if the error is not the endpoint's fault.
+ */
+export function fetchFaultOf(error: unknown, nodeId: string): 'connect' | 'unknown' | null {
+  // Invalid arguments have other messages.
+  if (!(error instanceof TypeError) || error.message !== 'fetch failed') return null;
+  const cause = fieldsOf(error.cause);
+  const code = textOf(cause['code']);
+  // The Fetch standard blocks some ports.
+  if (wasNotSent(cause, nodeId) || handshakeCodes.test(code) || cause['message'] === 'bad port')
+    return 'connect';
+  // A plain error without a code is a rule of the standard, such as the limit on redirects.
+  if (code === '' && cause['name'] === 'Error') return null;
+  // This failure to connect was to another server.
+  return invalidRequestCodes.test(code) || isConnectError(cause) ? null : 'unknown';
+}
+
 /** `fetch` follows redirects, so a failure to connect to another server may come after the endpoint has executed the request. */
 function isElsewhere({ address, hostname, port }: Fields, nodeId: string): boolean {
   const url = /^https?:/i.test(nodeId) ? URL.parse(nodeId) : null;

@@ -3,9 +3,9 @@ import { type Clock, ClusterError } from '@cluster/core';
 import { onAbort } from '@cluster/core/support';
 import type { LoadReport } from './core/endpoint.ts';
 import type { PickRequest } from './pick-request.ts';
-import { aborted, attemptTimedOut, noEndpoint } from './errors.ts';
+import { aborted, attemptTimedOut, balancerStopped, noEndpoint } from './errors.ts';
 import { wasNotSent } from './request-errors.ts';
-import type { Route } from './route.ts';
+import type { Outcome, Route } from './route.ts';
 
 /** One attempt of {@link Balancer.run}. */
 export interface Attempt {
@@ -54,6 +54,12 @@ const [budgetMax, budgetPerRequest] = [100, 0.1];
 const isEndpointErrorByDefault = (error: unknown): boolean =>
   !(ClusterError.is(error) && error.fault === 'caller');
 
+/** The outcome of a request that its caller's signal has ended. */
+export const abortOutcome = ({ reason }: AbortSignal): Outcome => ({
+  ok: null,
+  abortedBy: (reason as Partial<Error> | null)?.name === 'TimeoutError' ? 'timeout' : 'caller',
+});
+
 export class Runner {
   readonly #clock: Clock;
   readonly #pick: (request: PickRequest) => Route | null;
@@ -62,6 +68,7 @@ export class Runner {
    * over from one dead endpoint.
    */
   #budget = budgetMax;
+  #isStopped = false;
 
   constructor(clock: Clock, pick: (request: PickRequest) => Route | null) {
     this.#clock = clock;
@@ -69,23 +76,46 @@ export class Runner {
   }
 
   async run<T>(send: (attempt: Attempt) => T | PromiseLike<T>, options: RunOptions): Promise<T> {
-    const { attempts = attemptsDefault, idempotent = false, signal } = options;
-    if (signal?.aborted) throw aborted(signal);
-    this.#budget = Math.min(budgetMax, this.#budget + budgetPerRequest);
-    let route = this.#pick(options);
-    if (route === null) throw noEndpoint();
-    const exclude = [...(options.exclude ?? [])];
-    for (let number = 1; ; number++) {
-      const result = await this.#attempt(route, number, send, options);
+    const { idempotent = false, signal } = options;
+    if (signal?.aborted && !this.#isStopped) throw aborted(signal);
+    const tried: string[] = [];
+    for (let route = this.first(options); ;) {
+      const result = await this.#attempt(route, tried.length + 1, send, options);
       if (result.ok) return result.value;
-      const { error } = result;
-      if (number > 1) this.#budget = Math.max(0, this.#budget - 1);
-      if (number >= attempts || this.#budget < 1 || !(idempotent || wasNotSent(error, route.nodeId)))
-        throw error;
-      exclude.push(route.nodeId);
-      route = this.#pick({ ...options, exclude });
-      if (route === null) throw error;
+      tried.push(route.nodeId);
+      const next = this.retry(options, tried, idempotent || wasNotSent(result.error, route.nodeId));
+      if (next === null) throw result.error;
+      route = next;
     }
+  }
+
+  /** The route of a request's first attempt. */
+  first(request: PickRequest): Route {
+    if (this.#isStopped) throw balancerStopped();
+    this.#budget = Math.min(budgetMax, this.#budget + budgetPerRequest);
+    const route = this.#pick(request);
+    if (route === null) throw noEndpoint();
+    return route;
+  }
+
+  /**
+   * Call it after each failed attempt.
+   * @param tried the endpoints of all attempts so far.
+   * @returns the route of the next attempt, or null if there is none.
+   */
+  retry(
+    request: PickRequest & Pick<RunOptions, 'attempts'>,
+    tried: readonly string[],
+    isSafe: boolean,
+  ): Route | null {
+    const { attempts = attemptsDefault, exclude = [] } = request;
+    if (tried.length > 1) this.#budget = Math.max(0, this.#budget - 1);
+    if (!isSafe || tried.length >= attempts || this.#budget < 1) return null;
+    return this.#pick({ ...request, exclude: [...exclude, ...tried] });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
   }
 
   /** Always closes the route. Returns the error of a failed endpoint if it may be retried, and throws any other. */
@@ -125,8 +155,7 @@ export class Runner {
       return { ok: true, value };
     } catch (error) {
       if (signal?.aborted) {
-        const isTimeout = (signal.reason as Partial<Error> | null)?.name === 'TimeoutError';
-        route.done({ ok: null, load, abortedBy: isTimeout ? 'timeout' : 'caller' });
+        route.done({ ...abortOutcome(signal), load });
         throw aborted(signal, true);
       }
       const hasFailed = controller.signal.aborted || (await isEndpointError(error));
