@@ -150,6 +150,9 @@ catalogs:
     tsx:
       specifier: ^4.23.18
       version: 4.23.18
+    undici:
+      specifier: ^8.14.1
+      version: 8.14.1
     vitest:
       specifier: ^5.1.2
       version: 5.1.2
@@ -648,6 +651,9 @@ importers:
       pg:
         specifier: 'catalog:'
         version: 8.23.1
+      undici:
+        specifier: 'catalog:'
+        version: 8.14.1
       xstate:
         specifier: 'catalog:'
         version: 5.33.5
@@ -4691,6 +4697,10 @@ packages:
   undici-types@8.9.0:
     resolution: {integrity: sha512-KTDyRTYX8sWmKXAikPHHSyc63CRPETMctyjKFupcC6OBLXT3xsN0e9aF7m+mIXutFWpUXuedtowG7iLOzp0kQg==}
 
+  undici@8.14.1:
+    resolution: {integrity: sha512-mZ8eZekRw1Cv94xAigmXNwZJqvLz8VSt4w61TYkf61twqjTMog818vNzOIbnnuUeyWE5VrKQHG3607WVwRHEGQ==}
+    engines: {node: '>=22.19.0'}
+
   unicode-emoji-modifier-base@1.0.0:
     resolution: {integrity: sha512-yLSH4py7oFH3oG/9K+XWrz1pSi3dfUrWEnInbxMfArOfc1+33BlGPQtLsOYwvdMy11AwUBetYuaRxSPqgkq+8g==}
     engines: {node: '>=4'}
@@ -8369,6 +8379,8 @@ snapshots:
       multiformats: 14.0.8
 
   undici-types@8.9.0: {}
+
+  undici@8.14.1: {}
 
   unicode-emoji-modifier-base@1.0.0: {}
 

@@ -57,6 +57,7 @@ catalog:
   tsx: ^4.23.18
   turbo: ^2.11.20
   typescript: 7.1.2
+  undici: ^8.14.1
   vitest: ^5.1.2
   ws: ^8.23.4
   xstate: ^5.20.0

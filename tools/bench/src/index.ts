@@ -6,6 +6,7 @@ export { pairedRatio, quantile, summarize } from './statistics.ts';
 export { archiveCases, archiveDefaults, archiveQuick, benchArchive } from './archive/bench.ts';
 export { balancerDefaults, balancerOf, balancerQuick, benchBalancer } from './balancer/bench.ts';
 export { benchCluster, clusterDefaults, clusterQuick } from './cluster/bench.ts';
+export { benchFetch, fetchDefaults, fetchQuick } from './fetch/bench.ts';
 export { benchSim, simDefaults, simQuick } from './sim/bench.ts';
 export { troubleCases } from './sim/half-cut.ts';
 export { benchSimCost, simCostDefaults, simCostQuick } from './sim/cost.ts';

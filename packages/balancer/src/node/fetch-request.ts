@@ -1,4 +1,5 @@
 /** The arguments of `fetch`, in a form that can be sent to any endpoint, and more than once. */
+import { Readable } from 'node:stream';
 import { argumentError } from '@cluster/core/support';
 import { endpointNotHttp } from '../errors.ts';
 
@@ -62,7 +63,8 @@ export class FetchRequest {
       // The standard refuses this mode for a body made from a stream, and offers no other way to recognise one.
       buffered = new Request(source, { method: 'POST', mode: 'no-cors', cache: 'default', signal: null });
     } catch {
-      return void this.#stream(source.body);
+      this.#stream(source.body);
+      return undefined;
     }
     return buffered.arrayBuffer().then((bytes) => void (this.init.body = bytes));
   }
@@ -76,8 +78,8 @@ export class FetchRequest {
   }
 
   #stream(body: AsyncIterable<Uint8Array>): void {
-    // Throws the standard error for a stream that is locked or was read.
-    if (body instanceof ReadableStream) void new Response(body);
+    if (Readable.isDisturbed(body as never) || (body instanceof ReadableStream && body.locked))
+      throw new TypeError('The request body is locked or was already read.');
     this.upload = new Upload(body);
     this.init.duplex = 'half';
   }

@@ -37,7 +37,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     .description('benchmark the packages against a baseline and other projects, in one run')
     .argument(
       '[benchmarks...]',
-      'stepper, balancer, transport, raft, groups, manager, sql, placement, shards, routing, priority, watch, archive, swim, swim-join, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
+      'stepper, balancer, fetch, transport, raft, groups, manager, sql, placement, shards, routing, priority, watch, archive, swim, swim-join, sim, sim-cost, cluster; default: a quick run of all, written to one page with plots',
     )
     .option('--rounds <n>', 'number of rounds for each contender', integer(1, 1000))
     .option('--quick', 'smoke test: short runs with unreliable figures')
@@ -137,7 +137,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
     )
     .option(
       '--profile <directory>',
-      'transport, raft, groups, manager, sql, placement, priority, watch, cluster: write CPU profiles to this directory',
+      'fetch, transport, raft, groups, manager, sql, placement, priority, watch, cluster: write CPU profiles to this directory',
     )
     .option('--json', 'print one line of JSON for each benchmark; tables go to standard error')
     .option('--write', 'update the tables in docs/benchmarks')
@@ -241,6 +241,8 @@ function benchmarks(
       const given = { seconds: flags.seconds, folder };
       return bench.benchShards(override(base(bench.shardsDefaults, bench.shardsQuick), given), say);
     },
+    fetch: () =>
+      bench.benchFetch(override(base(bench.fetchDefaults, bench.fetchQuick), { rounds, profile }), say),
     routing: () =>
       bench.benchRouting(override(base(bench.routingDefaults, bench.routingQuick), { rounds }), say),
     priority: () => {
