@@ -245,7 +245,10 @@ describe('a manager', () => {
         listeners: getEventListeners(signal, 'abort').length,
       });
       const before = now();
-      expect(await endsOf(needsRunning, manager, { signal })).toEqual(each(Object.keys(needsRunning), code));
+      // `ready()` waits for a start in progress.
+      const { ready: _, ...others } = needsRunning;
+      const refused = state === 'starting' ? others : needsRunning;
+      expect(await endsOf(refused, manager, { signal })).toEqual(each(Object.keys(refused), code));
       expect(now()).toEqual(before);
       expect(await endsOf(always, manager, { signal })).toEqual(each(Object.keys(always), 'ends well'));
       expect(state === 'stopped' ? cluster.clock.waiting.size : 0).toBe(0);
