@@ -198,6 +198,9 @@ export async function openLocalLogs(
     get hasJoined() {
       return hasJoined;
     },
+    get holdsCalls() {
+      return local.holdsCalls;
+    },
     inspect: () => local.inspect(),
     store: (state) => (storing = storing.catch(() => undefined).then(() => storeState(disk, state))),
     replace: (as, term) => local.replace(as, term),
