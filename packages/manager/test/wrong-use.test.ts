@@ -328,6 +328,7 @@ describe('a client', () => {
     watch: [(c, options) => c.watch(options), (c) => c.watch({ tables: [] })],
     enableWatch: [(c, options) => c.enableWatch({ tables: [], ...options }), (c) => c.enableWatch(wrong)],
     rotate: [(c) => c.rotate()],
+    connectionRoute: [(c) => c.connectionRoute()],
     requestConnection: [(c) => c.requestConnection(encode('x'), null, 100)],
     explainRoute: [(c) => c.explainRoute('SELECT 1'), (c) => c.explainRoute(wrong)],
     setRoutingStrategy: [(c) => c.setRoutingStrategy('adaptive'), (c) => c.setRoutingStrategy(wrong)],

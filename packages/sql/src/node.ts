@@ -28,3 +28,4 @@ export {
   type LibsqlValue,
 } from './node/clients/client.ts';
 export type { ReadConsistency, SqlCluster } from './node/clients/cluster.ts';
+export type { SqlClusterClient } from './node/clients/remote-cluster.ts';

@@ -1,8 +1,8 @@
-// Everyday work with the clients and ORMs that people use, each from npm: in the process, and over HTTP.
+// Everyday work with the clients and ORMs that people use, each from npm: in the process, over HTTP, and through a ClusterClient.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brokenConstraint } from '@cluster/manager';
-import type { ClusterNetworkManager } from '@cluster/manager/node';
+import type { ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
 import { TestCluster } from '@cluster/manager/testing/cluster';
 import { type Client, createClient } from '@libsql/client';
 import { LibsqlDialect } from '@libsql/kysely-libsql';
@@ -16,25 +16,34 @@ import { Migrator } from 'kysely/migration';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { libsqlClient, sqlite } from '../src/node.ts';
 import { serveSql, type SqlServer } from '../src/node/server.ts';
+import { FailingCluster } from './support/failing-cluster.ts';
 
 const cluster = new TestCluster();
+const three = new FailingCluster((dir) => ({ database: sqlite({ dir }) }));
 const token = 'only for this test';
 let manager: ClusterNetworkManager;
 let server: SqlServer;
+let outside: ClusterClient;
 beforeAll(async () => {
   manager = await cluster.startNode('n', (dir) => ({ voters: ['n'], database: sqlite({ dir }) }));
   server = await serveSql(manager, { bind: '127.0.0.1:0', token });
   cluster.defer(() => server.close());
+  await three.startVoters();
+  outside = await three.connect('web', { queryTimeoutMs: 60_000 });
 });
-afterAll(() => cluster.stop());
+afterAll(() => Promise.all([cluster.stop(), three.stop()]));
 
 const clients: Readonly<Record<string, () => Client>> = {
   'in the process': () => libsqlClient(manager),
   'over HTTP': () => createClient({ url: server.url, authToken: token }),
+  'outside the cluster': () => libsqlClient(outside),
 };
 
 describe.each(Object.keys(clients))('a client %s', (name) => {
   let client: Client;
+  const crashLeader = async (): Promise<void> => {
+    if (name === 'outside the cluster') await three.crash(await three.heal());
+  };
   beforeEach(async () => {
     client = (clients[name] as () => Client)();
     const { rows } = await client.execute("SELECT name FROM sqlite_master WHERE type = 'table'");
@@ -220,6 +229,7 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
     expect((await client.execute('SELECT count(*) FROM posts')).rows[0]?.[0]).toBe(1);
     const ann = { email: 'ann', seen: new Date(1_766_566_800_123), admin: true, tags: ['a', 'ü'] };
     expect(await db.insert(users).values(ann).returning()).toEqual([{ id: 2, ...ann }]);
+    await crashLeader();
     expect(await db.select().from(users).where(eq(users.seen, ann.seen))).toEqual([{ id: 2, ...ann }]);
     await db.transaction(async (outer) => {
       await outer.update(users).set({ admin: false });
@@ -244,7 +254,9 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
     const db = new Kysely<{ pets: { id: Generated<number>; name: string } }>({
       // Over HTTP, the dialect uses the older @libsql/client that it installs.
       dialect: new LibsqlDialect(
-        name === 'over HTTP' ? { url: server.url, authToken: token } : { client: libsqlClient(manager) },
+        name === 'over HTTP'
+          ? { url: server.url, authToken: token }
+          : { client: libsqlClient(name === 'in the process' ? manager : outside) },
       ),
     });
     const up = async (schema: Kysely<never>): Promise<void> =>
@@ -257,11 +269,41 @@ describe.each(Object.keys(clients))('a client %s', (name) => {
     const { error, results } = await migrator.migrateToLatest();
     expect([error, results?.length]).toEqual([undefined, 1]);
     expect((await db.introspection.getTables()).map((table) => table.name)).toEqual(['pets']);
+    await crashLeader();
     const inserted = await db
       .transaction()
       .execute((transaction) => transaction.insertInto('pets').values({ name: 'rex' }).executeTakeFirst());
     expect(inserted.insertId).toBe(1n);
     expect(await db.selectFrom('pets').selectAll().execute()).toEqual([{ id: 1, name: 'rex' }]);
+  });
+
+  it('serves Prisma through its adapter, with types and transactions', async () => {
+    class Adapter extends PrismaLibSql {
+      override createClient(): Client {
+        return client;
+      }
+    }
+    const adapter = await new (name === 'over HTTP' ? PrismaLibSql : Adapter)({
+      url: server.url,
+      authToken: token,
+    }).connect();
+    await adapter.executeScript(
+      'CREATE TABLE users (id INTEGER PRIMARY KEY, born DATETIME, rank BIGINT); INSERT INTO users VALUES (1, 5, 6)',
+    );
+    await crashLeader();
+    const query = { sql: 'SELECT * FROM users', args: [], argTypes: [] };
+    expect((await adapter.queryRaw(query)).rows).toHaveLength(1);
+    const transaction = await adapter.startTransaction();
+    await transaction.executeRaw({ ...query, sql: 'UPDATE users SET rank = 7' });
+    await transaction.commit();
+    expect(await adapter.queryRaw(query)).toMatchObject({
+      columnNames: ['id', 'born', 'rank'],
+      rows: [[1, '1970-01-01T00:00:00.005Z', 7]],
+    });
+    await expect(
+      adapter.executeRaw({ ...query, sql: 'INSERT INTO users (id) VALUES (1)' }),
+    ).rejects.toMatchObject(name === 'over HTTP' ? {} : { cause: { kind: 'UniqueConstraintViolation' } });
+    await adapter.dispose();
   });
 });
 
@@ -290,22 +332,6 @@ it('serves Prisma in-process, which recognises a duplicate key, as brokenConstra
     expect(await violated('SELECT * FROM "UNIQUE constraint failed: mails.address"')).toBeNull();
   }
   await remote.dispose();
-});
-
-it('serves Prisma through its adapter, with types and transactions', async () => {
-  const adapter = await new PrismaLibSql({ url: server.url, authToken: token }).connect();
-  await adapter.executeScript(
-    'CREATE TABLE users (id INTEGER PRIMARY KEY, born DATETIME, rank BIGINT); INSERT INTO users VALUES (1, 5, 6)',
-  );
-  const query = { sql: 'SELECT * FROM users', args: [], argTypes: [] };
-  const transaction = await adapter.startTransaction();
-  await transaction.executeRaw({ ...query, sql: 'UPDATE users SET rank = 7' });
-  await transaction.commit();
-  expect(await adapter.queryRaw(query)).toMatchObject({
-    columnNames: ['id', 'born', 'rank'],
-    rows: [[1, '1970-01-01T00:00:00.005Z', 7]],
-  });
-  await adapter.dispose();
 });
 
 it('an in-process duplicate key error has the numeric code that Prisma expects', async () => {

@@ -260,6 +260,7 @@ console.log((await client.query('SELECT count(*) FROM towns')).rows); // → [ [
 //: watch
 //: logEntries
 //: requestConnection
+//: connectionRoute
 //## Load balancing and metrics
 //: explainRoute
 //: setRoutingStrategy

@@ -35,7 +35,7 @@ import {
 import { patienceMs } from '../data/log-entries/log-source.ts';
 import type { MessengerComponent } from '../network/messaging/ports.ts';
 import { type Deadline, renewableDeadline } from '../base/deadline.ts';
-import { asClusterError, codeOf, managerError, remotePermissionError } from '../base/errors.ts';
+import { managerError, remotePermissionError } from '../base/errors.ts';
 import { MessageCodec } from '../network/messaging/codec.ts';
 import { controlMessages } from '../network/messaging/control-messages.ts';
 import { messageTypeIds } from '../network/messaging/messages.ts';
@@ -52,6 +52,7 @@ import type { PathMatrix, RoutingStrategy } from '../base/types.ts';
 import type { MetricValues } from '../base/metrics.ts';
 import { orThrow, tryControl } from '../network/messaging/peer-support.ts';
 import { ClientCatalogue } from './client-catalogue.ts';
+import { preferredNodes, requestConnection } from './client-connections.ts';
 import { ClientDatabase } from './client-database.ts';
 import { ClientQuorums } from './client-quorums.ts';
 import { ClientReads, type ClientRouting } from './client-reads.ts';
@@ -222,7 +223,10 @@ export class PortableClient implements AsyncDisposable {
       const own = required === 0 ? database.own : undefined;
       const read = { sql, params, key, consistency, minIndex, priority, sessionId, own };
       try {
-        const result = await this.#reads.read(database.readPath, read, local, deadline);
+        const send = (): Promise<QueryResult | null> =>
+          this.#reads.read(database.readPath, read, local, deadline);
+        // After a transaction, one linearizable read finds the index that later reads need.
+        const result = await (consistency === level ? send() : database.own.read(required, send));
         const hidesIndex = level === 'read-your-writes' && required === 0;
         if (result !== null) return withRowsAs(options, hidesIndex ? { ...result, index: null } : result);
       } catch (error) {
@@ -371,9 +375,9 @@ export class PortableClient implements AsyncDisposable {
   }
 
   /**
-   * For `cluster sql`: sends a request to `serveConnection` of a node's database, once. Applications do not need it.
+   * For `cluster sql` and `libsqlClient()`: sends a request to `serveConnection` of a node's database, once. Applications do not need it.
    * @param nodeId null: the first node that can be reached and has such connections.
-   * @param group default: the main database, if that is the client's default database.
+   * @param group default: the client's default database.
    * @returns null if no node has them.
    */
   async requestConnection(
@@ -383,27 +387,28 @@ export class PortableClient implements AsyncDisposable {
     group?: number,
   ): Promise<{ readonly nodeId: string; readonly response: Uint8Array } | null> {
     this.assertOpen();
-    const { nodes } = this.#parts;
-    const { messenger } = this.#database(group);
-    const none = managerError('MANAGER_NO_ENDPOINT', 'The node has no connections.', { retry: 'safe' });
-    // A node without connections must not hide the failure of one that may have them.
-    let failure: unknown = none;
-    const ask = async (to: string): Promise<{ readonly nodeId: string; readonly response: Uint8Array }> => {
-      const call = { timeoutMs, failFast: true };
-      const reply = await tryControl(messenger, to, controlMessages.connection, request, call);
-      if (reply.type === 'response' && reply.value.length > 0) return { nodeId: to, response: reply.value };
-      if (
-        reply.type === 'failed' &&
-        (group === undefined || codeOf(reply.error) !== 'MANAGER_GROUP_UNAVAILABLE')
-      )
-        failure = asClusterError(reply.error);
-      throw failure;
+    const { view } = this.#reads;
+    const nodes = nodeId === null ? new Set([...view.inOrder(), ...this.#parts.nodes]) : [nodeId];
+    return requestConnection(this.#database(group), view, nodes, request, timeoutMs);
+  }
+
+  /** For `libsqlClient()`: where to send the requests of a transaction. Applications do not need it. */
+  connectionRoute(group?: number): {
+    /** All known nodes, in order of preference. */
+    nodes(): readonly string[];
+    /** Reports that a connection may have committed a write, so that the client's next reads see it. */
+    mayHaveWritten(): void;
+  } {
+    this.assertOpen();
+    const database = this.#database(group);
+    return {
+      nodes: () => {
+        this.assertOpen();
+        return preferredNodes(database, this.#reads.view);
+      },
+      // The default database may be known by its group too.
+      mayHaveWritten: () => this.#own.transactionEnded(),
     };
-    const order = nodeId === null ? new Set([...this.#reads.view.inOrder(), ...nodes]) : [nodeId];
-    return firstToServe(order, ask, ({ retry }) => retry !== 'safe').catch((error: unknown) => {
-      if (failure === none) return null;
-      throw error;
-    });
   }
 
   /** Returns the path quality between each pair of nodes, like `manager.paths()`, from the first node that responds. */

@@ -547,9 +547,13 @@ export class SqliteDatabase implements Database {
     if (host.manager.shard !== undefined) shardHosts.set(host.manager.shard.manager, host);
   }
 
-  /** Called by the manager for `cluster sql`. */
-  serveConnection(request: Uint8Array, client: string | null): Promise<Uint8Array> {
-    return ShellService.of(this.#local.host).respond(request, client);
+  /** Called by the manager for `cluster sql`, and for the `libsqlClient()` of a client. */
+  serveConnection(
+    request: Uint8Array,
+    client: string | null,
+    isCancelled: () => boolean = () => false,
+  ): Promise<Uint8Array> {
+    return ShellService.of(this.#local.host).respond(request, client, isCancelled);
   }
 
   /** Called by the manager when it has started. */

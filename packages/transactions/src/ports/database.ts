@@ -248,10 +248,15 @@ export interface DatabaseWriting {
   /** As `attach`, for the database of a shard. The calls of `host.manager` go to that shard. */
   attachShard?(host: DatabaseHost): void;
   /**
-   * Serves a request of `cluster sql`, in the database's own encoding.
+   * Serves a request of `cluster sql`, or of a client's transaction, in the database's own encoding.
    * @param client the name of a client, whose permissions the database must check; null: it has all.
+   * @param isCancelled whether the sender no longer waits for the response.
    */
-  serveConnection?(request: Uint8Array, client: string | null): Promise<Uint8Array>;
+  serveConnection?(
+    request: Uint8Array,
+    client: string | null,
+    isCancelled?: () => boolean,
+  ): Promise<Uint8Array>;
 }
 
 /** The disk space of a replica. The manager measures it up to ten times a second. */

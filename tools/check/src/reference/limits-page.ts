@@ -32,6 +32,11 @@ const blocks: readonly string[] = [
         '4 processes',
         'the write is queued. Beyond its time limit, it fails with `SQL_WRITE_TOO_LONG`',
       ],
+      [
+        'open `libsqlClient()` transactions, per database',
+        '2048',
+        'another node runs it, or `SQLITE_BUSY` after 10 s',
+      ],
       ['`rows()` streams of clients, also forwarded ones', '64', '`MANAGER_OVERLOADED`'],
       ['`rows()` streams that are read concurrently, per database', '32', 'the stream waits for a thread'],
       [

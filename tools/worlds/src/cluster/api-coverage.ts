@@ -67,7 +67,7 @@ export const uncalledMethods: Readonly<Record<string, readonly string[]>> = {
   ],
   'It is not for applications.': [
     ...of('manager', 'assertOpen forShard leadership.publish leadership.close'),
-    ...of('client', 'assertOpen connected requestConnection'),
+    ...of('client', 'assertOpen connected connectionRoute requestConnection'),
   ],
 };
 

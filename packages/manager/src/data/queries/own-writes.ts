@@ -67,10 +67,13 @@ export class OwnWrites {
   }
 
   /** Runs `ask`, which reads, with the requirements to see all writes. @param minIndex index that the caller requires, 0 = none. */
-  async read<T extends WithIndex>(minIndex: number, ask: (needs: ReadNeeds) => Promise<T>): Promise<T> {
+  async read<T extends WithIndex | null>(
+    minIndex: number,
+    ask: (needs: ReadNeeds) => Promise<T>,
+  ): Promise<T> {
     const transactions = this.#transactions;
     const result = await ask(this.needs(minIndex));
-    if (transactions !== this.#covered && result.index !== null) {
+    if (transactions !== this.#covered && result !== null && result.index !== null) {
       this.#covered = Math.max(this.#covered, transactions);
       this.#index = Math.max(this.#index, result.index);
     }

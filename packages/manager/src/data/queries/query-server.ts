@@ -187,16 +187,15 @@ export class QueryServer implements RequestServer {
       const hosts = this.#hasDatabase && !dispatcher.hasHandler('Query') ? knownVoters.hosts() : [];
       return { replicas: this.#endpoints(hosts) };
     });
-    server.handle(controlMessages.connection, (bytes, { role, from }, group) => {
+    server.handle(controlMessages.connection, (bytes, peer, named) => {
       assertOpen('connection');
-      const identity = identityOf(role, from);
-      // A connection would bypass the application's handler. Without a group, its client expects the main database.
-      const isOffered =
-        role === 'client' &&
-        !dispatcher.hasHandler('Query') &&
-        (group !== undefined || guard.databaseOf(identity) === mainParticipant);
-      const database = isOffered ? replicas.databaseOf(group ?? mainGroup) : null;
-      return database?.serveConnection?.(bytes, identity.slice('client/'.length)) ?? new Uint8Array(0);
+      const identity = identityOf(peer.role, peer.from);
+      const group = named ?? this.groupOf(identity);
+      // A connection would bypass the application's handler.
+      const isOffered = peer.role === 'client' && !dispatcher.hasHandler('Query') && group !== undefined;
+      const database = isOffered ? replicas.databaseOf(group) : null;
+      const client = identity.slice('client/'.length);
+      return database?.serveConnection?.(bytes, client, () => isCancelled(peer)) ?? new Uint8Array(0);
     });
     server.handle(controlMessages.rows, (request, peer, group) => {
       const refusal = guard.refusalOfRead(peer, group === undefined ? undefined : this.#nameOf(group));

@@ -1,8 +1,8 @@
 /**
- * The database as an in-process `Client` of `@libsql/client`, for ORMs and other code that takes one. The types mirror that package, which
+ * The database as a `Client` of `@libsql/client`, for ORMs and other code that takes one. The types mirror that package, which
  * need not be installed.
  */
-import { addCallerFrames } from '@cluster/core/support';
+import { addCallerFrames, argumentError } from '@cluster/core/support';
 import type { SqlValue } from '@cluster/transactions';
 import { calls } from '../../arguments.ts';
 import type { SqlSuccess } from '../../results.ts';
@@ -12,7 +12,9 @@ import { plainValue } from '../sqlite/rows.ts';
 import { type BoundStatement, numbered } from './bind.ts';
 import type { SqlCluster } from './cluster.ts';
 import { Connection, type ConnectionOptions, newConnectionState } from './connection.ts';
+import { clientTransactionMaxMs } from './open-transaction.ts';
 import { defaultFlags } from './pragmas.ts';
+import { isClusterClient, remoteCluster, type SqlClusterClient } from './remote-cluster.ts';
 import { selectedManager, selectorIn, type ShardOptions } from './selected-database.ts';
 import { SqliteError } from './sqlite-error.ts';
 
@@ -23,7 +25,7 @@ export type LibsqlInValue = LibsqlValue | boolean | Uint8Array | Date;
 /** Positional or named parameters. */
 export type LibsqlInArgs = LibsqlInValue[] | Record<string, LibsqlInValue>;
 /** A statement, with or without parameters. */
-export type LibsqlInStatement = string | { sql: string; args?: LibsqlInArgs };
+export type LibsqlInStatement = string | { sql: string; args?: LibsqlInArgs | undefined };
 /** A row, indexed by both column name and position. */
 export interface LibsqlRow {
   length: number;
@@ -77,7 +79,7 @@ export interface LibsqlClientOptions extends ConnectionOptions, ShardOptions {
    * How integers are returned, as in `@libsql/client`: with `number`, one beyond 2^53 throws a `RangeError`. Default: a number where that
    * is exact, and otherwise a `bigint`.
    */
-  readonly intMode?: 'number' | 'bigint' | 'string';
+  readonly intMode?: 'number' | 'bigint' | 'string' | undefined;
 }
 
 type IntMode = LibsqlClientOptions['intMode'];
@@ -85,24 +87,34 @@ type IntMode = LibsqlClientOptions['intMode'];
 const beginModes = { write: 'immediate', read: 'readonly', deferred: 'deferred' } as const;
 
 /**
- * Creates a client for a running manager: `drizzle({ client: libsqlClient(manager) })`. Closing it does not stop the manager.
- * With `group` or `shardKey`, all its calls use that shard.
+ * Creates a client for a running manager or a `ClusterClient`: `drizzle({ client: libsqlClient(manager) })`. Closing it does not stop that.
+ * With `group` or `shardKey`, all its calls use that shard. The permissions of a `ClusterClient` apply.
  */
-export function libsqlClient(manager: SqlCluster, options: LibsqlClientOptions = {}): LibsqlClient {
-  calls.check('libsqlClient', { manager }, options);
-  return new InProcessClient(manager, options);
+export function libsqlClient(
+  cluster: SqlCluster | SqlClusterClient,
+  options: LibsqlClientOptions = {},
+): LibsqlClient {
+  calls.check('libsqlClient', { manager: cluster }, options);
+  const { transactionMaxMs = 0 } = options;
+  if (isClusterClient(cluster) && transactionMaxMs > clientTransactionMaxMs)
+    throw argumentError(
+      'SQL_ARGUMENT_INVALID',
+      `libsqlClient(options.transactionMaxMs) must be at most ${clientTransactionMaxMs} for a ClusterClient`,
+      transactionMaxMs,
+    );
+  return new Client(cluster, options);
 }
 
-class InProcessClient implements LibsqlClient {
+class Client implements LibsqlClient {
   readonly protocol = 'file';
   closed = false;
-  readonly #cluster: SqlCluster;
+  readonly #cluster: SqlCluster | SqlClusterClient;
   readonly #selector: ShardOptions | null;
   readonly #options: LibsqlClientOptions;
   /** Each call has a connection of its own, but `last_insert_rowid()` and `changes()` carry over, as with a `file:` URL. */
   #counters = initialCounters;
 
-  constructor(cluster: SqlCluster, options: LibsqlClientOptions) {
+  constructor(cluster: SqlCluster | SqlClusterClient, options: LibsqlClientOptions) {
     this.#cluster = cluster;
     this.#selector = selectorIn('libsqlClient', options);
     this.#options = options;
@@ -145,7 +157,7 @@ class InProcessClient implements LibsqlClient {
       throw addCallerFrames(error, SqliteError);
     }
     connection.requiresTransaction = true;
-    return new InProcessTransaction(connection, this.#options.intMode);
+    return new Transaction(connection, this.#options.intMode);
   }
 
   async executeMultiple(sql: string): Promise<void> {
@@ -182,7 +194,8 @@ class InProcessClient implements LibsqlClient {
     if (this.closed) throw new SqliteError('CLIENT_CLOSED', 'the client is closed');
     let cluster = this.#cluster;
     try {
-      if (this.#selector !== null) cluster = await selectedManager(cluster, this.#selector);
+      if (isClusterClient(cluster)) cluster = await remoteCluster(cluster, this.#selector);
+      else if (this.#selector !== null) cluster = await selectedManager(cluster, this.#selector);
     } catch (error) {
       throw SqliteError.from(error);
     }
@@ -193,7 +206,7 @@ class InProcessClient implements LibsqlClient {
   }
 }
 
-class InProcessTransaction implements LibsqlTransaction {
+class Transaction implements LibsqlTransaction {
   readonly #connection: Connection;
   readonly #intMode: IntMode;
   closed = false;

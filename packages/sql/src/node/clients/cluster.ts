@@ -21,7 +21,7 @@ import {
   scriptSql,
 } from '../../script.ts';
 import { type LocalReplica, localReplicas } from '../transactions/local-replica.ts';
-import { Gateway } from './gateway.ts';
+import { Gateway, type GatewayRoute, routeOfNode } from './gateway.ts';
 import type { Store } from './rebuilds/control-entries.ts';
 import { PragmaRecords } from './rebuilds/pragma-records.ts';
 import type { SqlPorts } from '../ports.ts';
@@ -71,10 +71,19 @@ export class ClusterAccess {
   /** Whether the cluster is known to have been bootstrapped, so that a closed database means that this node has no replica. */
   #isBootstrapped = false;
   #replicaSeenMs = -Infinity;
+  /** Of a client outside the cluster. */
+  #route: GatewayRoute | null = null;
 
   static of(cluster: SqlCluster): ClusterAccess {
     let access = accesses.get(cluster);
     if (access === undefined) accesses.set(cluster, (access = new ClusterAccess(cluster)));
+    return access;
+  }
+
+  /** For a client outside the cluster, whose transactions take this route. */
+  static through(cluster: SqlCluster, route: GatewayRoute): ClusterAccess {
+    const access = ClusterAccess.of(cluster);
+    access.#route = route;
     return access;
   }
 
@@ -149,8 +158,9 @@ export class ClusterAccess {
   /** What a node without a replica uses instead. @throws ClusterError `SQL_NO_CONNECTION` */
   gateway(): Gateway {
     const host = this.#local?.host ?? null;
-    if (host === null) throw needsSqlite('An interactive transaction');
-    return new Gateway(host, this.ports);
+    const route = this.#route ?? (host && routeOfNode(host));
+    if (route === null) throw needsSqlite('An interactive transaction');
+    return new Gateway(route, this.ports);
   }
 
   /** Resolves when this node's replica has applied every write that was acknowledged before. */
@@ -245,7 +255,7 @@ export class ClusterAccess {
   }
 }
 
-const needsSqlite = (what: string): ClusterError =>
+export const needsSqlite = (what: string): ClusterError =>
   new ClusterError({
     code: 'SQL_NO_CONNECTION',
     fault: 'caller',

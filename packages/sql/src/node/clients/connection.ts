@@ -23,9 +23,7 @@ import {
 } from '../../script.ts';
 import { dropsTable } from '../../declared-settings.ts';
 import { splitStatements } from '../../split.ts';
-import { checkClockIndexes } from '../../clock-indexes.ts';
 import { parseStatements } from '../../statements.ts';
-import { withExactValues } from '../../values.ts';
 import {
   type BeginMode,
   beginsWithControl,
@@ -39,7 +37,13 @@ import { namesIn } from '../../identifiers.ts';
 import { typedValue } from '../sqlite/rows.ts';
 import { type BoundStatement, columnName } from './bind.ts';
 import { ClusterAccess, type ReadConsistency, type SqlCluster } from './cluster.ts';
-import { isRead, isWrite, type OpenTransaction, type TransactionOptions } from './open-transaction.ts';
+import {
+  isRead,
+  isWrite,
+  type OpenTransaction,
+  stepOf,
+  type TransactionOptions,
+} from './open-transaction.ts';
 import { defaultFlags, meaningOf } from './pragmas.ts';
 import {
   type BatchMode,
@@ -58,14 +62,14 @@ import { LocalTransaction } from './transaction.ts';
 export interface ConnectionOptions {
   /**
    * How long a transaction may be open before it is rolled back, in milliseconds. Time spent executing its writes does not count. Default
-   * 10,000.
+   * 10,000. With a `ClusterClient`, at most 60,000.
    */
-  readonly transactionMaxMs?: number;
+  readonly transactionMaxMs?: number | undefined;
   /**
    * Which writes a read outside a transaction sees. Default `linearizable`: all that were acknowledged before it, at any node.
-   * `read-your-writes`: those of this node. `stale`: whatever the replica has. The latter two save a Raft round trip.
+   * `read-your-writes`: those of this node, or of this `ClusterClient`. `stale`: whatever the replica has. The latter two save a Raft round trip.
    */
-  readonly consistency?: ReadConsistency;
+  readonly consistency?: ReadConsistency | undefined;
 }
 
 /** What a server adds for its streams. */
@@ -608,9 +612,7 @@ export class Connection {
     this.#checkPermission(isImmediate ? 'write' : 'read');
     const options = { ...given, client: this.client, timeoutMs: this.#transactionMaxMs };
     const replica = await this.#access.localReplica();
-    const local = replica && LocalTransaction.on(this.#access, replica, options);
-    await local?.begin(isImmediate);
-    const transaction = local ?? (await this.#access.gateway().begin(isImmediate, options));
+    const transaction = await LocalTransaction.open(this.#access, replica, isImmediate, options);
     try {
       for (const step of this.#flagSteps()) await transaction.run(step);
     } catch (error) {
@@ -714,13 +716,6 @@ const mayAlter = (step: Step): boolean =>
   step.kind === 'sql' && parseStatements(step.sql).some(({ verb }) => verb === 'alter');
 
 const closed = (): SqliteError => new SqliteError('TRANSACTION_CLOSED', 'the transaction is closed');
-
-/** @throws ClusterError for anything but queries, DML and DDL with valid parameters. */
-function stepOf(statement: BoundStatement): SqlStep {
-  const { sql, params } = withExactValues(statement);
-  checkClockIndexes(parseStatements(sql));
-  return { kind: 'sql', sql, params };
-}
 
 /** Null for SQL that is empty, or contains control statements. */
 function stepOrNull(statement: BoundStatement): SqlStep | null {

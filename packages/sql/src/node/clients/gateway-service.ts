@@ -1,7 +1,7 @@
 /** Runs the transactions of gateways on this node's replica; see `gateway.ts`. The gateway has checked the permissions of its client. */
 import type { DatabaseHost } from '@cluster/transactions/database';
-import { noRows } from '../../results.ts';
-import { readScript } from '../../script.ts';
+import { noRows, type SqlSuccess } from '../../results.ts';
+import { readScript, type Step } from '../../script.ts';
 import { ClusterAccess, type SqlCluster } from './cluster.ts';
 import {
   failureResponse,
@@ -9,6 +9,7 @@ import {
   type GatewayResponse,
   packResponse,
   readRequest,
+  resultResponse,
 } from './gateway-wire.ts';
 import type { TransactionOptions } from './open-transaction.ts';
 import { SqliteError } from './sqlite-error.ts';
@@ -19,6 +20,21 @@ interface Served extends Pick<TransactionOptions, 'client' | 'state'> {
 }
 
 const unavailable: GatewayResponse = { isUnavailable: true };
+
+export const unknownTransaction = (): SqliteError =>
+  new SqliteError(
+    'SQLITE_BUSY',
+    'the transaction was rolled back: it timed out, or its replica has restarted',
+  );
+
+/** Serves the request `run`. */
+export async function runStep(
+  script: Uint8Array,
+  run: (step: Step) => Promise<SqlSuccess>,
+): Promise<GatewayResponse> {
+  const [step] = readScript([script]).steps;
+  return resultResponse(step === undefined ? noRows : await run(step));
+}
 
 export function serveGateways(
   { channel, manager }: DatabaseHost,
@@ -42,6 +58,7 @@ class GatewayService {
   }
 
   async answer(request: Exclude<GatewayRequest, { type: 'space' }>): Promise<GatewayResponse> {
+    if (request.type === 'probe') return {};
     if (request.type === 'begin') return this.#begin(request);
     if (request.type === 'describe') {
       const access = ClusterAccess.of(this.#cluster);
@@ -50,11 +67,7 @@ class GatewayService {
         : { columns: await access.describe(request.sql) };
     }
     const served = this.#served.get(request.id);
-    if (served === undefined)
-      throw new SqliteError(
-        'SQLITE_BUSY',
-        'the transaction was rolled back: it timed out, or its replica has restarted',
-      );
+    if (served === undefined) throw unknownTransaction();
     const { client, state, transaction } = served;
     const work = async (): Promise<GatewayResponse> => {
       if (request.type === 'describeInTransaction')
@@ -64,8 +77,7 @@ class GatewayService {
         return {};
       }
       if (request.type !== 'run') return transaction[request.type]().then(() => ({}));
-      const [step] = readScript([request.script]).steps;
-      return { result: step === undefined ? noRows : await transaction.run(step) };
+      return runStep(request.script, (step) => transaction.run(step));
     };
     const working = (client === null ? undefined : this.#cluster.forClient?.(client, work)) ?? work();
     const response = await working.catch(failureResponse);

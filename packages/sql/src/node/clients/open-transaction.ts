@@ -1,7 +1,10 @@
 /** An interactive transaction as a connection sees it, wherever it runs. */
+import type { Statement } from '@cluster/transactions';
+import { checkClockIndexes } from '../../clock-indexes.ts';
 import type { SqlColumn, SqlSuccess } from '../../results.ts';
-import type { Counters, ForeignKeys, Step } from '../../script.ts';
+import type { Counters, ForeignKeys, SqlStep, Step } from '../../script.ts';
 import { parseStatements } from '../../statements.ts';
+import { withExactValues } from '../../values.ts';
 
 /** A transaction that a connection has begun. All methods throw `SqliteError` or `ClusterError`. */
 export interface OpenTransaction {
@@ -27,6 +30,16 @@ export interface TransactionOptions {
   readonly statementsMax?: number | undefined;
   /** Of the connection. The transaction updates them. */
   readonly state: { counters: Counters };
+}
+
+/** The longest `transactionMaxMs` of a client outside the cluster. A transaction's snapshot delays checkpoints. */
+export const clientTransactionMaxMs = 60_000;
+
+/** @throws ClusterError for anything but queries, DML and DDL with valid parameters. */
+export function stepOf(statement: Statement): SqlStep {
+  const { sql, params } = withExactValues(statement);
+  checkClockIndexes(parseStatements(sql));
+  return { kind: 'sql', sql, params };
 }
 
 export const isRead = (step: Step): boolean =>

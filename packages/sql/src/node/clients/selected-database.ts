@@ -1,18 +1,18 @@
 /** Applies the options `group` and `shardKey` of this package's calls. The manager or client resolves them. */
 import { argumentError } from '@cluster/core/support';
-import type { ShardKey } from '@cluster/transactions';
+import type { ShardKey, ShardSelector } from '@cluster/transactions';
 import type { DatabaseManager } from '@cluster/transactions/database';
 import { hasShardKey, mainParticipant } from '@cluster/transactions/support';
 
 /** Selects the database of a call. */
 export interface ShardOptions {
   /** The Raft group: 0 for the main database, or that of a shard. */
-  readonly group?: number;
+  readonly group?: number | undefined;
   /** Selects the shard of this key; needs `shards: { count }`. */
-  readonly shardKey?: ShardKey;
+  readonly shardKey?: ShardKey | undefined;
 }
 
-type Selector = ShardOptions & { readonly participant?: string };
+export type Selector = ShardOptions & { readonly participant?: string };
 
 /** The name of a manager's database, as in permissions. */
 export const databaseNameOf = (cluster: DatabaseManager): string => cluster.shard?.name ?? mainParticipant;
@@ -35,10 +35,16 @@ export function selectorIn(call: string, options: Selector): Selector | null {
   );
 }
 
+export const shardSelectorOf = ({ group, participant: name, shardKey }: Selector): ShardSelector => ({
+  ...(group !== undefined && { group }),
+  ...(name !== undefined && { name }),
+  ...(shardKey !== undefined && { shardKey }),
+});
+
 /** The manager of the selected database. @throws ClusterError `SQL_ARGUMENT_INVALID`, or that of `shardOf()`. */
 export async function selectedManager(
   cluster: DatabaseManager,
-  { participant: name, ...selector }: Selector,
+  selector: Selector,
   signal?: AbortSignal,
 ): Promise<DatabaseManager> {
   if (selector.shardKey === undefined && selector.group === (cluster.shard?.group ?? 0)) return cluster;
@@ -48,7 +54,6 @@ export async function selectedManager(
       'the options group and shardKey need a ClusterNetworkManager',
     );
   return cluster.forShard(
-    (await cluster.shardOf({ ...selector, ...(name !== undefined && { name }), ...(signal && { signal }) }))
-      .name,
+    (await cluster.shardOf({ ...shardSelectorOf(selector), ...(signal && { signal }) })).name,
   );
 }

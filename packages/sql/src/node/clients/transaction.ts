@@ -57,6 +57,18 @@ export class LocalTransaction implements OpenTransaction {
   #busyMs = 0;
   #busySinceMs: number | null = null;
 
+  /** Begins a transaction on this node's replica, or else on that of another node. */
+  static async open(
+    access: ClusterAccess,
+    replica: LocalReplica | null,
+    isImmediate: boolean,
+    options: TransactionOptions,
+  ): Promise<OpenTransaction> {
+    const local = replica && LocalTransaction.on(access, replica, options);
+    await local?.begin(isImmediate);
+    return local ?? access.gateway().begin(isImmediate, options);
+  }
+
   /** Null: the replica is about to move to another node. */
   static on(
     access: ClusterAccess,

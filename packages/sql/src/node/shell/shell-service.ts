@@ -4,6 +4,7 @@ import { failureOf, Shares } from '@cluster/core/support';
 import { transactionsError } from '@cluster/transactions';
 import type { DatabaseHost } from '@cluster/transactions/database';
 import { errorOf } from '../../errors.ts';
+import { ClientTransactions } from '../clients/client-transactions.ts';
 import { ClusterAccess, type SqlCluster } from '../clients/cluster.ts';
 import { Connection } from '../clients/connection.ts';
 import { SqliteError } from '../clients/sqlite-error.ts';
@@ -16,6 +17,7 @@ import {
   type ShellRequest,
   type ShellResponse,
   type ShellResult,
+  type TransactionResponse,
 } from './shell-wire.ts';
 import { randomId, type SqlPorts } from '../ports.ts';
 
@@ -35,6 +37,7 @@ export class ShellService {
   readonly #cluster: SqlCluster;
   readonly #ports: SqlPorts;
   readonly #cursors: ShellCursors;
+  readonly #transactions: ClientTransactions;
   readonly #shares = new Shares(connectionsMax);
   /** The connections with an open transaction, between their requests. */
   readonly #idle = new Map<string, { readonly connection: Connection; readonly timer: TimerHandle }>();
@@ -50,12 +53,15 @@ export class ShellService {
     this.#cluster = cluster;
     this.#ports = ClusterAccess.of(cluster).ports;
     this.#cursors = new ShellCursors(cluster, this.#ports);
+    this.#transactions = new ClientTransactions(cluster);
   }
 
   /** @param client whose permissions apply; null: all. */
-  async respond(bytes: Uint8Array, client: string | null): Promise<Uint8Array> {
-    const work = (): Promise<ShellResponse | CursorResponse> => {
+  async respond(bytes: Uint8Array, client: string | null, isCancelled: () => boolean): Promise<Uint8Array> {
+    const work = async (): Promise<ShellResponse | CursorResponse | TransactionResponse> => {
       const request = readRequest(bytes);
+      if ('gateway' in request)
+        return { gateway: await this.#transactions.respond(request.gateway, client, isCancelled) };
       return 'cursor' in request
         ? this.#cursors.respond(request.cursor, client)
         : this.#respond(request, client);

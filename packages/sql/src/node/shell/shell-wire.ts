@@ -1,8 +1,11 @@
-/** The messages between `cluster sql` and the connection that a node runs for it, as MessagePack. Clients send the requests. */
+/** The messages between `cluster sql` or `libsqlClient()` and the node that runs its connection, as MessagePack. Clients send the requests. */
 import type { failureOf } from '@cluster/core/support';
 import type { StatementResult } from '@cluster/transactions';
 import * as z from 'zod';
 import { pack, unpack } from '../../packed.ts';
+import { initialCounters } from '../../script.ts';
+import { type GatewayRequest, gatewayRequest, type GatewayResponse } from '../clients/gateway-wire.ts';
+import { defaultFlags } from '../clients/pragmas.ts';
 
 const int64 = z.bigint().refine((value) => BigInt.asIntN(64, value) === value);
 
@@ -26,7 +29,9 @@ const cursor = z.union([
   z.object({ kind: z.enum(['fetch', 'close']), id: z.string() }),
 ]);
 const cursorMessage = request.extend({ cursor });
-const message = z.union([cursorMessage, request]);
+/** A node of 0.10 reads it as a request without statements, so its response has no `gateway`. */
+const transactionMessage = request.extend({ gateway: gatewayRequest });
+const message = z.union([transactionMessage, cursorMessage, request]);
 
 export type CursorRequest = z.output<typeof cursor>;
 export type ShellState = z.output<typeof state>;
@@ -58,8 +63,22 @@ export interface CursorResponse {
   readonly failure?: ShellResponse['failure'];
 }
 
+export interface TransactionResponse {
+  readonly gateway: GatewayResponse;
+}
+
 export const packRequest = (given: z.output<typeof message>): Uint8Array => pack(given);
 export const readRequest = (bytes: Uint8Array): z.output<typeof message> => message.parse(unpack(bytes));
-export const packResponse = (response: ShellResponse | CursorResponse): Uint8Array => pack(response);
+export const packResponse = (response: ShellResponse | CursorResponse | TransactionResponse): Uint8Array =>
+  pack(response);
 export const readResponse = (bytes: Uint8Array): ShellResponse => unpack(bytes) as ShellResponse;
 export const readCursorResponse = (bytes: Uint8Array): CursorResponse => unpack(bytes) as CursorResponse;
+
+const idle: ShellRequest = {
+  state: { counters: initialCounters, flags: defaultFlags, transaction: null },
+  statements: [],
+};
+export const packTransactionRequest = (gateway: GatewayRequest): Uint8Array => pack({ ...idle, gateway });
+/** Null: the node runs 0.10, and has done nothing. */
+export const readTransactionResponse = (bytes: Uint8Array): GatewayResponse | null =>
+  (unpack(bytes) as Partial<TransactionResponse>).gateway ?? null;
