@@ -147,6 +147,45 @@ it('a connection has the permissions of its client', async () => {
     });
 });
 
+describe.each([
+  ['locally', local],
+  ['remotely', remote('web')],
+])('a REAL keeps its decimal point %s', (_, target) => {
+  const values = '1.0, 1, -0.0, -3.0, 0.5, 100000000000000.0, 1e21, -1.5e300, 1e-7, 0.0001, 9007199254740993';
+  const select = `SELECT ${values}`;
+  const lastLine = ({ out }: { readonly out: string }): string => out.trimEnd().split('\n').at(-1) ?? '';
+  const expected = (): string =>
+    execFileSync('sqlite3', ['-csv', ':memory:', select], { encoding: 'utf8' }).trim();
+
+  it.each([
+    select,
+    `CREATE TABLE t (a); INSERT INTO t VALUES (1); ${select}`,
+    `CREATE TABLE t (a); INSERT INTO t VALUES (1) RETURNING ${values}`,
+    `BEGIN; ${select}; ROLLBACK`,
+  ])('as in sqlite3: %s', async (sql) => {
+    expect(lastLine(await cluster(['sql', '--csv', ...target, sql]))).toBe(expected());
+    await node.query('DROP TABLE IF EXISTS t');
+    expect(lastLine(await cluster(['sql', '--csv', ...target], `${sql};`))).toBe(expected());
+  });
+
+  it('in a table and in JSON', async () => {
+    expect(lastLine(await cluster(['sql', ...target, select])).split(/ +/)).toEqual(expected().split(','));
+    const row = expected().replace(/\d+$/, '"$&"');
+    expect((await cluster(['sql', '--json', ...target, select])).out).toContain(`"rows":[[${row}]]`);
+  });
+
+  it('with all its digits, and in a streamed result', async () => {
+    const sql = 'SELECT 0.1 + 0.2, 1e16, 123456789012345678.0';
+    expect(lastLine(await cluster(['sql', '--csv', ...target, sql]))).toBe(
+      '0.30000000000000004,10000000000000000.0,1.2345678901234568e+17',
+    );
+    await node.query(`CREATE TABLE t (a TEXT, b REAL, c INTEGER);
+      WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 6)
+      INSERT INTO t SELECT hex(zeroblob(50000)), i, i FROM n`);
+    expect(lastLine(await cluster(['sql', '--csv', ...target, 'SELECT * FROM t'])).slice(-7)).toBe('0,6.0,6');
+  });
+});
+
 it('CSV that `sql --csv` prints is imported with the same values', async () => {
   await node.query(`CREATE TABLE t (n INTEGER, text TEXT); CREATE TABLE u (n INTEGER, text TEXT);
     INSERT INTO t VALUES (1, NULL), (2, ''), (NULL, ' a, "b"\r\n\tc'), (9007199254740993, '007')`);

@@ -45,7 +45,7 @@ export class ResultPrinter {
     if (!ClusterError.is(error) || error.code !== 'SQL_RESULT_TOO_LARGE') throw error;
     const mayStream = this.#format.mode === 'csv' && !this.#connection.isTransaction;
     const columns = mayStream ? await this.#connection.describe(sql) : null;
-    if (columns !== null) return this.#csv(columns, this.#connection.pages(sql));
+    if (columns !== null) return this.#csv(columns, this.#connection.pages(sql, columns));
     const { code, fault, message } = error;
     const advice =
       'Select fewer rows or columns. `--csv` has no limit for a single query outside a transaction, on the main database of an upgraded node.';

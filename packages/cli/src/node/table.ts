@@ -1,7 +1,6 @@
 /** Tables and statement results for a terminal: control characters in names and values are escaped. */
 import { printable } from '@cluster/core/support';
-import type { SqlValue } from '@cluster/manager';
-import type { ShellResult } from '@cluster/sql/support';
+import type { ShellResult, ShellValue } from '@cluster/sql/support';
 
 /** One line; control characters are written as JSON escapes, so the values are unchanged. */
 export const renderJson = (result: object): string => `${printable(JSON.stringify(result, plain))}\n`;
@@ -19,7 +18,7 @@ export function renderResult({ columns, rows, rowsAffected }: ShellResult, mode:
 }
 
 /** The rows of a query. */
-export const renderTable = (columns: readonly string[], rows: readonly (readonly SqlValue[])[]): string =>
+export const renderTable = (columns: readonly string[], rows: readonly (readonly ShellValue[])[]): string =>
   table(
     columns,
     rows.map((row) => row.map(cell)),
@@ -50,7 +49,7 @@ export function align(rows: readonly (readonly string[])[]): {
 }
 
 /** A value as text. */
-export function cell(value: SqlValue): string {
+export function cell(value: ShellValue): string {
   if (value === null) return 'NULL';
   if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString('hex')}'`;
   return String(value);

@@ -9,4 +9,5 @@ export {
   ShellConnection,
   type ShellResult,
 } from './shell/shell-connection.ts';
+export type { ShellValue } from './shell/shell-values.ts';
 export { sqliteVersion } from './sqlite/driver.ts';

@@ -6,8 +6,7 @@ import { Command, Option } from 'commander';
 import type { Context, MakeCommand } from '../context.ts';
 import { connect, connectByFile, isConnectionFile, type RemoteOptions } from '../remote.ts';
 import { type ShardFlag, shardOfRunning, shardOption } from '../shard-flag.ts';
-import type { OutputFormat, ResultPrinter } from '../sql-output.ts';
-import { renderResult } from '../table.ts';
+import type { OutputFormat } from '../sql-output.ts';
 import { integer, usageError, words } from '../usage.ts';
 import { onNode } from './operate.ts';
 
@@ -96,25 +95,22 @@ async function ranAsQuery(
   context: Context,
 ): Promise<boolean> {
   const needsShell = /^A (?:statement cannot begin with (?:PRAGMA|BEGIN|SAVEPOINT|\.)\.|PRAGMA applies only)/;
-  // Loading the SQL package would slow down the common case.
-  const printer = async (): Promise<ResultPrinter> => {
-    const [output, { ShellConnection }] = await Promise.all([
-      import('../sql-output.ts'),
-      import('@cluster/sql/support'),
-    ]);
-    return new output.ResultPrinter(new ShellConnection(cluster), format, context);
-  };
+  const [{ ResultPrinter }, { ShellConnection }] = await Promise.all([
+    import('../sql-output.ts'),
+    import('@cluster/sql/support'),
+  ]);
+  const connection = new ShellConnection(cluster);
+  const printer = new ResultPrinter(connection, format, context);
   let result: ShellResult;
   try {
-    result = await cluster.query(sql);
+    result = await connection.query(sql);
   } catch (error) {
     if (ClusterError.is(error) && error.code === 'SQL_NOT_ALLOWED' && needsShell.test(error.message))
       return false;
-    await (await printer()).streamInstead(sql, error);
+    await printer.streamInstead(sql, error);
     return true;
   }
-  if (format.mode === 'csv') await (await printer()).print(sql, result);
-  else context.out(renderResult(result, format.mode));
+  await printer.print(sql, result);
   return true;
 }
 

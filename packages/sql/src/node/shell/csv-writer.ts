@@ -1,6 +1,7 @@
 /** Writes a result as CSV, and finds the values that a spreadsheet or `importCsv()` would read as something else. */
 import type { SqlValue } from '@cluster/transactions';
 import { affinityOf, conversionFor } from '../import/csv-values.ts';
+import { Real, type ShellValue } from './shell-values.ts';
 
 /** Options of a `CsvWriter`. */
 export interface CsvWriterOptions {
@@ -36,14 +37,14 @@ export class CsvWriter {
   }
 
   /** A line for each row. */
-  lines(rows: readonly (readonly SqlValue[])[]): string {
+  lines(rows: readonly (readonly ShellValue[])[]): string {
     return rows.map((row) => `${row.map((value, at) => this.#field(value, at)).join()}\n`).join('');
   }
 
-  #field(value: SqlValue, at: number): string {
+  #field(value: ShellValue, at: number): string {
     if (value === null) return '';
     const text = textOf(value);
-    if (this.#checks[at]?.(value, text) === false)
+    if (this.#checks[at]?.(value instanceof Real ? value.value : value, text) === false)
       this.#report(
         at,
         'has values that an import would convert or reject. `cluster export` keeps them exactly',
@@ -72,7 +73,7 @@ export class CsvWriter {
   }
 }
 
-function textOf(value: NonNullable<SqlValue>): string {
+function textOf(value: NonNullable<ShellValue>): string {
   if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString('hex')}'`;
   // Its shortest digits, padded with zeros, would be another integer.
   return typeof value === 'number' && Math.abs(value) > 2 ** 53 ? value.toExponential() : String(value);

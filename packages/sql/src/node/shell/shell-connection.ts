@@ -3,12 +3,16 @@
  * The others run on a connection at one node: see `shell-service.ts`.
  */
 import { ClusterError } from '@cluster/core';
-import { type QueryResult, transactionsError } from '@cluster/transactions';
-import { initialCounters } from '../../script.ts';
-import { parseStatements } from '../../statements.ts';
+import { type QueryResult, type SqlValue, transactionsError } from '@cluster/transactions';
+import { errorOf } from '../../errors.ts';
+import type { SqlResult } from '../../results.ts';
+import { initialCounters, packScript, readOutcome, scriptSql } from '../../script.ts';
+import { parseStatements, type Statement } from '../../statements.ts';
 import { isVacuum } from '../apply/vacuum.ts';
 import { defaultFlags } from '../clients/pragmas.ts';
 import { beginsWithControl } from '../sqlite/control-statements.ts';
+import { typedValue } from '../sqlite/rows.ts';
+import { type ShellValue, shellValue } from './shell-values.ts';
 import {
   type CursorRequest,
   type CursorResponse,
@@ -16,18 +20,22 @@ import {
   readCursorResponse,
   readResponse,
   type ShellColumn,
-  type ShellResult,
   type ShellState,
+  type WireResult,
 } from './shell-wire.ts';
 
-export type { ShellColumn, ShellResult } from './shell-wire.ts';
+export type { ShellColumn } from './shell-wire.ts';
+
+/** The result of one statement. */
+export interface ShellResult extends Omit<WireResult, 'rows'> {
+  readonly rows: readonly (readonly ShellValue[])[];
+}
+
+type WithRowid<Result> = Result & Partial<Pick<QueryResult, 'lastInsertRowid'>>;
 
 /** How a shell reaches the cluster. */
 export interface ShellCluster {
-  query(
-    sql: string,
-    options?: { readonly params?: readonly string[] },
-  ): Promise<ShellResult & Partial<Pick<QueryResult, 'lastInsertRowid'>>>;
+  query(sql: string, options?: { readonly params?: readonly SqlValue[] }): Promise<WithRowid<WireResult>>;
   /**
    * Sends a request to `serveConnection` of a node's database, once.
    * @param isPinned whether it must reach the same node as the previous request.
@@ -62,19 +70,28 @@ export class ShellConnection {
     for (let at = 0; at < statements.length;) {
       const sql = statements[at] as string;
       if (!this.#needsConnection(sql)) {
-        yield await this.#query(sql);
+        yield await this.query(sql);
         at++;
         continue;
       }
-      const request = packRequest({ state: this.#state, statements: this.#batchAt(statements, at) });
+      const request = packRequest({
+        state: this.#state,
+        statements: this.#batchAt(statements, at),
+        isTyped: true,
+      });
       const bytes = await this.#cluster.connection(request, this.isTransaction).catch(inDoubt);
-      const { state, results, failure } =
+      const { state, results, failure, isTyped } =
         bytes === null
-          ? { state: this.#state, results: [await this.#withoutConnection(sql)], failure: null }
+          ? {
+              state: this.#state,
+              results: [await this.#withoutConnection(sql)],
+              failure: null,
+              isTyped: false,
+            }
           : readResponse(bytes);
       this.#state = state;
       at += results.length;
-      yield* results;
+      yield* isTyped === true ? results.map(fromTyped) : results;
       if (failure !== null) throw new ClusterError(failure);
     }
   }
@@ -87,13 +104,18 @@ export class ShellConnection {
     return columns.length > 0 ? columns : null;
   }
 
-  /** Streams the rows of a query that {@link describe} has just accepted, without a size limit. It does not see an open transaction. */
-  async *pages(sql: string): AsyncGenerator<ShellResult['rows']> {
+  /**
+   * Streams the rows of a query that {@link describe} has just accepted, without a size limit. It does not see an open transaction.
+   * A stream has no types, so an integral number counts as a REAL only in a column that is declared as one.
+   */
+  async *pages(sql: string, columns: readonly ShellColumn[]): AsyncGenerator<ShellResult['rows']> {
     let page = await this.#cursor({ kind: 'open', sql }, true);
     try {
       for (;;) {
         if (page.rows === undefined) throw noConnection();
-        yield page.rows;
+        yield page.rows.map((row) =>
+          row.map((value, at) => shellValue(typedValue(value, columns[at]?.type))),
+        );
         if (page.id === undefined) return;
         page = await this.#cursor({ kind: 'fetch', id: page.id }, true);
       }
@@ -137,8 +159,10 @@ export class ShellConnection {
     return next.filter((sql, at) => (length += sql.length) <= requestMax.length || at === 0);
   }
 
-  async #query(sql: string): Promise<ShellResult> {
-    const { columns, rows, rowsAffected, lastInsertRowid } = await this.#cluster.query(sql);
+  /** Runs SQL atomically, as one query outside the connection. */
+  async query(sql: string): Promise<ShellResult> {
+    const { columns, rows, rowsAffected, lastInsertRowid } =
+      (await this.#typedQuery(sql)) ?? (await this.#cluster.query(sql));
     const before = this.#state.counters;
     if (rowsAffected > 0 || /^(?:INSERT|UPDATE|DELETE|REPLACE)\b/i.test(sql)) {
       const counters = {
@@ -150,14 +174,68 @@ export class ShellConnection {
     return { columns, rows, rowsAffected };
   }
 
+  /** Only the result of a script has the types of its values. Null: nothing has changed, and an ordinary query has to do. */
+  async #typedQuery(sql: string): Promise<WithRowid<ShellResult> | null> {
+    const statements = statementsWithRows(sql);
+    if (statements === null) return null;
+    const isRead = statements.every(({ readOnly }) => readOnly);
+    // A custom database or `Query` handler knows no scripts. It may fail a read, but must not get such a write.
+    if (!isRead && !(await this.#hasConnections())) return null;
+    const steps = [{ kind: 'sql', sql, params: [] } as const];
+    const params = [packScript({ steps, counters: this.#state.counters, foreignKeys: 'on' })];
+    let outcome: SqlResult | undefined;
+    try {
+      const result = await this.#cluster.query(scriptSql(isRead ? 'read' : 'write', sql), { params });
+      outcome = readOutcome(result).results.at(-1);
+    } catch (error) {
+      if (!isRead || (ClusterError.is(error) && isUnavailable.test(error.code))) throw error;
+    }
+    if (outcome === undefined) return null;
+    if (!outcome.ok) throw errorOf(outcome);
+    return { ...fromTyped(outcome), lastInsertRowid: outcome.lastInsertRowid };
+  }
+
+  async #hasConnections(): Promise<boolean> {
+    const request = packRequest({ state: this.#state, statements: [] });
+    return (await this.#cluster.connection(request, false, true).catch(() => null)) !== null;
+  }
+
   /** A PRAGMA that only reads is also a table-valued function. */
-  #withoutConnection(sql: string): Promise<ShellResult> {
+  #withoutConnection(sql: string): Promise<WireResult> {
     const [, name, argument] = /^PRAGMA\s+(?:main\.)?(\w+)\s*(?:\(([^()]*)\))?$/i.exec(sql) ?? [];
     if (name === undefined) throw noConnection();
     if (argument === undefined) return this.#cluster.query(`SELECT * FROM pragma_${name}`);
     const value = argument.trim().replace(/^["'`[](.*)["'`\]]$/, '$1');
     return this.#cluster.query(`SELECT * FROM pragma_${name}(?)`, { params: [value] });
   }
+}
+
+/** An ordinary query would wait as long, and fail alike. */
+const isUnavailable = /TIMEOUT|NO_LEADER|NO_ENDPOINT|REPLICA_BEHIND|CONNECT_FAILED/;
+
+const fromTyped = ({ columns, rows, rowsAffected }: WireResult): ShellResult => ({
+  columns,
+  rows: rows.map((row) => row.map(shellValue)),
+  rowsAffected,
+});
+
+/** Null unless the last statement may return rows, and a script runs all of them as an ordinary query would. */
+function statementsWithRows(sql: string): readonly Statement[] | null {
+  let statements: readonly Statement[];
+  try {
+    statements = parseStatements(sql);
+  } catch {
+    // The node reports it, unless its database has another language.
+    return null;
+  }
+  const last = statements.at(-1);
+  const hasRows =
+    last !== undefined && (last.readOnly || (last.changesRows && /\breturning\b/i.test(last.sql)));
+  const isPlain = ({ changesRows, defersKey, paramCount, readOnly, sql: text }: Statement): boolean =>
+    paramCount === 0 &&
+    !defersKey &&
+    (readOnly || changesRows || /^\s*create\s+(?:table|view)\b/i.test(text));
+  return hasRows && statements.every(isPlain) ? statements : null;
 }
 
 const noConnection = (): ClusterError =>

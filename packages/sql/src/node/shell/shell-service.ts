@@ -16,7 +16,7 @@ import {
   readRequest,
   type ShellRequest,
   type ShellResponse,
-  type ShellResult,
+  type WireResult,
   type TransactionResponse,
 } from './shell-wire.ts';
 import { randomId, type SqlPorts } from '../ports.ts';
@@ -71,7 +71,10 @@ export class ShellService {
     );
   }
 
-  async #respond({ state, statements }: ShellRequest, client: string | null): Promise<ShellResponse> {
+  async #respond(
+    { state, statements, isTyped = false }: ShellRequest,
+    client: string | null,
+  ): Promise<ShellResponse> {
     const connection =
       state.transaction === null ? this.#open(state, client) : this.#take(state.transaction, client);
     if (connection === null && state.transaction === null)
@@ -84,12 +87,12 @@ export class ShellService {
       );
       return { state: ends ? { ...state, transaction: null } : state, results: [], failure };
     }
-    const outcome = await run(connection, statements, this.#ports.clock);
+    const outcome = await run(connection, statements, isTyped, this.#ports.clock);
     const transaction = connection.isAutocommit
       ? null
       : this.#keep(connection, state.transaction ?? randomId(this.#ports.random));
     if (transaction === null) this.#shares.remove(client ?? '');
-    return { ...outcome, state: { ...connection.state, transaction } };
+    return { ...outcome, isTyped, state: { ...connection.state, transaction } };
   }
 
   #open({ counters, flags }: ShellRequest['state'], client: string | null): Connection | null {
@@ -122,15 +125,16 @@ export class ShellService {
 async function run(
   connection: Connection,
   statements: readonly string[],
+  isTyped: boolean,
   clock: Clock,
 ): Promise<Omit<ShellResponse, 'state'>> {
-  const results: ShellResult[] = [];
+  const results: WireResult[] = [];
   const dueMs = clock.nowMs() + responseMax.ms;
   let bytes = 0;
   try {
     for (const sql of statements) {
       const { columns, rows, rowsAffected } = await connection.execute({ sql, params: [] });
-      results.push({ columns, rows: rows.map((row) => row.map(plainValue)), rowsAffected });
+      results.push({ columns, rows: isTyped ? rows : rows.map((row) => row.map(plainValue)), rowsAffected });
       for (const row of rows) bytes += bytesOf(row);
       // In autocommit mode, the shell may not need a connection for the rest.
       if (connection.isAutocommit || bytes >= responseMax.bytes || clock.nowMs() >= dueMs) break;

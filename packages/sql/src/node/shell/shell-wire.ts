@@ -21,7 +21,8 @@ const state = z.object({
   transaction: z.string().nullable(),
 });
 
-const request = z.object({ state, statements: z.array(z.string()) });
+/** `isTyped`: every INTEGER in the results is to be a bigint. A node of 0.10 ignores it. */
+const request = z.object({ state, statements: z.array(z.string()), isTyped: z.boolean().optional() });
 
 const cursor = z.union([
   z.object({ kind: z.literal('describe'), sql: z.string() }),
@@ -38,12 +39,14 @@ export type ShellState = z.output<typeof state>;
 export type ShellRequest = z.output<typeof request>;
 
 /** The result of one statement. */
-export type ShellResult = Pick<StatementResult, 'columns' | 'rows' | 'rowsAffected'>;
+export type WireResult = Pick<StatementResult, 'columns' | 'rows' | 'rowsAffected'>;
 
 export interface ShellResponse {
   readonly state: ShellState;
   /** Of the first statements. The shell sends the others again. */
-  readonly results: readonly ShellResult[];
+  readonly results: readonly WireResult[];
+  /** Whether they are typed, as requested. */
+  readonly isTyped?: boolean;
   /** The error of the next statement. */
   readonly failure: ReturnType<typeof failureOf> | null;
 }
@@ -57,7 +60,7 @@ export interface ShellColumn {
 
 export interface CursorResponse {
   readonly columns?: readonly ShellColumn[];
-  readonly rows?: ShellResult['rows'];
+  readonly rows?: WireResult['rows'];
   /** Of the cursor, unless this is its last page. */
   readonly id?: string;
   readonly failure?: ShellResponse['failure'];
