@@ -2,7 +2,13 @@
 import type { TelemetryOptions, TraceOptions } from '@cluster/core';
 import { systemClock, systemRandom } from '@cluster/core/node';
 import { withRecording } from '@cluster/core/node/support';
-import { nodeIdIn, recordedPorts, splitTelemetry, startWithSignal } from '@cluster/core/support';
+import {
+  nodeIdIn,
+  type Optional,
+  recordedPorts,
+  splitTelemetry,
+  startWithSignal,
+} from '@cluster/core/support';
 import { calls } from './arguments.ts';
 import { Balancer, runnerOf } from './balancer.ts';
 import type { EndpointInput } from './core/endpoint.ts';
@@ -45,7 +51,7 @@ const except = ['pick', 'run', 'countServed'];
  */
 export async function startBalancer(
   options: StartBalancerOptions = {},
-  ports: Partial<Omit<BalancerPorts, 'recording'>> = {},
+  ports: Optional<Omit<BalancerPorts, 'recording'>> = {},
 ): Promise<NodeBalancer> {
   calls.check('startBalancer', { options, ports });
   const [{ endpoints = [], signal, trace, inspect, ...settings }, all] = splitTelemetry(options, ports);

@@ -194,7 +194,12 @@ export class Driver<I extends Typed, E extends Typed> {
     const reason = this.#details?.reason ?? rule.on[event] ?? event;
     const explained = this.#options.explain?.(step, reason);
     if (explained === null) return;
-    const details = { warns: rule.warns, ...this.#details, reason, ...withoutUndefined(explained) };
+    const details = {
+      warns: rule.warns,
+      ...withoutUndefined(this.#details),
+      reason,
+      ...withoutUndefined(explained),
+    };
     const code = ClusterError.is(details.error) ? details.error.code : rule.code;
     (this.#failures ??= new FailureLog(this.#options)).record(
       { ...details, what: rule.what, code },

@@ -6,6 +6,8 @@ export const coreErrors = {
   CORE_MACHINE_UNSUPPORTED: 'A machine in a core uses an xstate feature that needs actors, such as `invoke`.',
   CORE_TASK_FAILED: 'A task threw an unexpected error. This is a bug.',
   CORE_UNREACHABLE: 'Unreachable code was reached. This is a bug.',
+  METRICS_KIND_MISMATCH: 'A metric of that name is already registered as another kind.',
+  METRICS_NAME_INVALID: 'The name of a metric or label is invalid.',
   TRACE_DISABLED: '`dumpTrace()` was called on a node that was started without `trace`.',
   TRACE_NO_CHECKPOINT: 'The trace has no checkpoint from which to start the replay.',
   TRACE_NOT_REPLAYABLE:

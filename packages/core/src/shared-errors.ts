@@ -33,8 +33,8 @@ export type ErrorMaker<Code extends string> = (
 export const errorMaker =
   <Code extends string>(kinds: Readonly<Record<Code, ErrorKind>>): ErrorMaker<Code> =>
   (code, message, details = {}) => {
-    const options = { code, ...kinds[code], message, ...details };
-    return new ClusterError({ stateChanged: options.retry === 'unsafe', ...options });
+    const options = { code, ...kinds[code], message, ...withoutUndefined(details) };
+    return new ClusterError({ ...options, stateChanged: options.stateChanged ?? options.retry === 'unsafe' });
   };
 
 /** The codes that each of these packages uses. */
@@ -73,9 +73,9 @@ export const asClusterError = (error: unknown): ClusterError =>
 /** The error for an aborted call. */
 export const aborted = (signal: AbortSignal, details: ErrorDetails = {}): ClusterError =>
   sharedError('MANAGER_ABORTED', 'The call was aborted.', {
-    cause: signal.reason as unknown,
-    retry: 'unsafe',
-    ...withoutUndefined(details),
+    ...details,
+    cause: details.cause ?? (signal.reason as unknown),
+    retry: details.retry ?? 'unsafe',
   });
 
 /** @throws ClusterError `MANAGER_ABORTED` when the signal has fired. */

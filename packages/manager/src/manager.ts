@@ -46,12 +46,13 @@ import {
 } from './network/messaging/dispatcher.ts';
 import type { ClusterMessage, ClusterMessageInput, MessageKind } from './network/messaging/messages.ts';
 import { openEnvelope } from './network/messaging/query-envelope.ts';
-import type {
-  ProposeOptions,
-  ProposeResult,
-  QueryOptions,
-  ReadOptions,
-  RouteOptions,
+import {
+  type ProposeOptions,
+  type ProposeResult,
+  type QueryOptions,
+  type ReadOptions,
+  type RouteOptions,
+  withIndex,
 } from './data/queries/options.ts';
 import type { Route } from './data/queries/ports.ts';
 import { checkSiblingOptions } from './base/sibling-options.ts';
@@ -211,7 +212,7 @@ export class PortableManager implements AsyncDisposable {
    */
   async joinCluster(
     seeds: string | readonly string[],
-    options: { readonly signal?: AbortSignal } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<number> {
     calls.check('joinCluster', { seeds }, options);
     throwIfAborted(options.signal);
@@ -244,7 +245,7 @@ export class PortableManager implements AsyncDisposable {
    * A bounded stream of all future events; a slow subscriber gets `Overflow`. It ends when the signal aborts or this
    * node stops.
    */
-  events(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<ClusterEvent> {
+  events(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterableIterator<ClusterEvent> {
     calls.check('events', {}, options);
     this.#runtime.disableQuiescence();
     return this.#runtime.events.hub.subscribe(options);
@@ -303,11 +304,19 @@ export class PortableManager implements AsyncDisposable {
    */
   query<Row = Record<string, SqlValue>>(
     sql: string,
+    options: QueryOptions<'linearizable'> & AsObjects,
+  ): Promise<RowObjects<Row, number>>;
+  /** With a weaker `consistency`, the `index` of a read may be null. */
+  query<Row = Record<string, SqlValue>>(
+    sql: string,
     options: QueryOptions & AsObjects,
   ): Promise<RowObjects<Row>>;
+  /* oxlint-disable no-unused-vars -- only with equal type parameters can a wrapper of the overloads infer its own parameters */
   /** Without `rows: 'objects'`, each row is an array. */
-  // oxlint-disable-next-line no-unused-vars -- only with equal type parameters can a wrapper of the overloads infer its own parameters
+  query<_Row = unknown>(sql: string, options?: QueryOptions<'linearizable'>): Promise<QueryResult<number>>;
+  /** With a weaker `consistency`, the `index` of a read may be null. */
   query<_Row = unknown>(sql: string, options?: QueryOptions): Promise<QueryResult>;
+  /* oxlint-enable no-unused-vars */
   async query(sql: string, options: QueryOptions & Partial<AsObjects> = {}): Promise<unknown> {
     let isPlain = false;
     try {
@@ -326,7 +335,7 @@ export class PortableManager implements AsyncDisposable {
           return span === undefined ? call : withNodeId(span, call);
         },
       );
-      return withRowsAs(options, result);
+      return withRowsAs(options, withIndex(options, result));
     } catch (error) {
       const explained = isPlain ? this.#shards.explain(error, [mainGroup]) : error;
       this.#rejected?.record('query', explained);
@@ -393,7 +402,7 @@ export class PortableManager implements AsyncDisposable {
   onMessage<K extends MessageKind>(
     kind: K,
     handler: MessageHandler<K>,
-    options: { readonly topic?: string } = {},
+    options: { readonly topic?: string | undefined } = {},
   ): () => void {
     calls.check('onMessage', { kind, handler }, options);
     const { topic } = options;
@@ -763,7 +772,7 @@ export class PortableManager implements AsyncDisposable {
    * the trace as a string. Application data is redacted unless `values` is true.
    * @throws ClusterError `MANAGER_CONFIG_INVALID` if `trace.steps` is 0.
    */
-  async dumpTrace(path?: string, options: { readonly values?: boolean } = {}): Promise<string> {
+  async dumpTrace(path?: string, options: { readonly values?: boolean | undefined } = {}): Promise<string> {
     calls.check('dumpTrace', path === undefined ? {} : { path }, options);
     const { recording } = this.#environment;
     if (recording?.tracer === undefined)
@@ -854,7 +863,7 @@ export class PortableManager implements AsyncDisposable {
    */
   async addNode(
     node: Pick<NodeInfo, 'id'> & { readonly addr?: string | undefined },
-    options: CallOptions & { readonly voter?: boolean } = {},
+    options: CallOptions & { readonly voter?: boolean | undefined } = {},
   ): Promise<void> {
     calls.check('addNode', { node }, options);
     await this.#runtime.running('addNode').reconfiguration.add(node, options);
@@ -877,7 +886,10 @@ export class PortableManager implements AsyncDisposable {
    */
   async removeNode(
     nodeId: string,
-    options: CallOptions & { readonly bar?: boolean; readonly mustExist?: boolean } = {},
+    options: CallOptions & {
+      readonly bar?: boolean | undefined;
+      readonly mustExist?: boolean | undefined;
+    } = {},
   ): Promise<void> {
     calls.check('removeNode', { nodeId }, options);
     await this.#runtime.running('removeNode').reconfiguration.remove(nodeId, options);
@@ -939,7 +951,7 @@ export class PortableManager implements AsyncDisposable {
    * @param options `signal` cancels the wait for the quorum.
    * @throws ClusterError `MANAGER_LEAVE_CUT_SHORT`, which names the sessions that were lost because of the timeout.
    */
-  async leave(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+  async leave(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     calls.check('leave', {}, options);
     const leave = (): Promise<void> => this.#lifecycle.leave();
     return this.#isRunning ? this.#runtime.running('leave').departure.leave(options.signal, leave) : leave();

@@ -15,7 +15,7 @@ export type { Span, SpanAttributes, Tracing } from './network/tracing/tracing.ts
 /** What the spans contain. */
 export interface OpenTelemetryOptions {
   /** Whether spans include the SQL text, without literal values. Default: true. */
-  readonly queryText?: boolean;
+  readonly queryText?: boolean | undefined;
 }
 
 const kinds = { client: SpanKind.CLIENT, server: SpanKind.SERVER };

@@ -13,7 +13,7 @@ import {
   type Tracer,
   type WallClock,
 } from '@cluster/core';
-import { TimerLag, toPromise } from '@cluster/core/support';
+import { TimerLag, toPromise, withoutUndefined } from '@cluster/core/support';
 import { SnapshotFiles, WriteAheadLog } from '@cluster/raft';
 import type { AsyncContext } from '@cluster/sessions/support';
 import { Swim } from '@cluster/swim';
@@ -64,19 +64,21 @@ export interface SimulatedOptions<
   Shards extends ShardsSetting = readonly ShardInput[],
 > extends DatabasesInput<Shards> {
   /** As for `create()`. Settings of certificates, keys and files have no effect, and `backups.to` must be a store. */
-  readonly config?: Omit<ManagerConfigInput, 'backups'> & { readonly backups?: BackupsInput | undefined };
+  readonly config?:
+    | (Omit<ManagerConfigInput, 'backups'> & { readonly backups?: BackupsInput | undefined })
+    | undefined;
   /** Instead of a database. */
-  readonly stateMachine?: StateMachine;
+  readonly stateMachine?: StateMachine | undefined;
   /** As for `create()`: the node has no data directory, and loses everything in a restart. Default: false. */
-  readonly inMemory?: boolean;
+  readonly inMemory?: boolean | undefined;
   /** Maps keys to replicas. */
-  readonly replicas?: ReplicaMap;
+  readonly replicas?: ReplicaMap | undefined;
   /** As for `create()`. */
-  readonly tracing?: Tracing;
+  readonly tracing?: Tracing | undefined;
   /** Stores what `backup(path)` produces. Without it, that call fails. */
-  readonly writeBackup?: (path: string, chunks: AsyncIterable<Uint8Array>) => Promise<void>;
+  readonly writeBackup?: ((path: string, chunks: AsyncIterable<Uint8Array>) => Promise<void>) | undefined;
   /** Without it, `forClient()` and `Query` handlers act for the node. @internal */
-  readonly asyncContext?: <V>() => AsyncContext<V>;
+  readonly asyncContext?: (<V>() => AsyncContext<V>) | undefined;
 }
 
 const gossipPort = 7946;
@@ -155,7 +157,7 @@ function nodePorts(ports: SimulatedPorts, inMemory: boolean): NodePorts {
               const watch = onProblem && { clock, onProblem };
               const storage = new WriteAheadLog({
                 ...smallWal,
-                ...wal,
+                ...withoutUndefined(wal),
                 disk,
                 watch,
                 directory: `${folder}/wal`,

@@ -31,6 +31,6 @@ export const sqlErrors = {
 export type SqlErrorCode = keyof typeof sqlErrors;
 
 /** The cluster's error class, typed with the codes of the database and the manager, so that a misspelt code does not compile. */
-export const ClusterError: ClusterErrorClass<SqlErrorCode | ClusterErrorCode> = AnyClusterError;
+export const ClusterError: ClusterErrorClass<ClusterErrorCode> = AnyClusterError;
 /** An error of the database or of the manager. */
-export type ClusterError = AnyClusterError<SqlErrorCode | ClusterErrorCode>;
+export type ClusterError = AnyClusterError<ClusterErrorCode>;

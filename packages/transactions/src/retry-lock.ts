@@ -8,7 +8,7 @@ import { mainParticipant } from './ports/participant.ts';
 const waitCodes = /^(?:RAFT_TIMEOUT|MANAGER_(?:QUERY_TIMEOUT|DATA_HELD|TRANSACTION_REFUSED))$/;
 
 interface Databases {
-  readonly isShard?: (participant: string) => boolean;
+  readonly isShard?: ((participant: string) => boolean) | undefined;
 }
 
 export class RetryLock {

@@ -12,6 +12,7 @@ import {
   onAbort,
   throwIfAborted,
   toPromise,
+  withoutUndefined,
 } from '@cluster/core/support';
 import type { ControlStore, NodeLease } from '@cluster/leases';
 import * as z from 'zod';
@@ -34,17 +35,17 @@ import { defaultTargetOf, statementTargetOf, type Target } from './statement-tar
 /** Options of a statement in a transaction. */
 export interface StatementOptions {
   /** Positional parameters as an array, or named parameters as an object. */
-  readonly params?: SqlParams;
+  readonly params?: SqlParams | undefined;
   /** The database that runs the statement: a name from `participants` or `shards`. Default: the `database` of the cluster. */
-  readonly participant?: string;
+  readonly participant?: string | undefined;
   /** Runs the statement in the shard of this key. Default: the `shardKey` of the transaction. */
-  readonly shardKey?: ShardKey;
+  readonly shardKey?: ShardKey | undefined;
 }
 
 /** Options of a transaction. */
 export interface TransactionOptions extends CallOptions {
   /** Statements that select no database run in the shard of this key. */
-  readonly shardKey?: ShardKey;
+  readonly shardKey?: ShardKey | undefined;
 }
 
 /** A transaction across one or more databases. */
@@ -100,11 +101,13 @@ export interface TransactionParts {
   /** Whether no known node hosts this database, but one that has just connected may. */
   readonly mayAppear: (participant: string) => boolean;
   /** Whether this database is a shard. Unlike an application's participant, it has a write lock. */
-  readonly isShard?: (participant: string) => boolean;
+  readonly isShard?: ((participant: string) => boolean) | undefined;
   /** Resolves a shard key. Without it, keys are rejected. */
-  readonly shardOf?: (selector: ShardSelector, options: CallOptions) => Promise<{ readonly name: string }>;
+  readonly shardOf?:
+    | ((selector: ShardSelector, options: CallOptions) => Promise<{ readonly name: string }>)
+    | undefined;
   /** Names the cause in an error if one of these databases is unavailable. It returns an error of its own unchanged. */
-  readonly explain?: (error: ClusterError, databases: Iterable<string>) => ClusterError;
+  readonly explain?: ((error: ClusterError, databases: Iterable<string>) => ClusterError) | undefined;
   readonly nodeId: string;
   readonly timeoutMs: number;
 }
@@ -318,10 +321,9 @@ class OpenTransaction implements Transaction {
     check(statementSchema, where, 'query(options)');
     if (typeof text !== 'string' || text === '')
       throw argumentError(invalid, 'query(sql) must be a non-empty string', text);
-    const options = {
-      ...copyOptions(where),
-      ...(isOptions(text, given) ? copyOptions(given) : { params: given }),
-    };
+    const own: StatementOptions = isOptions(text, given) ? copyOptions(given) : { params: given };
+    // An undefined option does not override `where`. It keeps its key, because a lone `shardKey: undefined` is rejected.
+    const options: StatementOptions = Object.assign({}, own, copyOptions(where), withoutUndefined(own));
     check(statementSchema, options, 'query(options)');
     const { sql, params } = withNumbers(text, options.params, 'query(params)');
     const target = statementTargetOf(options) ?? this.#target;

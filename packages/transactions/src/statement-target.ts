@@ -4,7 +4,7 @@ import { argumentError, closestName } from '@cluster/core/support';
 import { mainParticipant } from './ports/participant.ts';
 import { hasShardKey, type ShardOptions, type ShardSelector } from './ports/shard-selector.ts';
 
-type Options = ShardOptions & { readonly participant?: string };
+type Options = ShardOptions & { readonly participant?: string | undefined };
 
 /** A database, or the error of the statements that would use it. */
 export type Target = ShardSelector | ClusterError;

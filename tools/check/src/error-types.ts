@@ -1,6 +1,6 @@
 /**
- * Every code that a manager throws as a plain string, in core. The types of a database name them, and it has neither the manager nor the
- * packages underneath.
+ * Every code that a manager throws as a plain string, in core. The manager passes on the errors of `@cluster/sql`, and
+ * neither package depends on the other.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ export const errorTypes: GeneratedFolder = {
     const { dependencies } = JSON.parse(readFileSync(manifest, 'utf8')) as {
       readonly dependencies: Readonly<Record<string, string>>;
     };
-    const names = ['@cluster/manager', ...Object.keys(dependencies)]
+    const names = ['@cluster/manager', '@cluster/sql', ...Object.keys(dependencies)]
       .filter((name) => name.startsWith('@cluster/'))
       .map((name) => name.slice('@cluster/'.length));
     const lists = names.map((name) => errorsOf({ name, folder: join(root, 'packages', name) }));
@@ -28,7 +28,7 @@ export const errorTypes: GeneratedFolder = {
     return new Map([
       [
         file,
-        `/** Generated from the lists of the packages by \`pnpm diagrams\`. */\n\n/** Every code that a manager or a client throws; a database has codes of its own. */\nexport type ClusterErrorCode =\n${lines.join('').trimEnd()};\n`,
+        `/** Generated from the lists of the packages by \`pnpm diagrams\`. */\n\n/** Every code that a manager or a client throws, including those of SQLite. Your own database adds its codes. */\nexport type ClusterErrorCode =\n${lines.join('').trimEnd()};\n`,
       ],
     ]);
   },

@@ -7,15 +7,15 @@ export interface Context {
   /** Standard output: results. */
   readonly out: (text: string) => void;
   /** Standard output without the escaping of control characters, for data. Missing if it is a terminal. */
-  readonly exactOut?: (text: string) => void;
+  readonly exactOut?: ((text: string) => void) | undefined;
   /** Resolves when standard output has taken what was written, and rejects if it cannot. */
-  readonly flush?: () => Promise<void>;
+  readonly flush?: (() => Promise<void>) | undefined;
   /** Standard error: progress and errors. */
   readonly err: (text: string) => void;
   /** Null unless standard input and output are both terminals. */
   readonly terminal: { readonly input: ReadStream; readonly output: WriteStream } | null;
   /** Standard input, for a script. */
-  readonly input?: () => NodeJS.ReadableStream;
+  readonly input?: (() => NodeJS.ReadableStream) | undefined;
   /** Whether to colour what goes to `out`. */
   readonly colour: boolean;
 }

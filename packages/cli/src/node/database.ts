@@ -124,7 +124,7 @@ export async function withDatabase(
 }
 
 /** All pods of a StatefulSet have the same list. One that is not in it waits for `cluster add`, and does not stay a gateway forever. */
-async function votersOf(settings: CreateOptions): Promise<Pick<CreateOptions, 'voters'>> {
+async function votersOf(settings: CreateOptions): Promise<{ readonly voters?: readonly string[] }> {
   const { voters } = settings;
   if (voters === undefined || 'expect' in voters) return {};
   const { ClusterNetworkManager } = await import('@cluster/manager/node');

@@ -1,6 +1,6 @@
 /** Generated from the lists of the packages by `pnpm diagrams`. */
 
-/** Every code that a manager or a client throws; a database has codes of its own. */
+/** Every code that a manager or a client throws, including those of SQLite. Your own database adds its codes. */
 export type ClusterErrorCode =
   | 'BALANCER_ABORTED'
   | 'BALANCER_ARGUMENT_INVALID'
@@ -126,6 +126,8 @@ export type ClusterErrorCode =
   | 'MANAGER_WATCH_UNSUPPORTED'
   | 'MANAGER_WRITES_BLOCKED'
   | 'MANAGER_WRITE_PENDING'
+  | 'METRICS_KIND_MISMATCH'
+  | 'METRICS_NAME_INVALID'
   | 'NET_ADDRESS_INVALID'
   | 'NET_ADDRESS_IN_USE'
   | 'NET_ADDRESS_NOT_AVAILABLE'
@@ -184,6 +186,23 @@ export type ClusterErrorCode =
   | 'RAFT_TRANSFER_TARGET_UNKNOWN'
   | 'RAFT_TRANSFER_UNDER_WAY'
   | 'RAFT_VOTERS_DIFFER'
+  | 'SQL_ARGUMENT_INVALID'
+  | 'SQL_CORRUPT'
+  | 'SQL_DATABASE_FAILED'
+  | 'SQL_DISK_FULL'
+  | 'SQL_EMPTY'
+  | 'SQL_IDEMPOTENCY_KEY_REUSED'
+  | 'SQL_MEMORY_LIMIT'
+  | 'SQL_MIGRATION_CHANGED'
+  | 'SQL_NODES_OUTDATED'
+  | 'SQL_NOT_ALLOWED'
+  | 'SQL_NO_CONNECTION'
+  | 'SQL_PARAMETERS_UNNAMED'
+  | 'SQL_PARAMETER_COUNT'
+  | 'SQL_REJECTED'
+  | 'SQL_RESULT_TOO_LARGE'
+  | 'SQL_WRITES_WAIT'
+  | 'SQL_WRITE_TOO_LONG'
   | 'SWIM_ABORTED'
   | 'SWIM_ADDRESS_NOT_ALLOWED'
   | 'SWIM_ARGUMENT_INVALID'

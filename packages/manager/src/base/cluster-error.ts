@@ -8,8 +8,8 @@ import {
 export type { ClusterErrorCode };
 
 /**
- * The one error type of the cluster, with the codes that a manager or a client throws: one that is misspelt does not compile. With
- * `@cluster/sql` import it from there, with the codes of the database.
+ * The one error type of the cluster, with the codes that a manager or a client throws: one that is misspelt does not compile. They
+ * include the `SQL_…` codes. Name those of your own database in the call: `ClusterError.is<'CONFLICT'>(error)`.
  */
 export const ClusterError: ClusterErrorClass<ClusterErrorCode> = AnyClusterError;
 /** An error of a manager or a client. */

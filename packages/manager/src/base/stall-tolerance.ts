@@ -1,4 +1,5 @@
 /** Derives the failure detection timeouts from `stallToleranceMs`. Settings that the application gives itself take precedence. */
+import { withoutUndefined } from '@cluster/core/support';
 
 type Section = Readonly<Record<string, unknown>>;
 
@@ -13,13 +14,14 @@ interface Timeouts {
 }
 
 /** For settings that constrain each other: none is derived if the application gives one of them, or one of `others`. */
-const unlessGiven = (given: Section = {}, derived: Section, ...others: readonly string[]): Section =>
+const unlessGiven = (given: Section, derived: Section, ...others: readonly string[]): Section =>
   [...Object.keys(derived), ...others].some((name) => given[name] !== undefined)
     ? given
     : { ...given, ...derived };
 
 /** Each timeout is its default plus the stalls that can add up on the path that it covers. */
 export function withStallTolerance(input: Timeouts, stallMs: number): Timeouts {
+  const [raft, swim] = [withoutUndefined(input.raft), withoutUndefined(input.swim)];
   const { coordination = {}, queryTimeoutMs = 10_000 + 6 * stallMs } = input;
   const election = {
     electionTimeoutMinMs: 250 + Math.ceil(1.5 * stallMs),
@@ -36,15 +38,15 @@ export function withStallTolerance(input: Timeouts, stallMs: number): Timeouts {
       ...coordination,
       leaseTtlMs: coordination.leaseTtlMs ?? 4000 + 6 * stallMs,
     },
-    raft: { proposalTimeoutMs: 5000 + 4 * stallMs, ...unlessGiven(input.raft, election, 'heartbeatMs') },
-    swim: unlessGiven(input.swim, suspicion, 'preset', 'probePeriodMs'),
+    raft: { proposalTimeoutMs: 5000 + 4 * stallMs, ...unlessGiven(raft, election, 'heartbeatMs') },
+    swim: unlessGiven(swim, suspicion, 'preset', 'probePeriodMs'),
     messaging: {
       dialTimeoutMs: 3000 + 2 * stallMs,
       handshakeTimeoutMs: 3000 + 2 * stallMs,
       pingTimeoutMs: 2000 + 2 * stallMs,
       requestTimeoutMs: 5000 + 2 * stallMs,
       writeTimeoutMs: 10_000 + 2 * stallMs,
-      ...input.messaging,
+      ...withoutUndefined(input.messaging),
     },
   };
 }

@@ -8,9 +8,9 @@ import { openS3Store } from './archive-stores/s3-store.ts';
 /** Options of `archiveStore()`. */
 export interface OpenArchiveOptions {
   /** Whether a missing directory is an empty archive, which the first `put` creates. By default it is an error. A bucket must always exist. */
-  readonly create?: boolean;
+  readonly create?: boolean | undefined;
   /** The `AWS_…` environment variables. Default: those of this process. */
-  readonly env?: Readonly<Record<string, string | undefined>>;
+  readonly env?: Readonly<Record<string, string | undefined>> | undefined;
 }
 
 /** A scheme has at least two letters, unlike a Windows drive. It also matches a mistyped `s3:/bucket`, which must not become a directory. */

@@ -4,7 +4,7 @@ import { setMaxListeners } from 'node:events';
 import { parseBalancerConfig } from '@cluster/balancer/support';
 import { type AnyLogger, type Address, type ClusterError, MetricsRegistry } from '@cluster/core';
 import { systemClock } from '@cluster/core/node';
-import { guardedLogger, withCallerFrames } from '@cluster/core/support';
+import { guardedLogger, withCallerFrames, withoutUndefined } from '@cluster/core/support';
 import { startTransport } from '@cluster/transport/node';
 import { MemberDirectory } from '../network/membership/directory.ts';
 import { messengerComponent } from '../network/messaging/transport-adapter.ts';
@@ -38,25 +38,25 @@ export interface ConnectOptions {
     | string
     | readonly (string | { readonly nodeId: string; readonly address: string | Address })[];
   /** Datacenter of this client: reads prefer replicas there. Default: measured latency decides. */
-  readonly datacenter?: string;
+  readonly datacenter?: string | undefined;
   /** Rack of this client, within its datacenter. */
-  readonly rack?: string;
+  readonly rack?: string | undefined;
   /** Load balancing strategy for reads. Default `adaptive`. */
-  readonly strategy?: RoutingStrategy;
+  readonly strategy?: RoutingStrategy | undefined;
   /** Further settings of `@cluster/balancer`, such as `ejection` and `hedging`. */
-  readonly balancer?: BalancerSettings;
+  readonly balancer?: BalancerSettings | undefined;
   /**
    * The `classify` of the nodes' `engineDatabase()`. With it, the client sends each write directly to the leader, and balances every read.
    * Without it, the client learns from a node's rejection which statements write. It applies to the queries of all groups.
    */
-  readonly classify?: EngineDatabaseOptions['classify'];
+  readonly classify?: EngineDatabaseOptions['classify'] | undefined;
   /** Timeout of the initial connection. Default 5,000 ms. */
-  readonly connectTimeoutMs?: number;
+  readonly connectTimeoutMs?: number | undefined;
   /** Default timeout of a query. Default 10,000 ms. */
-  readonly queryTimeoutMs?: number;
+  readonly queryTimeoutMs?: number | undefined;
   /** How long a node may be unresponsive before a query is retried on another one. Default 2,000 ms. */
-  readonly attemptTimeoutMs?: number;
-  readonly logger?: AnyLogger;
+  readonly attemptTimeoutMs?: number | undefined;
+  readonly logger?: AnyLogger | undefined;
 }
 
 /** Delay before the nodes are retried. */
@@ -82,7 +82,10 @@ export class ClusterClient extends PortableClient {
     const given = Object.entries({ datacenter, rack, strategy }).filter(
       ([, value]) => value !== undefined && value !== '',
     );
-    const settings: BalancerSettings = { ...Object.fromEntries(given), ...options.balancer };
+    const settings: BalancerSettings = {
+      ...Object.fromEntries(given),
+      ...withoutUndefined(options.balancer),
+    };
     parseBalancerConfig(settings);
     const entries = typeof options.nodes === 'string' ? [options.nodes] : options.nodes;
     const seeds = entries.filter((entry) => typeof entry === 'string');

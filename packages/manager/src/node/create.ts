@@ -57,20 +57,26 @@ import { TraceService } from './traces/trace-service.ts';
 /** Settings of the underlying packages, except those that the manager sets itself. */
 interface SectionOptions {
   /** Raft settings. */
-  readonly raft?: Partial<Omit<RaftConfigInput, 'nodeId' | 'groupId' | 'voters'>> & {
-    /** Settings of the write-ahead log, used if there is a `dataDir`. */
-    readonly wal?: WalConfigInput;
-  };
+  readonly raft?:
+    | (Partial<Omit<RaftConfigInput, 'nodeId' | 'groupId' | 'voters'>> & {
+        /** Settings of the write-ahead log, used if there is a `dataDir`. */
+        readonly wal?: WalConfigInput | undefined;
+      })
+    | undefined;
   /** SWIM membership settings. */
-  readonly swim?: Partial<Omit<SwimConfigInput, 'name' | 'bind' | 'tags' | 'gossipKeys' | 'gossipPlaintext'>>;
+  readonly swim?:
+    | Partial<Omit<SwimConfigInput, 'name' | 'bind' | 'tags' | 'gossipKeys' | 'gossipPlaintext'>>
+    | undefined;
   /** Transport settings. */
-  readonly messaging?: Partial<Omit<TransportConfigInput, 'nodeId' | 'clusterName' | 'bind' | 'codecHashes'>>;
+  readonly messaging?:
+    | Partial<Omit<TransportConfigInput, 'nodeId' | 'clusterName' | 'bind' | 'codecHashes'>>
+    | undefined;
   /** Load balancer settings. */
-  readonly balancer?: BalancerConfigInput;
+  readonly balancer?: BalancerConfigInput | undefined;
   /** Path monitoring settings. */
-  readonly health?: HealthConfigInput;
+  readonly health?: HealthConfigInput | undefined;
   /** Enables the quorum lease, which decides which side of a partition stays active. Use the same value on every node. */
-  readonly quorum?: QuorumSettings;
+  readonly quorum?: QuorumSettings | undefined;
 }
 
 /** The options of `create()`. None is required for a node on loopback. */
@@ -82,17 +88,17 @@ export interface CreateOptions
   /** Continuous backup, for point-in-time recovery. Use the same value on every node. Default: disabled. */
   readonly backups?: BackupsInput | undefined;
   /** Executes queries and applies writes. */
-  readonly database?: Database;
+  readonly database?: Database | undefined;
   /** Applies proposed commands if there is no database. Default: commands are committed and have an empty result. */
-  readonly stateMachine?: StateMachine;
+  readonly stateMachine?: StateMachine | undefined;
   /** Maps keys to replicas: a query with a `key` is routed to them first. */
-  readonly replicas?: ReplicaMap;
+  readonly replicas?: ReplicaMap | undefined;
   /** `console`, a pino or bunyan logger, or a `Logger`. Default: warnings and errors to standard error. */
-  readonly logger?: AnyLogger;
+  readonly logger?: AnyLogger | undefined;
   /** Default: a new registry. */
-  readonly metrics?: MetricsRegistry;
+  readonly metrics?: MetricsRegistry | undefined;
   /** Records a span for each query, message, transaction and session call: see `openTelemetry()`. */
-  readonly tracing?: Tracing;
+  readonly tracing?: Tracing | undefined;
   /** The steps to keep for `dumpTrace()`, or a trace of `startTrace()` that other packages share. */
   readonly trace?: ManagerConfigInput['trace'] | SharedTrace;
 }

@@ -20,18 +20,20 @@ import { completeAddresses } from './short-addresses.ts';
 /** The sources of `settings()`. */
 export interface SettingsSources {
   /** Default: that of this process. */
-  readonly env?: Readonly<Record<string, string | undefined>>;
+  readonly env?: Readonly<Record<string, string | undefined>> | undefined;
   /** A JSON file with settings for `create()`. Default: the one that `CLUSTER_CONFIG` names. */
   readonly file?: string | undefined;
   /** Settings as strings, by key, such as `transport.bind`. They override all other sources. */
-  readonly options?: Readonly<Record<string, string | undefined>>;
+  readonly options?: Readonly<Record<string, string | undefined>> | undefined;
   /**
    * Further settings of your program, which are read in the same way and returned with the others: their types by key,
    * such as `{ 'http.port': 'number' }`. Remove them before `create()`.
    */
-  readonly extra?: Readonly<Record<string, 'string' | 'string[]' | 'number' | 'boolean' | 'object'>>;
+  readonly extra?:
+    | Readonly<Record<string, 'string' | 'string[]' | 'number' | 'boolean' | 'object'>>
+    | undefined;
   /** Receives a warning for each `CLUSTER_` variable that is ignored. Default: standard error. */
-  readonly logger?: Logger;
+  readonly logger?: Logger | undefined;
 }
 
 type Setting = Pick<ConfigEntry, 'key' | 'type'>;

@@ -1,4 +1,5 @@
 /** Shorthand addresses that other servers accept too: `:7946`, a bare host, an IPv6 address without brackets. */
+import { withoutUndefined } from '@cluster/core/support';
 import { isIPv4, isIPv6, SocketAddress } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { isWildcard, splitAddress } from '../base/config.ts';
@@ -31,7 +32,7 @@ export function completeAddresses<Settings extends AddressSettings>(
   const bind = onAllInterfaces(given, gossipPort);
   return {
     ...settings,
-    ...present({
+    ...withoutUndefined({
       bind,
       advertise: withPort(advertise, gossipPort) ?? inferAdvertise(bind, join, ownAddresses),
       join: Array.isArray(join) ? join.map(seed) : join,
@@ -52,13 +53,10 @@ const seed = (entry: unknown): unknown => {
   return kind === 'dns+srv:' ? entry : `${kind}${String(withPort(address, gossipPort))}`;
 };
 
-const present = (fields: object): object =>
-  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
-
 function inside(section: unknown, bound: (address: unknown) => unknown, port: number): unknown {
   if (typeof section !== 'object' || section === null) return section;
   const { bind, advertise } = section as { readonly bind?: unknown; readonly advertise?: unknown };
-  return { ...section, ...present({ bind: bound(bind), advertise: withPort(advertise, port) }) };
+  return { ...section, ...withoutUndefined({ bind: bound(bind), advertise: withPort(advertise, port) }) };
 }
 
 /** Expands a listen address: `:port` means all IPv4 interfaces, and a bare host gets the default port. */

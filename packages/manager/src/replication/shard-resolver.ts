@@ -22,9 +22,9 @@ import { mayBeQuorumLoss, type QuorumLoss, withQuorumLoss } from './quorum-loss.
 type Selector = { readonly [Field in keyof ShardSelector]?: ShardSelector[Field] | undefined };
 type Options = CallOptions &
   ShardOptions & {
-    readonly participant?: string;
-    readonly params?: SqlParams;
-    readonly session?: SessionMark;
+    readonly participant?: string | undefined;
+    readonly params?: SqlParams | undefined;
+    readonly session?: SessionMark | undefined;
   };
 
 const main: ShardInfo = { group: mainGroup, name: mainParticipant };

@@ -1,6 +1,7 @@
 /** The configuration sections of the underlying packages. Each package validates its section before anything is opened. */
 import { parseBalancerConfig } from '@cluster/balancer/support';
 import { ClusterError, parseConfig } from '@cluster/core';
+import { withoutUndefined } from '@cluster/core/support';
 import { parseHealthConfig } from '@cluster/health/support';
 import { raftConfigSchema, walConfigSchema } from '@cluster/raft/support';
 import { parseSwimConfig } from '@cluster/swim/support';
@@ -46,7 +47,7 @@ export function checkSections(config: ManagerConfig, problems?: ConfigProblems):
   const check = (section: Section, parse: () => unknown): void =>
     problems ? problems.check(() => parseSection(section, parse)) : parseSection(section, parse);
   const own = (section: Section): Settings => {
-    const settings = config[section] ?? {};
+    const settings = withoutUndefined(config[section]);
     const owned = ownedByManager[section];
     for (const [name, option] of Object.entries(owned))
       if (settings[name] !== undefined) check(section, () => refuseOwned(name, option));

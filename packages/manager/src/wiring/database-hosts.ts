@@ -33,7 +33,8 @@ function boundTo(manager: Manager, shard: Shard): DatabaseManager {
         const transaction = await manager.transactions.begin(options);
         return {
           id: transaction.id,
-          query: (sql, given, where) => transaction.query(sql, given, { participant: name, ...where }),
+          query: (sql, given, where) =>
+            transaction.query(sql, given, { ...where, participant: where?.participant ?? name }),
           commit: (call) => transaction.commit(call),
           abort: (reason) => transaction.abort(reason),
         };

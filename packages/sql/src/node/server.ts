@@ -27,41 +27,41 @@ export interface ServeSqlOptions extends ConnectionOptions {
    * Binds a float parameter without a fraction as INTEGER. `@libsql/client` sends every number as a float, so a TEXT column
    * then stores `4711` instead of `4711.0`. Give all servers the same value. Default false, as in libSQL.
    */
-  readonly integralFloatsAsIntegers?: boolean;
+  readonly integralFloatsAsIntegers?: boolean | undefined;
   /**
    * Reports a constraint violation with its extended code, such as `SQLITE_CONSTRAINT_UNIQUE`, instead of `SQLITE_CONSTRAINT`. Payload
    * needs that to recognise a duplicate. Give all servers the same value. Default false.
    */
-  readonly extendedErrorCodes?: boolean;
+  readonly extendedErrorCodes?: boolean | undefined;
   /** `host:port`; port 0 picks a free one. Default `127.0.0.1:8080`. A non-loopback address needs `tls` and a token. */
-  readonly bind?: string;
+  readonly bind?: string | undefined;
   /** The `authToken` of clients with all permissions. The server needs this, `tokens` or `allowAnonymous`. */
-  readonly token?: string;
+  readonly token?: string | undefined;
   /** Serves without any token, on a loopback address only. Every user of this machine can then read and write the database. */
-  readonly allowAnonymous?: boolean;
+  readonly allowAnonymous?: boolean | undefined;
   /** Further tokens by client name, as in `{ report: 'a secret' }`. The manager's `clients` setting defines their permissions. */
-  readonly tokens?: Readonly<Record<string, string>>;
+  readonly tokens?: Readonly<Record<string, string>> | undefined;
   /**
    * Names from `tokens`, for migration tools. All streams of such a token share `foreign_keys` and `legacy_alter_table` as one SQLite
    * connection does: per database, on every node, and without expiry. Give all servers the same value. Default: none.
    */
   readonly sharedPragmas?: readonly string[];
   /** A certificate that the clients trust, and its key: PEM strings, or paths of PEM files, which are reloaded when they change. */
-  readonly tls?: { readonly cert: string; readonly key: string };
+  readonly tls?: { readonly cert: string; readonly key: string } | undefined;
   /** Maximum number of connections. Default: 4096, or three quarters of the process's file descriptors if that is less. */
-  readonly connectionsMax?: number;
+  readonly connectionsMax?: number | undefined;
   /**
    * How long an idle HTTP connection stays open, in milliseconds. It must exceed the idle timeout of a load balancer in front. Default
    * 75,000.
    */
-  readonly idleTimeoutMs?: number;
+  readonly idleTimeoutMs?: number | undefined;
   /**
    * Set it behind a load balancer, so that `drain()` rejects no HTTP request. The server then keeps serving for so many milliseconds, in
    * which the load balancer notices that the node is not ready; 0 is enough for one without health checks. Next it stops listening, and
    * ends each connection with its next response. Open transactions continue through other nodes. Default: none, and `drain()` responds with
    * HTTP 503.
    */
-  readonly drainDelayMs?: number;
+  readonly drainDelayMs?: number | undefined;
 }
 
 /** A running server. */
@@ -72,7 +72,7 @@ export interface SqlServer {
    * Closes gracefully; call it before `manager.leave()`. New requests fail with HTTP 503 (but see `drainDelayMs`), or with `SQLITE_BUSY`
    * over WebSocket. Requests in flight and open transactions get `timeoutMs` (default 10,000) to finish. A call of `close()` ends the wait.
    */
-  drain(options?: { readonly timeoutMs?: number }): Promise<void>;
+  drain(options?: { readonly timeoutMs?: number | undefined }): Promise<void>;
   /** Rolls back open transactions, and closes all connections. */
   close(): Promise<void>;
 }

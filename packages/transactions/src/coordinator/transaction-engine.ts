@@ -47,12 +47,12 @@ export interface TransactionEngineOptions {
   /** The era of the control store. Null: not known yet. */
   readonly era: () => number | null;
   /** The name of the control store, for transaction IDs. Without it, a different cluster may mistake them for its own. */
-  readonly recordsName?: () => string | null;
+  readonly recordsName?: (() => string | null) | undefined;
   readonly participants: ParticipantCalls;
   /** Maximum number of open transactions. */
   readonly openMax: number;
   /** How often the engine looks for leftover records of finished transactions. Default: a minute. */
-  readonly sweepMs?: number;
+  readonly sweepMs?: number | undefined;
   readonly tracer: Tracer | undefined;
   /** Called when the core has thrown. The engine does nothing after that. */
   readonly onBug: (error: unknown) => void;

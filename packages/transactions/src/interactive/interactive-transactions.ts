@@ -45,10 +45,12 @@ export interface InteractiveTransactionsOptions {
   /** Called after an internal error, which has stopped these transactions. Default: the error is thrown. */
   readonly onBug?: ((error: unknown) => void) | undefined;
   /** Machines with injected bugs, for testing the invariant checkers. */
-  readonly machines?: {
-    readonly interactive?: typeof interactiveMachine | undefined;
-    readonly writeQueue?: typeof writeQueueMachine | undefined;
-  };
+  readonly machines?:
+    | {
+        readonly interactive?: typeof interactiveMachine | undefined;
+        readonly writeQueue?: typeof writeQueueMachine | undefined;
+      }
+    | undefined;
 }
 
 /** What the instances on one connection share. */

@@ -153,7 +153,10 @@ export class CheckedParticipant implements Participant {
     const message = `The participant ${this.#options.name} ${problem}.`;
     return {
       ok: false,
-      error: transactionsError('MANAGER_PARTICIPANT_FAILED', message, { retry: 'useless', ...details }),
+      error: transactionsError('MANAGER_PARTICIPANT_FAILED', message, {
+        ...details,
+        retry: details?.retry ?? 'useless',
+      }),
     };
   }
 }

@@ -46,9 +46,9 @@ export interface ParticipationEngineOptions {
    * The name of the control store; null if not known yet. Transactions of a different cluster are ignored. Without it, all count as this
    * cluster's.
    */
-  readonly recordsName?: () => string | null;
+  readonly recordsName?: (() => string | null) | undefined;
   /** A coordinator whose connection is lost counts as lost after this time. Default 500. */
-  readonly coordinatorLostMs?: number;
+  readonly coordinatorLostMs?: number | undefined;
   /** Called when a transaction was resolved from the control store, without its coordinator. */
   readonly onSettled: (key: PartKey, outcome: TransactionOutcome) => void;
   readonly tracer: Tracer | undefined;

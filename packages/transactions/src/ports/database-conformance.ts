@@ -12,7 +12,7 @@ export interface DatabaseFixture {
    */
   readonly open: (name: string) => Database | Promise<Database>;
   /** Writes that prepare an empty database, such as `CREATE TABLE`. */
-  readonly setUp?: readonly string[];
+  readonly setUp?: readonly string[] | undefined;
   /** A write that changes the result of `read` each time. If your language has random values or the current time, use them here. */
   readonly write: string;
   /** A read of everything that `write` changes. */

@@ -7,15 +7,15 @@ export type ShardKey = string | number | bigint;
 /** Selects the database of a call. With neither option, the call uses the main database, or a client's default database. */
 export interface ShardOptions {
   /** The Raft group: 0 for `database`, or that of a shard. */
-  readonly group?: number;
+  readonly group?: number | undefined;
   /** Selects the shard of this key; needs `shards: { count }`. An explicit `undefined` is rejected, unless another option selects one. */
-  readonly shardKey?: ShardKey;
+  readonly shardKey?: ShardKey | undefined;
 }
 
 /** Selects a database in any way. All given fields must select the same one. */
 export interface ShardSelector extends ShardOptions {
   /** `main`, or the name of a shard. */
-  readonly name?: string;
+  readonly name?: string | undefined;
 }
 
 /** Whether the options name a database. A further property such as `shard` is then the program's own, and not a misspelled `shardKey`. */
@@ -23,7 +23,7 @@ export const selectsDatabase = ({
   group,
   participant,
   shardKey,
-}: ShardOptions & { readonly participant?: string }): boolean =>
+}: ShardOptions & { readonly participant?: string | undefined }): boolean =>
   (group ?? participant ?? shardKey) !== undefined;
 
 /** The rule of the option `shardKey`, whose value `hasShardKey` validates. */
@@ -39,7 +39,7 @@ const isShardKey = (key: unknown): boolean =>
  */
 export function hasShardKey(
   call: string,
-  options: ShardSelector & { readonly participant?: string },
+  options: ShardSelector & { readonly participant?: string | undefined },
   code = 'MANAGER_ARGUMENT_INVALID',
 ): boolean {
   if (!('shardKey' in options)) return false;

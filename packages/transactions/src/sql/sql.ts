@@ -19,19 +19,22 @@ export interface StatementResult extends QueryRows {
   readonly lastInsertRowid: number | bigint | null;
 }
 
-/** The result of `query`. */
-export interface QueryResult extends StatementResult {
+/** The result of `query`. `Index` is `number` for a call that names no weaker `consistency`. */
+export interface QueryResult<Index extends number | null = number | null> extends StatementResult {
   /** The node that executed the read, or that proposed the write. */
   readonly nodeId: string;
   /**
    * The log index of a write. For a read it is a lower bound, for use as `minIndex`: the rows may include later writes.
-   * Null for a read that is not linearizable and has no `minIndex`.
+   * Null inside a transaction, and for a read with a weaker `consistency` and no `minIndex`. It is 0 if a `Query` handler has omitted it.
    */
-  readonly index: number | null;
+  readonly index: Index;
 }
 
 /** The result of `query` with `{ rows: 'objects' }`. Of several columns with the same name, the last one is kept. */
-export interface RowObjects<Row> extends Omit<QueryResult, 'rows'> {
+export interface RowObjects<Row, Index extends number | null = number | null> extends Omit<
+  QueryResult<Index>,
+  'rows'
+> {
   readonly rows: readonly Row[];
 }
 

@@ -123,7 +123,10 @@ export const importCommand: MakeCommand = ({ out, err, input }, done) =>
 const formatOf = (
   file: string,
   { delimiter, decimal, quote, lenient, null: nullText }: ImportFlags,
-): CsvImportOptions => ({
+): Pick<
+  CsvImportOptions,
+  'decimal' | 'delimiter' | 'expectedDelimiter' | 'lenient' | 'nullText' | 'quote'
+> => ({
   delimiter: /^(?:tab|\\t)$/.test(delimiter ?? '') ? '\t' : delimiter,
   expectedDelimiter: /\.tsv(?:\.gz)?$/i.test(file) ? '\t' : undefined,
   decimal,

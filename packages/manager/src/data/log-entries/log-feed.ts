@@ -18,12 +18,12 @@ import { decodeEntry, emptyAnchor, encodeAnchor } from './wire.ts';
 /** Options of `logEntries()`. */
 export interface LogEntriesOptions {
   /** The first log index to read; to resume, the index of the last entry plus one. Default: the entries after the call of `logEntries()`. */
-  readonly fromIndex?: number;
+  readonly fromIndex?: number | undefined;
   /** The Raft group: 0 for `database` (default), or that of a shard. */
-  readonly group?: number;
+  readonly group?: number | undefined;
   /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
-  readonly shardKey?: ShardKey;
-  readonly signal?: AbortSignal;
+  readonly shardKey?: ShardKey | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface LogFeedOptions {

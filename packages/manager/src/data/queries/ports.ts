@@ -13,7 +13,7 @@ export interface Route extends Disposable {
     readonly ok: boolean | null;
     /** The error that the node has returned. It may be the fault of the query. */
     readonly error?: unknown;
-    readonly latencyMs?: number;
+    readonly latencyMs?: number | undefined;
     readonly load?: LoadReport | undefined;
     /** Set if the caller's deadline or signal has ended the query. */
     readonly abortedBy?: 'timeout' | 'caller' | undefined;

@@ -189,8 +189,8 @@ export class QueryPaths {
         isMain
           ? dispatcher.send(to, message, call)
           : sendAsRequest(send, to, message, {
-              failFast: false,
               ...call,
+              failFast: call?.failFast ?? false,
               traceparent: messenger.traceparent?.(),
             }),
       holdsData: (id) => hosts().includes(id),

@@ -3,6 +3,7 @@
  * if the target is a replica, and adds the session mark that makes a write exactly-once.
  */
 import { ClusterError } from '@cluster/core';
+import { withoutUndefined } from '@cluster/core/support';
 import type { Database, SessionMark } from '@cluster/transactions';
 import { withCapturedParams } from '@cluster/transactions/support';
 import { type Deadline, messageTimeoutMs } from '../../base/deadline.ts';
@@ -59,7 +60,7 @@ export class SentQueries {
     const timeoutMs = message.timeoutMs ?? messageTimeoutMs(deadline.leftMs);
     const query = capturedQuery({ ...message, routed, timeoutMs });
     const ask = async (more: Partial<QueryMessage>): Promise<Answered> => {
-      const answer = await send(to, { ...query, ...more }, options);
+      const answer = await send(to, { ...query, ...withoutUndefined(more) }, options);
       return { answer, index: answer?.kind === 'QueryResult' ? answer.index : null };
     };
     const needsOwnWrites = query.consistency === 'read-your-writes';

@@ -139,7 +139,7 @@ export class Watches {
 
   async #groupOf(
     call: string,
-    options: CallOptions & ShardOptions & { readonly participant?: string },
+    options: CallOptions & ShardOptions & { readonly participant?: string | undefined },
     shards: Shards,
   ): Promise<number | null> {
     const { group, participant: name, shardKey } = options;

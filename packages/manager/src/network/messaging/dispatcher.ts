@@ -41,13 +41,13 @@ export interface SendMessageOptions extends CallOptions {
   /** Default `Normal`. */
   readonly priority?: Priority | undefined;
   /** `handled` (default) resolves when the remote handler has completed; `received` resolves on delivery. */
-  readonly ack?: 'handled' | 'received';
+  readonly ack?: 'handled' | 'received' | undefined;
   /** Rejects as soon as the connection is lost, instead of waiting for it to come back. Default false. */
-  readonly failFast?: boolean;
+  readonly failFast?: boolean | undefined;
   /** For `sendMessage` with a `Query`: the Raft group of its database, as for `query()`. A shard's query bypasses `Query` handlers. */
-  readonly group?: number;
+  readonly group?: number | undefined;
   /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
-  readonly shardKey?: ShardKey;
+  readonly shardKey?: ShardKey | undefined;
 }
 
 /** The result of a broadcast at one node. */

@@ -29,7 +29,7 @@ export interface SendOptions {
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Rejects with `MANAGER_PEER_LOST` as soon as the connection is lost, instead of waiting for the session to be resumed. */
-  readonly failFast?: boolean;
+  readonly failFast?: boolean | undefined;
   readonly traceparent?: string | undefined;
 }
 

@@ -9,15 +9,15 @@ export type ConformanceWrite = string | Uint8Array | EngineRequest;
 
 /** One instance of your implementation: a `stateMachine` or a `database`, as `create()` takes them. */
 export interface ConformanceReplica {
-  readonly stateMachine?: StateMachine | SimpleStateMachine;
-  readonly database?: Database;
+  readonly stateMachine?: StateMachine | SimpleStateMachine | undefined;
+  readonly database?: Database | undefined;
   /**
    * Returns all data of this replica, or a promise of it, without log indexes, client sessions or other metadata. It is
    * copied with `structuredClone`, and compared deeply. For a `database`, it may be a read statement instead.
    */
   readonly read: string | EngineRequest | (() => unknown);
   /** Releases what `open` has acquired. Called once, after the node has stopped. */
-  readonly close?: () => unknown;
+  readonly close?: (() => unknown) | undefined;
 }
 
 /** Your implementation, and a workload for it. */
@@ -25,7 +25,7 @@ export interface ConformanceFixture {
   /** Creates an instance that stores its data in `dir`, or in memory. The directory exists, and is passed again for a restart. */
   readonly open: (dir: string) => ConformanceReplica | Promise<ConformanceReplica>;
   /** Writes that prepare an empty state, such as `CREATE TABLE`. They run in order. */
-  readonly setUp?: readonly ConformanceWrite[];
+  readonly setUp?: readonly ConformanceWrite[] | undefined;
   /**
    * Returns write number `n`, counted from 0. Writes run concurrently, so each must succeed in any order.
    * Use every kind of command that you have.
@@ -35,11 +35,11 @@ export interface ConformanceFixture {
    * Returns rejected write number `n`: one that reaches `apply` and is rejected there in any state, ideally after it has made changes. The
    * suite mixes these with the other writes, and checks that each rolls back its own changes and no others.
    */
-  readonly rejectedWrite?: (n: number) => ConformanceWrite;
+  readonly rejectedWrite?: ((n: number) => ConformanceWrite) | undefined;
   /** Tables of a `database` to watch after `setUp`. The suite checks their changes and copies. */
-  readonly watch?: readonly string[];
+  readonly watch?: readonly string[] | undefined;
   /** How long one step of the suite may take. Default: 60,000. */
-  readonly stepTimeoutMs?: number;
+  readonly stepTimeoutMs?: number | undefined;
 }
 
 export const toRequest = (given: string | EngineRequest): EngineRequest =>

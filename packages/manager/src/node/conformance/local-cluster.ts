@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { silentLogger } from '@cluster/core';
+import { withoutUndefined } from '@cluster/core/support';
 import { codeOf } from '../../base/errors.ts';
 import { type CertificateAndKey, createAuthority, issueNodeCertificate } from '../authority.ts';
 import type { ClusterNetworkManager, CreateOptions } from '../create.ts';
@@ -89,7 +90,7 @@ export class LocalCluster {
         joinTimeoutMs: 600_000,
         logger: silentLogger,
         trace: { steps: 0 },
-        raft: { ...this.#options.raft, ...raft },
+        raft: { ...this.#options.raft, ...withoutUndefined(raft) },
         // All nodes share one event loop, often on a busy CI machine.
         stallToleranceMs: 20_000,
         attemptTimeoutMs: 5000,

@@ -29,18 +29,18 @@ export interface RollingRestartOptions extends CallOptions {
     context: { readonly epoch: number; readonly signal: AbortSignal },
   ) => Promise<void>;
   /** Delay between two nodes. Default 0 ms. */
-  readonly delayMs?: number;
+  readonly delayMs?: number | undefined;
   /** How long a restarted node must stay ready before the next node is restarted. Default 10,000 ms. */
-  readonly soakMs?: number;
+  readonly soakMs?: number | undefined;
   /** Called at each step. If it throws or rejects, the rolling restart halts. */
-  readonly onProgress?: (progress: RestartProgress) => void;
+  readonly onProgress?: ((progress: RestartProgress) => void) | undefined;
   /**
    * `false` restarts every node, whatever an unfinished restart has done. `true` only finishes such a restart, if there is one. By default,
    * the call resumes an unfinished restart with a warning, and otherwise starts a new one.
    */
-  readonly resume?: boolean;
+  readonly resume?: boolean | undefined;
   /** Removes the record of an unfinished rolling restart, and restarts nothing. */
-  readonly abandon?: boolean;
+  readonly abandon?: boolean | undefined;
 }
 
 export interface RestartServiceOptions extends Omit<RollingRestartParts, 'controlStore'> {

@@ -49,7 +49,7 @@ interface Outside {
   /** The term of its former or discarded log, so that the reported term never falls. */
   readonly term: () => number;
   /** Returns a function that asks a voter for the leader; null if the node knows no voters and expects none. */
-  readonly askVoters?: () => (() => Promise<string | null>) | null;
+  readonly askVoters?: (() => (() => Promise<string | null>) | null) | undefined;
 }
 
 /** The Raft leader, as this node sees it. */
@@ -118,7 +118,7 @@ export class Leadership {
 
   /** Future changes of leader and role, until this node leaves or stops. */
   events(
-    options: { readonly signal?: AbortSignal } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncIterableIterator<FailoverEvent | OverflowEvent> {
     calls.check('leadership.events', {}, options);
     this.#onUse();

@@ -55,7 +55,10 @@ export interface ReconfigurationOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-type RemoveOptions = CallOptions & { readonly bar?: boolean; readonly mustExist?: boolean };
+type RemoveOptions = CallOptions & {
+  readonly bar?: boolean | undefined;
+  readonly mustExist?: boolean | undefined;
+};
 
 const removedMax = 1024;
 /** How many names an error lists. */
@@ -103,7 +106,10 @@ export class Reconfiguration {
     });
   }
 
-  add(node: NewNode, { voter = true, ...call }: CallOptions & { readonly voter?: boolean }): Promise<void> {
+  add(
+    node: NewNode,
+    { voter = true, ...call }: CallOptions & { readonly voter?: boolean | undefined },
+  ): Promise<void> {
     const { id: nodeId } = node;
     const attempt = async (): Promise<void> => {
       const deadline = this.#deadline(call);

@@ -1,6 +1,6 @@
 /** Automatic voter management at a node with `voters: { expect }`: binds the engine to gossip and to the main group. */
 import { type CallOptions, complete } from '@cluster/core';
-import { describeError } from '@cluster/core/support';
+import { describeError, withoutUndefined } from '@cluster/core/support';
 import type { NodeContext } from '../../base/context.ts';
 import { Deadline } from '../../base/deadline.ts';
 import { tagNames } from '../../network/membership/node-info.ts';
@@ -61,7 +61,10 @@ export const isEligible = (
   nodeId: string,
   options: CallOptions = {},
 ): Promise<boolean> =>
-  tryControl(messenger, nodeId, controlMessages.autopilot, false, { ...call, ...options }).then(orThrow);
+  tryControl(messenger, nodeId, controlMessages.autopilot, false, {
+    ...call,
+    ...withoutUndefined(options),
+  }).then(orThrow);
 
 /** A spare does not know all shards of the cluster, so the leader checks its settings too. */
 async function mayPromote(

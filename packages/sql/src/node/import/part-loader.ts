@@ -35,9 +35,9 @@ export interface ImportResult extends ImportProgress {
 /** Options of an import. */
 export interface ImportOptions extends ShardOptions {
   /** Called after each chunk of the script, a few hundred kilobytes. */
-  readonly onProgress?: (progress: ImportProgress) => void;
+  readonly onProgress?: ((progress: ImportProgress) => void) | undefined;
   /** Whether foreign keys are enforced unless the script turns them off. Default false, as in `sqlite3`. */
-  readonly foreignKeys?: boolean;
+  readonly foreignKeys?: boolean | undefined;
   /** Called before an unfinished import resumes, with the number of statements, or of CSV rows, that are loaded already. */
   readonly onResume?: ((loaded: number) => void) | undefined;
   /**

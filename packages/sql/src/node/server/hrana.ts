@@ -44,8 +44,8 @@ const messageLengthMax = 1024;
 
 /** See the options of `serveSql()`. */
 export interface HranaOptions {
-  readonly integralFloatsAsIntegers?: boolean;
-  readonly extendedErrorCodes?: boolean;
+  readonly integralFloatsAsIntegers?: boolean | undefined;
+  readonly extendedErrorCodes?: boolean | undefined;
 }
 
 /** One stream: a connection, and the SQL that its client has stored. */

@@ -13,7 +13,9 @@ local.addAddress('::1', 'ipv6');
  * Validates options as `serveSql()` does, except for the address.
  * @throws ClusterError `SQL_ARGUMENT_INVALID`, or Node's error if the certificate cannot be used
  */
-export async function checkServerOptions(options: TokenOptions & { readonly tls?: KeyPair }): Promise<void> {
+export async function checkServerOptions(
+  options: TokenOptions & { readonly tls?: KeyPair | undefined },
+): Promise<void> {
   calls.check('serveSql', {}, options);
   // oxlint-disable-next-line typescript/no-meaningless-void-operator -- the constructor validates the options
   void new Tokens(options);

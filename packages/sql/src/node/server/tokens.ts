@@ -8,10 +8,10 @@ const hashOf = (text: string): string => hash('sha256', text);
 
 /** As in `ServeSqlOptions`. */
 export interface TokenOptions {
-  readonly token?: string;
-  readonly tokens?: Readonly<Record<string, string>>;
-  readonly sharedPragmas?: readonly string[];
-  readonly allowAnonymous?: boolean;
+  readonly token?: string | undefined;
+  readonly tokens?: Readonly<Record<string, string>> | undefined;
+  readonly sharedPragmas?: readonly string[] | undefined;
+  readonly allowAnonymous?: boolean | undefined;
 }
 
 export class Tokens {

@@ -25,17 +25,17 @@ import type { OnColumns } from './row-iterator.ts';
 /** Options of `rows()`. */
 export interface RowsOptions extends Pick<CallOptions, 'signal'> {
   /** Positional parameters (`?`) as an array, or named parameters (`:name`) as an object. */
-  readonly params?: SqlParams;
+  readonly params?: SqlParams | undefined;
   /** The Raft group: 0 for `database`, or that of a shard. Default: 0, or a client's default database. */
-  readonly group?: number;
+  readonly group?: number | undefined;
   /** Selects the shard of this key, in place of `group`. It needs `shards: { count }`. */
-  readonly shardKey?: ShardKey;
+  readonly shardKey?: ShardKey | undefined;
   /** Limits the wait for the snapshot and for each page from another node, not the whole stream. */
   readonly timeoutMs?: number | undefined;
   /** As for `query()`. Default `Normal`. */
   readonly priority?: Priority | undefined;
   /** As for `query()`. Default false. */
-  readonly local?: boolean;
+  readonly local?: boolean | undefined;
 }
 
 type Row = readonly SqlValue[];
