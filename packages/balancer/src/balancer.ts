@@ -648,9 +648,13 @@ export class Balancer {
   };
 
   readonly #beginStream: BeginStream = (route, uses) => {
-    if (this.#bug !== null || this.#core.placeOf(route, uses) === -1) return undefined;
-    const latencyMs = this.#nowMs() - this.#core.openedAtMs(route);
-    this.#dispatch({ type: 'STREAMING', route: routeId(route, uses) });
+    const core = this.#core;
+    const slot = this.#bug === null ? core.placeOf(route, uses) : -1;
+    if (slot === -1) return undefined;
+    const nowMs = this.#nowMs();
+    const latencyMs = nowMs - core.openedAtMs(route);
+    if (this.#isDirect() && core.isOrdinary(route, slot)) core.markAsStream(route, slot, nowMs);
+    else this.#dispatch({ type: 'STREAMING', route: routeId(route, uses) });
     return latencyMs;
   };
 

@@ -68,7 +68,9 @@ export class Runner {
    * over from one dead endpoint.
    */
   #budget = budgetMax;
-  #isStopped = false;
+  readonly #stop = new AbortController();
+  /** Aborts when the balancer stops. */
+  readonly stopped: AbortSignal = this.#stop.signal;
 
   constructor(clock: Clock, pick: (request: PickRequest) => Route | null) {
     this.#clock = clock;
@@ -77,7 +79,7 @@ export class Runner {
 
   async run<T>(send: (attempt: Attempt) => T | PromiseLike<T>, options: RunOptions): Promise<T> {
     const { idempotent = false, signal } = options;
-    if (signal?.aborted && !this.#isStopped) throw aborted(signal);
+    if (signal?.aborted && !this.stopped.aborted) throw aborted(signal);
     const tried: string[] = [];
     for (let route = this.first(options); ;) {
       const result = await this.#attempt(route, tried.length + 1, send, options);
@@ -91,7 +93,7 @@ export class Runner {
 
   /** The route of a request's first attempt. */
   first(request: PickRequest): Route {
-    if (this.#isStopped) throw balancerStopped();
+    if (this.stopped.aborted) throw balancerStopped();
     this.#budget = Math.min(budgetMax, this.#budget + budgetPerRequest);
     const route = this.#pick(request);
     if (route === null) throw noEndpoint();
@@ -115,7 +117,7 @@ export class Runner {
   }
 
   stop(): void {
-    this.#isStopped = true;
+    this.#stop.abort();
   }
 
   /** Always closes the route. Returns the error of a failed endpoint if it may be retried, and throws any other. */

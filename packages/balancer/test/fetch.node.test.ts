@@ -314,9 +314,13 @@ describe('a request is in flight', () => {
   it('for a second if its body is not read, which stays readable', async () => {
     const { send, clock, inFlight } = await over([(await serve()).url]);
     const response = await send('/');
-    clock.advance(999);
-    expect(inFlight()).toEqual([1]);
+    clock.advance(500);
+    await send('/');
+    clock.advance(499);
+    expect(inFlight()).toEqual([2]);
     clock.advance(1);
+    expect(inFlight()).toEqual([1]);
+    clock.advance(500);
     expect([inFlight(), await response.text()]).toEqual([[0], 'ok']);
   });
 

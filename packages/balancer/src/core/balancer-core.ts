@@ -312,6 +312,12 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     return isUsable;
   }
 
+  /** Exempts an open route from expiry. Outside of `handle`, only for an ordinary route. */
+  markAsStream(route: number, slot: number, nowMs: number): void {
+    this.#routes.markAsStream(route);
+    this.#failover.observeResponse(slot, nowMs - this.#routes.openedAtMs(route), nowMs);
+  }
+
   #observeTestSuccess(route: number, slot: number): void {
     this.#observeDiverted(route, true);
     if (this.#failover.isTested(slot)) this.#attribution.observeSuccess(slot, !this.isOrdinary(route, slot));
@@ -967,8 +973,7 @@ export class BalancerCore implements ProtocolCore<BalancerInput, BalancerEffect>
     const route = slotIn(id);
     const slot = this.placeOf(route, usesIn(id));
     if (slot === -1) return;
-    this.#routes.markAsStream(route);
-    this.#failover.observeResponse(slot, nowMs - this.#routes.openedAtMs(route), nowMs);
+    this.markAsStream(route, slot, nowMs);
     if (!this.isOrdinary(route, slot))
       out.emit({ type: 'setTimer', timer: `${streamTimer}${id}`, delayMs: streamProbeMs });
   }

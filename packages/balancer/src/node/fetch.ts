@@ -1,8 +1,4 @@
-/**
- * `balancer.fetch`: Node's `fetch` over the endpoints. The caller gets Node's own `Response`, whose body is observed but not wrapped. So
- * `url`, `clone()` and backpressure work as usual, and no chunk is copied.
- */
-import { finished, Readable } from 'node:stream';
+/** `balancer.fetch`: Node's `fetch` over the endpoints. The caller gets Node's own `Response`, so `url` and `clone()` work as usual. */
 import { type Clock, ClusterError } from '@cluster/core';
 import { addCallerFrames } from '@cluster/core/support';
 import { calls } from '../arguments.ts';
@@ -12,6 +8,7 @@ import type { Route } from '../route.ts';
 import { abortOutcome, type Runner, type RunOptions } from '../run.ts';
 import { followRedirect, isRedirect } from './fetch-redirect.ts';
 import { FetchRequest } from './fetch-request.ts';
+import { OpenBodies } from './open-bodies.ts';
 
 /** The options of `fetch`, and those of `run` that say how to route and retry. `priority` has the meaning that `fetch` gives it. */
 export interface FetchOptions
@@ -19,12 +16,6 @@ export interface FetchOptions
   /** Whether the request may be executed twice. Default: true for GET, HEAD, OPTIONS, PUT, DELETE and QUERY. */
   readonly idempotent?: boolean | undefined;
 }
-
-/** A body that the caller has not begun to read by then is no longer in flight. Many callers read only the status. */
-const unreadMs = 1000;
-
-/** Closes the route of a body that was abandoned halfway. */
-const abandoned = new FinalizationRegistry<Route>((route) => route.done({ ok: true }));
 
 /** An attempt that the endpoint has failed: with a 5xx response, or with an error. */
 type Failure = { readonly mayRetry: boolean } & (
@@ -38,12 +29,14 @@ const discard = (response: Response | undefined): void => void response?.body?.c
 export class Fetcher {
   readonly #runner: Runner;
   readonly #clock: Clock;
+  readonly #bodies: OpenBodies;
   /** Read once, so that a program may assign the balancer's `fetch` to the global one. */
   readonly #send = globalThis.fetch;
 
   constructor(runner: Runner, clock: Clock) {
     this.#runner = runner;
     this.#clock = clock;
+    this.#bodies = new OpenBodies(clock, runner.stopped);
   }
 
   readonly fetch = async (input: string | URL | Request, init?: FetchOptions): Promise<Response> => {
@@ -110,7 +103,7 @@ export class Fetcher {
       // The endpoint is not responsible for another server to which it has redirected.
       if (response.redirected && new URL(response.url).origin !== new URL(url).origin)
         route.done({ ok: true });
-      else if (response.status < 500) this.#closeAfterBody(route, response, request);
+      else if (response.status < 500) this.#bodies.add(route, response, request);
       else {
         route.done({ ok: false, error: { status: response.status } });
         return { response, mayRetry: idempotent };
@@ -132,20 +125,5 @@ export class Fetcher {
     } finally {
       timer?.cancel();
     }
-  }
-
-  /** No callback may hold the response: Node cancels an unread body when its response is garbage-collected. */
-  #closeAfterBody(route: Route, { body, headers }: Response, request: FetchRequest): void {
-    if (body === null || headers.get('content-length') === '0') return route.done({ ok: true });
-    route.streaming();
-    const timer = this.#clock.setTimer(unreadMs, () => {
-      if (Readable.isDisturbed(body as never)) abandoned.register(body, route);
-      else route.done({ ok: true });
-    });
-    finished(body as never, (error) => {
-      timer.cancel();
-      const { signal } = request.init;
-      route.done(error && signal?.aborted ? abortOutcome(signal) : { ok: !error });
-    });
   }
 }

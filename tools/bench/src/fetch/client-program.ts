@@ -2,7 +2,6 @@
 import { startBalancer } from '@cluster/balancer/node';
 import { silentLogger } from '@cluster/core';
 import { serveParent } from '@cluster/programs/child';
-import { BalancedPool, RetryAgent } from 'undici';
 import { ascending, quantile } from '../statistics.ts';
 
 export interface LoadOrder {
@@ -26,6 +25,9 @@ const fetching =
   async (path) =>
     (await send(origin + path, init)).text();
 
+/** Imported on demand, because undici installs its own global dispatcher, which the other contenders would use. */
+const poolOf = async (urls: string[]) => new (await import('undici')).default.BalancedPool(urls);
+
 /** All but the last use Node's `fetch`. */
 const contenders = {
   ours: async (endpoints) =>
@@ -34,14 +36,16 @@ const contenders = {
     let turn = 0;
     return (path) => fetching(fetch, urls[turn++ % urls.length] as string)(path);
   },
-  'BalancedPool fetch': (urls) => fetching(fetch, urls[0] as string, { dispatcher: new BalancedPool(urls) }),
-  // Like ours: three attempts, without a delay.
-  'with RetryAgent': (urls) =>
-    fetching(fetch, urls[0] as string, {
-      dispatcher: new RetryAgent(new BalancedPool(urls), { maxRetries: 2, minTimeout: 1, maxTimeout: 1 }),
-    }),
-  'BalancedPool request': (urls) => {
-    const pool = new BalancedPool(urls);
+  'BalancedPool fetch': async (urls) =>
+    fetching(fetch, urls[0] as string, { dispatcher: await poolOf(urls) }),
+  'with RetryAgent': async (urls) => {
+    const { RetryAgent } = (await import('undici')).default;
+    // Like ours: three attempts, with the least delay.
+    const dispatcher = new RetryAgent(await poolOf(urls), { maxRetries: 2, minTimeout: 1, maxTimeout: 1 });
+    return fetching(fetch, urls[0] as string, { dispatcher });
+  },
+  'BalancedPool request': async (urls) => {
+    const pool = await poolOf(urls);
     return async (path) => (await pool.request({ method: 'GET', path })).body.text();
   },
 } satisfies Record<string, (urls: string[]) => Get | Promise<Get>>;
