@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { ConnectOptions } from '@cluster/manager/node';
 import { hasCommand, type OtherCheckout, type Remote } from '@cluster/programs';
 import { findPostgres } from '@cluster/programs/postgres';
 import { startManagerProcesses } from '../manager/processes.ts';
@@ -47,9 +48,10 @@ interface Case {
   readonly clients: readonly number[];
   /**
    * Where our clients run. Default: in the leader's process. `spread`: in all three nodes. `http` and `light`: in another process, with
-   * `@libsql/client` and with the light client.
+   * `@libsql/client` and with the light client. `client`: in another process, with `libsqlClient()` on a `ClusterClient`, and compared with
+   * `http` instead of the peers.
    */
-  readonly at?: 'http' | 'light' | 'spread';
+  readonly at?: 'client' | 'http' | 'light' | 'spread';
 }
 
 const valueBytes = 256;
@@ -78,6 +80,14 @@ const allCases: Readonly<Record<string, Case>> = {
     work: 'transaction',
     clients: [1, 32],
     at: 'http',
+  },
+  'read-client': { title: 'read by key, ClusterClient', work: 'balance', clients: [1, 32], at: 'client' },
+  'insert-client': { title: 'INSERT, ClusterClient', work: 'executeInsert', clients: [1, 32], at: 'client' },
+  'transaction-client': {
+    title: 'transaction() of three statements, ClusterClient',
+    work: 'shortTransaction',
+    clients: [1, 32],
+    at: 'client',
   },
 };
 
@@ -110,7 +120,8 @@ type StartHttpClients = (url: string) => Promise<Record<'http' | 'light', Remote
 export async function benchSql(options: SqlBenchOptions, say: Say): Promise<BenchResult> {
   const { runMs, folder, beside, profile } = options;
   const cases = Object.entries(allCases).flatMap(([name, one]) => (options.cases.includes(name) ? one : []));
-  const isNeeded = (peer: string): boolean => cases.some(({ work }) => worksOf[peer]?.includes(work));
+  const isNeeded = (peer: string): boolean =>
+    cases.some(({ work, at }) => at !== 'client' && worksOf[peer]?.includes(work));
   const hasDqlite = beside === undefined && isNeeded('dqlite') && hasCommand('dqlite-benchmark', '--help');
   const hasPostgres = isNeeded('PostgreSQL') && findPostgres() !== undefined;
   const notes =
@@ -120,16 +131,18 @@ export async function benchSql(options: SqlBenchOptions, say: Say): Promise<Benc
     const node = 'sql/node-program.ts';
     const own = await place.bundle({ node, client: 'sql/client-program.ts' }, { withSql: true });
     const older = packagesOf && (await place.bundle({ node }, { withSql: true, packagesOf }));
-    const startClients = async (method: string, url: string): Promise<Remote> => {
+    const startClients = async (method: string, target: unknown): Promise<Remote> => {
       const clients = place.start('clients', own.client);
-      await clients.call(method, url);
+      await clients.call(method, target);
       return clients;
     };
     const startHttpClients: StartHttpClients = async (url) => ({
       http: [await startClients('connectHttp', url)],
       light: [await startClients('connectLight', url)],
     });
-    const ours = await startCluster(place, 'ours', own.node, profile, startHttpClients);
+    const ours = await startCluster(place, 'ours', own.node, profile, startHttpClients, (target) =>
+      startClients('connectCluster', target),
+    );
     const postgres = hasPostgres ? await startPostgresQuorum(place) : null;
     try {
       const postgresClients = postgres && (await startClients('connectPostgres', postgres.url));
@@ -149,9 +162,12 @@ export async function benchSql(options: SqlBenchOptions, say: Say): Promise<Benc
         }),
       };
       // What runs once for each entry of the log is compiled only after thousands of them, which one client would write in half a minute.
-      for (const name of ['ours', 'before'])
+      const overHttp: Run = (order) => ours.run({ ...order, at: 'http' });
+      const contendersOf = (at: Case['at']): typeof contenders =>
+        at === 'client' ? { ours: ours.run, HTTP: overHttp } : contenders;
+      for (const name of ['ours', 'before', 'HTTP'])
         for (const { work, at } of cases)
-          await contenders[name]?.({
+          await contendersOf(at)[name]?.({
             work,
             clients: 8,
             runMs: (warmUpRuns * runMs) / cases.length,
@@ -160,7 +176,7 @@ export async function benchSql(options: SqlBenchOptions, say: Say): Promise<Benc
       const rows: BenchRow[] = [];
       for (const one of cases)
         for (const clients of options.clients ?? one.clients)
-          rows.push(...(await compare(contenders, one, clients, options, say)));
+          rows.push(...(await compare(contendersOf(one.at), one, clients, options, say)));
       return {
         name: 'sql',
         config: { ...options, nodes: 3 },
@@ -205,7 +221,11 @@ async function compare(
   ];
   if (work === 'insert') figures.push(cost(`${label}, timers late, p99`, 'ms', ({ lateMs }) => lateMs));
   if (work === 'transaction') figures.push(cost(`${label}, log entries`, 'each', ({ entries }) => entries));
-  return comparedRows(samples, beside === undefined ? 'SQLite' : 'before', figures);
+  return comparedRows(
+    samples,
+    at === 'client' ? 'HTTP' : beside === undefined ? 'SQLite' : 'before',
+    figures,
+  );
 }
 
 /** Divides the clients among some processes. */
@@ -248,10 +268,15 @@ async function startCluster(
   program: string,
   profile: string | undefined,
   startHttpClients: StartHttpClients,
+  startClusterClient?: (options: ConnectOptions) => Promise<Remote>,
 ): Promise<Cluster> {
-  const { nodes, leader } = await startManagerProcesses(place, program);
+  const { credentials, nodes, leader } = await startManagerProcesses(place, program);
   await leader.call('fill');
+  const addresses = await callAll<string>(nodes, 'transportAddress');
+  const seeds = nodes.map(({ name: nodeId }, at) => ({ nodeId, address: addresses[at] as string }));
+  const client = await startClusterClient?.({ ...(await credentials.client('orm')), nodes: seeds });
   const hosts = {
+    client: client === undefined ? [] : [client],
     leader: [leader],
     spread: nodes,
     ...(await startHttpClients(await leader.call('serve'))),

@@ -1,5 +1,8 @@
-/** The clients of `bench sql` that have a process of their own: those of our HTTP server, and those of PostgreSQL. */
+/** The clients of `bench sql` that have a process of their own: those of our HTTP server, a `ClusterClient`, and those of PostgreSQL. */
+import { silentLogger } from '@cluster/core';
+import { ClusterClient, type ConnectOptions } from '@cluster/manager/node';
 import { serveParent } from '@cluster/programs/child';
+import { type LibsqlClient, libsqlClient } from '@cluster/sql';
 import { createClient } from '@libsql/client/http';
 import pg from 'pg';
 import { lightClient, type LightStatement } from './light-client.ts';
@@ -55,11 +58,25 @@ const singleStatements = (execute: (statement: LightStatement) => Promise<unknow
   executeInsert: () => execute(line),
 });
 
+const libsqlWorks = (client: Pick<LibsqlClient, 'batch' | 'execute' | 'transaction'>): Works => ({
+  ...tpcbOn(client),
+  ...singleStatements((statement) => client.execute(statement)),
+  shortTransaction: async () => {
+    const transaction = await client.transaction('write');
+    const read = anyBalance();
+    await transaction.execute(read);
+    await transaction.execute({ sql: "UPDATE accounts SET filler = 'seen' WHERE id = ?", args: read.args });
+    await transaction.execute(line);
+    await transaction.commit();
+  },
+});
+
 serveParent({
   connectPostgres,
-  connectHttp: (url: string) => {
-    const client = createClient({ url, concurrency: connectionsMax });
-    works = { ...tpcbOn(client), ...singleStatements((statement) => client.execute(statement)) };
+  connectHttp: (url: string) =>
+    void (works = libsqlWorks(createClient({ url, concurrency: connectionsMax }))),
+  connectCluster: async (options: ConnectOptions) => {
+    works = libsqlWorks(libsqlClient(await ClusterClient.connect({ ...options, logger: silentLogger })));
   },
   connectLight: (url: string) => void (works = singleStatements(lightClient(url))),
   run: (order: SqlRunOrder) => runLoad(works, order),

@@ -10,6 +10,7 @@ export type SqlWork =
   | 'balance'
   | 'join'
   | 'batch'
+  | 'shortTransaction'
   | 'transaction';
 export type Works = Readonly<Partial<Record<SqlWork, () => unknown>>>;
 

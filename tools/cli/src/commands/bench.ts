@@ -115,7 +115,7 @@ export const benchCommand: MakeCommand = ({ out, err }, done) =>
         'archive: writes-1, writes-256, requests, restore-10MB, restore-100MB or restore-1GB; ' +
         'groups: only these of default, tuned; ' +
         'manager: only these of calls, failover, idle, memory, messages, proposals, replacement, transactions, watched; ' +
-        'sql: only these of insert, read, query, execute, execute-insert, read-light, read-http, insert-light, insert-http, join, batch, batch-http, transaction, transaction-spread, transaction-http; ' +
+        'sql: only these of insert, read, query, execute, execute-insert, read-light, read-http, insert-light, insert-http, join, batch, batch-http, transaction, transaction-spread, transaction-http, read-client, insert-client, transaction-client; ' +
         'cluster: only these of start (which always runs), steady, idle, broadcast, routing, locks, commands, kill, restart, first-calls; ' +
         'sim: only these of pools, slow, deaths, deaf, mute, half-deaf, half-mute',
       words,
