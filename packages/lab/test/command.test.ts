@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -89,6 +89,7 @@ describe('step', () => {
   it('opens a trace of the first format, which a released version has written', async () => {
     const { code, out } = await lab('step', join(import.meta.dirname, 'format-1.jsonl'), '--at', '38');
     expect(code).toBe(0);
+    expect(out).toMatch(/^step 38 of /);
     expect(out).toContain('cause    seq 36  n2/raft:0  PERSISTED');
     expect(out).toMatch(/raft\.role role +candidate/);
   });
@@ -107,7 +108,7 @@ describe('step', () => {
     expect(code).toBe(0);
     expect(`\n${out}`).toMatchInlineSnapshot(`
       "
-      step 3 of 15  seq 3  t 5 ms  n1/lamp:0
+      step 3 of 15  t 5 ms  n1/lamp:0
       input    ON { payload: <3 bytes 0102ff> }
       cause    none: external input
       leads to seq 4  n2/lamp:0  ON  (0 ms)
@@ -175,9 +176,9 @@ describe('step', () => {
   it('rejects a file that is not a trace, in one line', async () => {
     const damaged = join(folder, 'damaged.cltrace');
     const empty = join(folder, 'empty.cltrace');
-    writeFileSync(damaged, `${toyTrace().slice(0, -30)}\n`);
+    writeFileSync(damaged, `hello\n${toyTrace()}`);
     writeFileSync(empty, `${toyTrace().split('\n')[0]}\n`);
-    for (const file of [damaged, empty, folder, join(folder, 'absent.cltrace')]) {
+    for (const file of [damaged, empty, mkdtempSync(join(folder, 'none-')), join(folder, 'absent.cltrace')]) {
       const { code, out, err } = await lab('step', file);
       expect(err).toMatch(oneLine);
       expect(err).toContain('TRACE_UNREADABLE');
@@ -201,7 +202,7 @@ describe('step', () => {
     const stored = gzipSync(toyTrace(), { level: 0 });
     for (const content of [toyTrace().slice(0, -1500), stored.subarray(0, -1500)]) {
       const file = written('cut.cltrace', content);
-      expect((await lab('step', file)).out).toContain('The file is truncated.');
+      expect((await lab('step', file)).err).toContain(`Warning: ${file} is truncated.`);
       const { code, out } = await lab('step', file, '--from', '0', '--brief');
       expect([code, whole.startsWith(out), out.length < whole.length]).toEqual([0, true, true]);
     }
@@ -226,9 +227,9 @@ describe('step', () => {
       ]);
     const a = written('a.cltrace.gz', gzipSync(traceOfNode('a', 1.8e12 + 5)));
     const b = written('b.cltrace', `${traceOfNode('b', 1.8e12)}{"kind":"st`);
-    expect((await lab('step', a, b)).out).toMatch(
-      /^2 steps of a, b\nThe file is truncated[^]*b\/raft[^]*a\/raft/,
-    );
+    const { out, err } = await lab('step', a, b);
+    expect(out).toMatch(/^2 steps of a, b\n[^]*b\/raft[^]*a\/raft/);
+    expect(err).toBe(`Warning: ${b} is truncated. Its 1 complete step is shown.\n`);
   });
 
   it('prints simulated traces, which cannot be merged, one after another', async () => {
@@ -248,6 +249,72 @@ describe('step', () => {
       expect(err).toContain('on the nodes n1, n2');
       expect(code).toBe(2);
     }
+  });
+});
+
+describe.for([
+  { name: 'cluster-lab', args: () => ['--out', join(folder, 'page.html')] },
+  { name: 'cluster-lab step', args: () => ['step'] },
+])('$name', ({ name, args }) => {
+  /** Writes files into a new directory. */
+  function directoryOf(files: Readonly<Record<string, string | Uint8Array>>): string {
+    const directory = mkdtempSync(join(folder, 'traces-'));
+    mkdirSync(join(directory, 'older'));
+    for (const [file, content] of Object.entries(files)) writeFileSync(join(directory, file), content);
+    return directory;
+  }
+
+  async function open(...given: string[]): Promise<Said & { readonly names: readonly string[] }> {
+    const said = await lab(...args(), ...given);
+    const shown = name === 'cluster-lab' ? readFileSync(join(folder, 'page.html'), 'utf8') : said.out;
+    return { ...said, names: shown.match(/\w+(?=\.cltrace(\.gz)?(">| <==))/g) ?? [] };
+  }
+
+  const gzipped = gzipSync(toyTrace());
+  const collected = {
+    'a.cltrace.gz': gzipped,
+    'b.cltrace.gz': gzipped,
+    'older/c.cltrace.gz': gzipped,
+    'status.json': '{}',
+    'status.txt': 'healthy',
+  };
+
+  it('opens what `cluster trace` has written, as DIR and as DIR/*', async () => {
+    const directory = directoryOf(collected);
+    const all = readdirSync(directory).map((file) => join(directory, file));
+    for (const given of [[directory], all, [directory, ...all]])
+      expect(await open(...given)).toMatchObject({ code: 0, err: '', names: ['a', 'b'] });
+    expect((await open(directory, join(directory, 'older'))).names).toEqual(['a', 'b', 'c']);
+  });
+
+  it('opens the healthy files beside bad ones, and warns of each', async () => {
+    const { code, err, names } = await open(
+      directoryOf({
+        'a.cltrace': '',
+        'b.cltrace.gz': gzipped.subarray(0, -20),
+        'c.cltrace.gz': gzipped.subarray(0, 30),
+        'd.cltrace.gz': gzipped,
+        'e.cltrace.gz': gzipSync('hello\n'),
+      }),
+      join(folder, 'absent.cltrace'),
+    );
+    expect([code, names]).toEqual([0, ['b', 'd']]);
+    expect(err.trimEnd().split('\n')).toEqual(
+      [
+        /a\.cltrace.*: it is empty/,
+        /c\.cltrace.*: it is truncated before the end of its first step/,
+        /e\.cltrace.*: its first line is not a valid trace header/,
+        /absent\.cltrace.*: ENOENT/,
+        /b\.cltrace\.gz is truncated\. Its \d+ complete steps are shown/,
+      ].map((line): unknown => expect.stringMatching(line)),
+    );
+  });
+
+  it('says which breakpoint is never hit', async () => {
+    expect(await open(trace, '--break', 'state=drak', '--break', 'state=lit')).toMatchObject({
+      code: 0,
+      err: 'Warning: The breakpoint "state=drak" is never hit. The run has no state "drak"; did you mean "dark"?\n',
+    });
   });
 });
 

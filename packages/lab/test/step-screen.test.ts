@@ -38,6 +38,14 @@ describe('the interactive stepper', () => {
     expect(of.index).toBe(traceOf(toyTrace()).length - 1);
   });
 
+  it('says that a new breakpoint is never hit, and suggests the nearest state', () => {
+    const { press, all } = screen();
+    press('Bstate=drak\r');
+    expect(all()).toContain('is never hit. The run has no state "drak"; did you mean "dark"?');
+    press('Bstate=dark\r');
+    expect(all()).not.toContain('never hit');
+  });
+
   it('shows the same after moving forward and back', () => {
     const { all, press } = screen();
     press('nnnn');
@@ -50,9 +58,9 @@ describe('the interactive stepper', () => {
   it('jumps to a number, a cause and an effect, and says when there is none', () => {
     const { press } = screen();
     expect(press('c')).toContain('This input is external');
-    expect(press('g3\r')).toContain('seq 3');
-    expect(press('e')).toMatch(/seq 4 .*n2\/lamp:0/);
-    expect(press('c')).toMatch(/seq 3 .*n1\/lamp:0/);
+    expect(press('g3\r')).toContain('step 3 of');
+    expect(press('e')).toMatch(/step 4 of .*n2\/lamp:0/);
+    expect(press('c')).toMatch(/step 3 of .*n1\/lamp:0/);
     expect(press('g999\r')).toContain('No step has seq 999 or higher.');
     expect(press('gx\r')).toContain('No step has seq x or higher.');
   });
@@ -76,7 +84,7 @@ describe('the interactive stepper', () => {
   it('finds what the screen shows, and searches backward', () => {
     const { of, press } = screen();
     // As the screen shows it, which differs from the file.
-    expect(press('/payload: <3 bytes 0102ff>\r')).toMatch(/seq 3 .*n1\/lamp:0/);
+    expect(press('/payload: <3 bytes 0102ff>\r')).toMatch(/step 3 of .*n1\/lamp:0/);
     press('\u001b[F');
     expect(press('?blinks = 1\r')).toMatch(/n2\/lamp:0/);
     const last = of.index;
@@ -107,7 +115,7 @@ describe('the interactive stepper', () => {
     );
     expect(of.render(50).lines[0]).toBe('one lamp is lit: n1 and n2 are  (seq 4, press b)');
     of.press({ type: 'character', character: 'b' });
-    expect(of.render(50).lines.slice(0, 3).join('')).toMatch(/\(here\).*seq 4/);
+    expect(of.render(50).lines.slice(0, 3).join('')).toMatch(/\(here\).*step 4 of/);
   });
 
   it('edits the input, and discards it on Escape', () => {
@@ -115,7 +123,7 @@ describe('the interactive stepper', () => {
     expect(press('g12')).toContain('go to seq: 12');
     expect(press('\u007f\u007f3')).toContain('go to seq: 3');
     expect(press('\u001b')).toContain('step 1 of');
-    expect(press('g3\r')).toContain('seq 3');
+    expect(press('g3\r')).toContain('step 3 of');
   });
 
   it('scrolls what does not fit, and keeps to the height of the terminal', () => {

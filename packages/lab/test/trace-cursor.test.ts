@@ -145,10 +145,10 @@ describe('a cursor over a trace', () => {
     ],
     ['as UTF-16', (text) => Buffer.from(`\uFEFF${text}`, 'utf16le')],
     ['as UTF-16 without a mark', (text) => Buffer.from(text, 'utf16le')],
-  ])('reads one that was saved %s', (_how, save) => {
+  ])('reads one that was saved %s', async (_how, save) => {
     const path = join(mkdtempSync(join(tmpdir(), 'cluster-trace-')), 'saved.cltrace');
     writeFileSync(path, save(toyTrace()));
-    const saved = readTrace(path);
+    const saved = await readTrace(path);
     expect([saved.length, saved.view(9)]).toEqual([cursor.length, cursor.view(9)]);
     saved.close();
     rmSync(dirname(path), { recursive: true });

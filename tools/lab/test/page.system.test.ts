@@ -308,7 +308,7 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
       expect(scale).toBeGreaterThan(scaleMin);
       await first.getByRole('button', { name: 'Fit', exact: true }).click();
       expect((await measure()).scale).toBeGreaterThan(11 / chartMetrics.fontSize);
-      await first.reload();
+      await first.goto(pathToFileURL(join(folder, 'plain.html')).href);
       await first.getByText('Choose a scenario').waitFor();
       expect(await first.getByRole('button', { name: 'Take the tour' }).count()).toBe(0);
     },

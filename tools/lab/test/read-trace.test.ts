@@ -34,7 +34,7 @@ test.each([
   ['a packed file', gzipSync(text).subarray(0, -2000)],
 ])('%s that is truncated opens up to the truncation', async (_, content) => {
   const cut = await readTraceFile(new File([content], 'a.cltrace'));
-  expect(cut.isCutOff).toBe(true);
+  expect(cut.notice).toBe(`a.cltrace is truncated. Its ${cut.log.length} complete steps are shown.`);
   const { steps } = readTrace('a.cltrace', text).log;
   expect(cut.log.length).toBeGreaterThan(steps.length / 3);
   expect(cut.log.steps).toEqual(steps.slice(0, cut.log.length));
@@ -73,13 +73,20 @@ test('byte arrays are read as their length, and lookalike values are unchanged',
 });
 
 const lines = text.split('\n');
-const damaged = [...lines.slice(0, 5), '{"kind":"step"}', ...lines.slice(6)].join('\n');
+
+test('a corrupt line is skipped, and the steps after it are shown', () => {
+  const at = lines.findIndex((line, index) => index > 100 && line.startsWith('{"kind":"step"'));
+  const { log, notice } = readTrace('a.cltrace', lines.with(at, '{"kind":"step"}').join('\n'));
+  const { seq } = JSON.parse(lines[at] ?? '') as { seq: number };
+  expect(log.steps).toEqual(readTrace('a.cltrace', text).log.steps.filter((step) => step.seq !== seq));
+  expect(notice).toContain(`a.cltrace has an invalid record at line ${at + 1}.`);
+});
 
 test.each([
   ['a file of something else', 'hello\nworld\n', 'not a valid trace'],
-  ['an empty file', '', 'not a valid trace'],
+  ['an empty file', '', 'it is empty'],
   ['a header and nothing behind it', `${lines[0]}\n`, 'it contains no steps'],
-  ['a damaged line', damaged, 'at line 6'],
+  ['a header and a corrupt line', `${lines[0]}\n{"kind":"step"}\n`, 'at line 2'],
   ['a file of a newer version', text.replace('"version":2', '"version":3'), 'a newer version wrote it'],
 ])('%s is refused with the reason', (_, given, why) => {
   expect(() => readTrace('a.cltrace', given)).toThrow(why);

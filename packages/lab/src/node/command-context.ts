@@ -1,15 +1,22 @@
 /** What the `lab` and `step` commands share. */
 import type { ReadStream, WriteStream } from 'node:tty';
 import { ClusterError } from '@cluster/core';
+import { printable } from '@cluster/core/support';
 import { Option } from 'commander';
 import { type Breakpoint, parseBreakpoint } from '../breakpoint.ts';
 
 /** Where a command writes. */
 export interface CommandContext {
   readonly out: (text: string) => void;
+  /** Standard error, for warnings and failures. */
+  readonly err: (text: string) => void;
   /** Null unless both standard input and output are terminals. */
   readonly terminal: { readonly input: ReadStream; readonly output: WriteStream } | null;
   readonly colour: boolean;
+}
+
+export function warn({ err }: CommandContext, notices: readonly string[]): void {
+  for (const notice of notices) err(`Warning: ${printable(notice)}\n`);
 }
 
 /** @param problem without a full stop. */

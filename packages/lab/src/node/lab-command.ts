@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import type { Breakpoint } from '../breakpoint.ts';
-import { breakOption, type CommandContext, usageError } from './command-context.ts';
+import { breakOption, type CommandContext, usageError, warn } from './command-context.ts';
 import { openInBrowser, type PageSource, writePage } from './write-page.ts';
 
 interface Options {
@@ -11,12 +11,12 @@ interface Options {
 }
 
 /** The command that writes the lab as one HTML file, prints its URL, and opens it when run in a terminal. */
-export const labCommand = ({ out, terminal }: CommandContext, page: PageSource): Command =>
+export const labCommand = (context: CommandContext, page: PageSource): Command =>
   new Command('lab')
     .description('open the debugger in a browser: scenarios, traces and live nodes')
     .argument(
       '[file...]',
-      'traces, and source files with your own worlds or machines; traces of real nodes are merged',
+      'traces or directories of them, and source files with your own worlds or machines; traces of real nodes are merged',
     )
     .option('--live <url...>', 'follow running nodes, by their inspectUrl')
     .addOption(breakOption())
@@ -25,7 +25,8 @@ export const labCommand = ({ out, terminal }: CommandContext, page: PageSource):
     .action(async (files: readonly string[], options: Options) => {
       const { live = [], break: breakpoints = [] } = options;
       if (live.length > 0 && files.length > 0) throw usageError('Pass trace files or --live, not both');
-      const url = await writePage(options.out, page, { files, live, breakpoints });
-      if (options.open && terminal !== null) openInBrowser(url);
-      out(`${url}\n`);
+      const { url, notices } = await writePage(options.out, page, { files, live, breakpoints });
+      warn(context, notices);
+      if (options.open && context.terminal !== null) openInBrowser(url);
+      context.out(`${url}\n`);
     });

@@ -10,7 +10,7 @@ import type { PageSource } from './write-page.ts';
 /** @returns the exit code: 0 on success, 2 for invalid input, 1 for any other failure. A failure is one line on `err`. */
 export async function runLab(
   args: readonly string[],
-  context: CommandContext & { readonly err: (text: string) => void },
+  context: CommandContext,
   page: PageSource,
 ): Promise<number> {
   const program = labCommand(context, page).name('cluster-lab').enablePositionalOptions();

@@ -2,11 +2,12 @@ import type { ClusterError, TraceStep } from '@cluster/core';
 import { printable } from '@cluster/core/support';
 import { Command, InvalidArgumentError } from 'commander';
 import { type Breakpoint, hitsBreakpoint } from '../breakpoint.ts';
-import { breakOption, type CommandContext, usageError } from './command-context.ts';
+import { breakOption, type CommandContext, usageError, warn } from './command-context.ts';
 import { jsonOf } from './stepper/json.ts';
+import { neverHit } from './stepper/never-hit.ts';
 import { makePalette } from './stepper/palette.ts';
 import { readTraces } from './stepper/read-trace.ts';
-import { renderBrief, renderStep, renderStory, truncatedNotice } from './stepper/render.ts';
+import { renderBrief, renderStep, renderStory } from './stepper/render.ts';
 import { StepperScreen } from './stepper/stepper-screen.ts';
 import { clip, runTerminal } from './stepper/terminal.ts';
 import { passes, type StepFilter, type TraceCursor } from './stepper/trace-cursor.ts';
@@ -22,6 +23,7 @@ interface Options extends StepFilter {
 
 /** A trace, and the indexes of its steps that the options ask for. */
 interface Selection {
+  readonly name: string;
   readonly cursor: TraceCursor;
   readonly chosen: readonly number[];
 }
@@ -35,7 +37,10 @@ function seq(text: string): number {
 export const stepCommand = (context: CommandContext): Command =>
   new Command('step')
     .description('step through a trace in the terminal, forward and back')
-    .argument('<traces...>', '.cltrace files, plain or gzipped; those of real nodes are merged')
+    .argument(
+      '<traces...>',
+      '.cltrace files, plain or gzipped, or directories of them; those of real nodes are merged',
+    )
     .option('--at <seq>', 'print the step with this number, or the next one', seq)
     .option('--from <seq>', 'print the steps from this number on', seq)
     .option('--to <seq>', 'print the steps up to this number', seq)
@@ -53,18 +58,21 @@ export const stepCommand = (context: CommandContext): Command =>
       '\nIn a terminal, without --at, --from, --to, --brief or --json, it is interactive, and opens at\nthe first breakpoint hit; q quits. Otherwise it prints the steps that match, or that hit a breakpoint.',
     )
     .action(async (files: string[], options: Options) => {
-      const cursors = readTraces(files);
+      const { traces, notices } = await readTraces(files);
+      const cursors = traces.map(({ cursor }) => cursor);
+      const missed = neverHit(options.break ?? [], cursors);
       const { at, from, to, brief, json } = options;
       const isPrinting = [at, from, to, brief, json].some((option) => option !== undefined);
-      const selections = cursors
-        .map((cursor) => ({ cursor, chosen: select(cursor, options) }))
+      const selections = traces
+        .map((trace) => ({ ...trace, chosen: select(trace.cursor, options) }))
         .filter(({ chosen }) => chosen.length > 0);
+      warn(context, [...notices, ...missed]);
       if (selections.length === 0) throw noMatch(cursors[0] as TraceCursor);
       for (const selection of selections) {
-        if (context.terminal !== null && !isPrinting) await walk(selection, options, context);
+        if (context.terminal !== null && !isPrinting)
+          await walk(selection, [...notices, ...missed], options, context);
         else {
-          if (cursors.length > 1 && json !== true)
-            context.out(`==> ${printable(files[cursors.indexOf(selection.cursor)] ?? '')} <==\n`);
+          if (traces.length > 1 && json !== true) context.out(`==> ${printable(selection.name)} <==\n`);
           print(selection, options, context);
         }
       }
@@ -72,6 +80,7 @@ export const stepCommand = (context: CommandContext): Command =>
 
 async function walk(
   { cursor, chosen: [first] }: Selection,
+  notices: readonly string[],
   options: Options,
   { terminal, colour }: CommandContext,
 ): Promise<void> {
@@ -81,7 +90,9 @@ async function walk(
   const isAll = isUnfiltered(options);
   const index = broke !== undefined && isAll ? cursor.indexOf(broke.seq) : first;
   const screen = new StepperScreen(cursor, makePalette(colour), {
-    index: index ?? 0,
+    // A truncated trace may end before its violation.
+    index: index === -1 ? cursor.length - 1 : (index ?? 0),
+    notices,
     filter: filterOf(options),
     breakpoints: options.break ?? [],
   });
@@ -108,7 +119,7 @@ function print({ cursor, chosen }: Selection, options: Options, { out, colour }:
     const view = cursor.view(index);
     const lines = isBrief
       ? [renderBrief(view, palette)]
-      : renderStep(view, `${index + 1} of ${cursor.length}`, palette);
+      : renderStep(view, cursor.positionOf(index), palette);
     // A name with a line break in it stays on its line.
     out(`${lines.map((line) => (colour ? clip(line, Infinity) : printable(line))).join('\n')}\n`);
   }
@@ -154,7 +165,6 @@ function about(cursor: TraceCursor): string[] {
   const made = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
   return [
     `${length} steps of ${nodes.filter((node) => node !== '').join(', ')}`,
-    ...(cursor.isTruncated ? [truncatedNotice] : []),
     ...(note === undefined || broke !== undefined ? [] : [note]),
     ...(broke === undefined
       ? []

@@ -4,11 +4,13 @@ import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } 
 import { basename, dirname, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { ClusterError } from '@cluster/core';
 import { destinationOf, fromDiskFailure } from '@cluster/core/node/support';
-import { decodeTraceStart, describeError } from '@cluster/core/support';
 import type { Breakpoint } from '../breakpoint.ts';
+import { BreakpointSearch } from '../breakpoint-search.ts';
+import { isGzip } from '../gunzip.ts';
 import { parseLiveUrl } from '../live-url.ts';
+import { TraceReader, traceRefused } from '../trace-reader.ts';
+import { nodeInflate, openTraces } from './open-traces.ts';
 
 /**
  * Provides the HTML of the page, which contains {@link pageDataMarker}.
@@ -20,7 +22,7 @@ export type PageSource = (modules: readonly string[]) => Promise<string>;
 export const pageDataMarker = '<!--cluster-lab-data-->';
 
 export interface PageContent {
-  /** Traces and source files. */
+  /** Traces, directories of traces, and source files. */
   readonly files: readonly string[];
   readonly live: readonly string[];
   readonly breakpoints: readonly Breakpoint[];
@@ -29,29 +31,38 @@ export interface PageContent {
 /** A browser is slow to load a page with a larger trace in it. The page can still open such a trace as a file. */
 const embeddedBytesMax = 100 * 2 ** 20;
 
-const fileError = (path: string, reason: string): ClusterError =>
-  new ClusterError({
-    code: 'LAB_TRACE_REFUSED',
-    fault: 'caller',
-    message: `Cannot open ${path}: ${reason}.`,
-    advice: 'Pass .cltrace files, as written by dumpTrace() or by a failing simulation.',
-  });
-
 export const isModule = (path: string): boolean => /\.[cm]?[jt]s$/.test(path);
 
-/** @returns the page's URL. @throws ClusterError `LAB_TRACE_REFUSED`, `LAB_NODE_REFUSED`, `DISK_DESTINATION_REFUSED`, before anything is written. */
-export async function writePage(file: string, source: PageSource, content: PageContent): Promise<string> {
+/**
+ * @returns the page's URL, and a notice for each file that is incomplete or was left out, and for each breakpoint that is never hit.
+ * @throws ClusterError `LAB_TRACE_REFUSED` if no trace can be opened, `LAB_NODE_REFUSED`, `DISK_DESTINATION_REFUSED`, before anything is written.
+ */
+export async function writePage(
+  file: string,
+  source: PageSource,
+  content: PageContent,
+): Promise<{ readonly url: string; readonly notices: readonly string[] }> {
   const { live, breakpoints } = content;
   const files = content.files.map(relativeToCaller);
   for (const url of live) parseLiveUrl(url);
+  const searches = breakpoints.map((breakpoint) => new BreakpointSearch(breakpoint));
+  const inputs = [...files];
+  const { traces, refusals } = await openTraces(
+    files.filter((path) => !isModule(path)),
+    (path) => {
+      inputs.push(path);
+      return embedTrace(path, searches);
+    },
+    traceRefused,
+  );
   // `<` is escaped because `</script` or `<!--` would end or corrupt the element.
-  const options = JSON.stringify({ live, breakpoints }).replaceAll('<', '\\u003c');
+  const options = JSON.stringify({ live, breakpoints, refusals }).replaceAll('<', '\\u003c');
   const data = [
-    ...files.filter((path) => !isModule(path)).map(embedTrace),
+    ...traces.map(({ element }) => element),
     `<script type="application/json" id="options">${options}</script>`,
   ];
   const html = (await source(files.filter(isModule))).replace(pageDataMarker, () => data.join('\n'));
-  const { path, isStream } = destinationOf(file, { inputs: files });
+  const { path, isStream } = destinationOf(file, { inputs });
   try {
     mkdirSync(dirname(path), { recursive: true });
     // Traces may contain data, and live URLs contain access tokens, so only the owner may read the file. An existing file would keep its permissions.
@@ -61,7 +72,9 @@ export async function writePage(file: string, source: PageSource, content: PageC
   } catch (error) {
     throw fromDiskFailure(error, `Cannot write the page to ${path}`);
   }
-  return pathToFileURL(path).href;
+  const missed = searches.filter(({ isHit }) => !isHit && traces.length > 0).map((one) => one.explain());
+  const notices = [...refusals, ...traces.flatMap(({ notice }) => notice ?? []), ...missed];
+  return { url: pathToFileURL(path).href, notices };
 }
 
 /** Package managers run scripts in the project root, and name the caller's directory in `INIT_CWD`. */
@@ -70,31 +83,29 @@ function relativeToCaller(path: string): string {
   return there !== resolve(path) && existsSync(there) ? there : path;
 }
 
-function embedTrace(path: string): string {
-  const bytes = readTrace(path);
-  const isGzip = bytes[0] === 0x1f && bytes[1] === 0x8b;
-  try {
-    // Only the first line is checked here. The page reports errors in the others.
-    if (!isGzip)
-      decodeTraceStart(bytes.toString('utf8', 0, bytes.includes('\n') ? bytes.indexOf('\n') : undefined));
-  } catch {
-    throw fileError(path, 'its first line is not a valid trace header');
+/** Reads a trace as the page will, and passes its steps to the searches. */
+async function embedTrace(
+  path: string,
+  searches: readonly BreakpointSearch[],
+): Promise<{ readonly element: string; readonly notice: string | null }> {
+  const { size } = statSync(path);
+  if (size > embeddedBytesMax) {
+    const limit = `its ${Math.round(size / 2 ** 20)} MiB exceed the limit of ${embeddedBytesMax / 2 ** 20} MiB`;
+    throw traceRefused(path, `${limit}; drop the file on the page, or use \`cluster-lab step\``);
   }
+  const bytes = readFileSync(path);
+  const file = new Blob([bytes]);
+  const reader = new TraceReader(path, nodeInflate);
+  const add = (text: string | null): void => {
+    for (const record of reader.add(text))
+      if (record.kind === 'step') for (const one of searches) one.add(record);
+  };
+  for await (const text of reader.textOf(file)) add(text);
+  add(null);
+  const notice = reader.end();
   const name = basename(path).replaceAll(/[&"<>]/g, '_');
-  const base64 = (isGzip ? bytes : gzipSync(bytes)).toString('base64');
-  return `<script type="application/x-cltrace" data-name="${name}">${base64}</script>`;
-}
-
-function readTrace(path: string): Buffer {
-  let size: number;
-  try {
-    ({ size } = statSync(path));
-    if (size <= embeddedBytesMax) return readFileSync(path);
-  } catch (error) {
-    throw fileError(path, describeError(error));
-  }
-  const limit = `its ${Math.round(size / 2 ** 20)} MiB exceed the limit of ${embeddedBytesMax / 2 ** 20} MiB`;
-  throw fileError(path, `${limit}; drop the file on the page, or use \`cluster-lab step\``);
+  const base64 = ((await isGzip(file)) ? bytes : gzipSync(bytes)).toString('base64');
+  return { element: `<script type="application/x-cltrace" data-name="${name}">${base64}</script>`, notice };
 }
 
 /** Errors are ignored, because the URL is printed anyway. */

@@ -10,6 +10,8 @@ export const embeddedCharts = (): ReadonlyMap<string, BuiltInChart> =>
 
 export const options = (embedded('#options') ?? {}) as {
   readonly live?: readonly string[];
+  /** Why the command has left files out. */
+  readonly refusals?: readonly string[];
   readonly breakpoints?: readonly Breakpoint[];
 };
 

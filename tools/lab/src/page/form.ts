@@ -34,6 +34,7 @@ const subjects: Readonly<Record<string, string>> = {
 export const meaningOfForm = (): string => {
   if (ownRuns().get(world.value)?.machine)
     return `${world.value}: a machine of your own. Its events are buttons.`;
+  if (Number.isNaN(seed.value)) return 'Enter a seed: an integer, 0 or higher.';
   return [
     `${world.value}: ${subjects[world.value] ?? 'a world of your own'}.`,
     hasFaults.value ? `Seed ${seed.value} also generates faults.` : 'Only the faults that you inject occur.',

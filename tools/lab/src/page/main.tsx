@@ -1,18 +1,17 @@
 /** The page as a whole, and its start. */
 import { type JSX, render } from 'preact';
 import { dependOn } from './depend-on.ts';
-import { options } from './embedded.ts';
+import { droppedIn } from './dropped.ts';
 import { keys, listenToKeys } from './keys.ts';
-import { openAsked, openFiles } from './opening.ts';
+import { followAddress, openFiles } from './opening.ts';
 import { shownIncident } from './report.ts';
 import { scenarios } from './scenarios.ts';
 import { beside, growth, isHelpOpen, isStepping, run, startScenario } from './state.ts';
-import { simulatorLoaded } from './simulator.ts';
 import './style.css';
 import './real-traces.css';
 import { Banner } from './views/banner.tsx';
 import { Beside } from './views/beside.tsx';
-import { BreakpointBar } from './views/breakpoint-bar.tsx';
+import { BreakpointBar, MissedBreakpoints } from './views/breakpoint-bar.tsx';
 import { SourceDialog } from './views/source.tsx';
 import { Controls } from './views/controls.tsx';
 import { HandEvents, isByHand } from './views/hand-events.tsx';
@@ -92,6 +91,7 @@ function Workbench(): JSX.Element {
             {isOnIncident ? <IncidentTimeline /> : <SpaceTime />}
           </section>
           <BreakpointBar />
+          <MissedBreakpoints />
         </div>
         <Splitter label="Width beside the statechart" variable="--run" orientation="vertical" />
         {isOnIncident ? null : beside.value === null ? <MachinePanel /> : <Beside />}
@@ -146,15 +146,11 @@ function listenToDrops(): void {
   addEventListener('dragover', (event) => event.preventDefault());
   addEventListener('drop', (event) => {
     event.preventDefault();
-    void openFiles([...(event.dataTransfer?.files ?? [])]);
+    void openFiles(droppedIn(event));
   });
 }
 
 render(<Page />, document.querySelector('#page') ?? document.body);
 listenToKeys();
 listenToDrops();
-addEventListener('hashchange', () => void openAsked());
-const { live = [] } = options;
-if (live.length === 0) void openAsked();
-else watchNodes(live);
-void simulatorLoaded();
+followAddress(watchNodes);

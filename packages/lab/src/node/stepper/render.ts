@@ -13,8 +13,6 @@ export interface Palette {
   readonly cyan: (text: string) => string;
 }
 
-export const truncatedNotice = 'The file is truncated. The complete steps are shown.';
-
 const listed = 8;
 const detailMax = 60;
 
@@ -36,7 +34,7 @@ export function renderHappening(view: StepView, position: string, palette: Palet
   const { input, cause, consequences, at, message, sent, known } = view;
   const changes = known.filter(({ changed }) => changed).map(showKnown);
   return [
-    `${bold(`step ${position}`)}  seq ${bold(String(view.seq))}  t ${formatNumber(view.t)} ms  ${cyan(placeOf(view))}${at === undefined ? '' : dim(`  at ${showShared(at)}`)}`,
+    `${bold(`step ${position}`)}  t ${formatNumber(view.t)} ms  ${cyan(placeOf(view))}${at === undefined ? '' : dim(`  at ${showShared(at)}`)}`,
     `${label('input')}${bold(input.type)} ${formatRest(input, 'type')}`.trimEnd(),
     `${label('cause')}${cause === null ? dim('none: external input') : reference(cause, at ?? view.t)}`,
     ...(message === undefined ? [] : [`${label('via')}message ${message}`]),

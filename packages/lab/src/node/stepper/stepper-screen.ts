@@ -3,7 +3,8 @@ import type { TraceStep } from '@cluster/core';
 import { describeError } from '@cluster/core/support';
 import { type Breakpoint, formatBreakpoint, hitsBreakpoint, parseBreakpoint } from '../../breakpoint.ts';
 import type { Key } from './keys.ts';
-import { type Palette, renderHappening, renderStep, renderStory, truncatedNotice } from './render.ts';
+import { neverHit } from './never-hit.ts';
+import { type Palette, renderHappening, renderStep, renderStory } from './render.ts';
 import { passes, type StepFilter, type TraceCursor } from './trace-cursor.ts';
 import { wrap } from './wrap.ts';
 
@@ -39,6 +40,8 @@ export class StepperScreen {
   #prompt: Prompt | null = null;
   #typed = '';
   #message = '';
+  /** Unlike the message in the footer, they are wrapped. */
+  #notices: readonly string[];
   #needle = '';
   #direction: 1 | -1 = 1;
   #quit = false;
@@ -50,6 +53,8 @@ export class StepperScreen {
       readonly index: number;
       readonly filter: StepFilter;
       readonly breakpoints?: readonly Breakpoint[];
+      /** Shown above the first step. */
+      readonly notices?: readonly string[];
     },
   ) {
     this.#cursor = cursor;
@@ -58,7 +63,7 @@ export class StepperScreen {
     this.#filterText = Object.values(start.filter).join(' ');
     this.#index = start.index;
     this.#breakpoints = start.breakpoints ?? [];
-    if (cursor.isTruncated) this.#message = truncatedNotice;
+    this.#notices = start.notices ?? [];
   }
 
   get quit(): boolean {
@@ -71,6 +76,7 @@ export class StepperScreen {
 
   press(key: Key): void {
     this.#message = '';
+    this.#notices = [];
     if (key.type === 'named' && key.name === 'interrupt') this.#quit = true;
     else if (this.#prompt !== null) this.#edit(this.#prompt, key);
     else this.#command(key.type === 'named' ? key.name : key.character);
@@ -81,6 +87,7 @@ export class StepperScreen {
     const visible = Math.max(1, rows - 1);
     const view = this.#cursor.view(this.#index);
     const lines = [
+      ...this.#notices.map((notice) => this.#palette.yellow(notice)),
       ...this.#violationLines(view.seq),
       ...renderStep(view, this.#position(), this.#palette),
     ].flatMap((line) => wrap(line, columns));
@@ -108,7 +115,7 @@ export class StepperScreen {
 
   #position(): string {
     const filter = this.#filterText === '' ? '' : ` (only ${this.#filterText})`;
-    return `${this.#index + 1} of ${this.#cursor.length}${filter}`;
+    return `${this.#cursor.positionOf(this.#index)}${filter}`;
   }
 
   #command(key: string): void {
@@ -236,6 +243,7 @@ export class StepperScreen {
     try {
       this.#breakpoints = text === '' ? [] : [...this.#breakpoints, parseBreakpoint(text)];
       this.#message = `Breakpoints: ${this.#breakpoints.map(formatBreakpoint).join('; ') || 'none'}`;
+      this.#notices = neverHit(this.#breakpoints.slice(-1), [this.#cursor]);
     } catch (error) {
       this.#message = describeError(error);
     }

@@ -8,6 +8,7 @@ import type { TraceEvent, TraceFate, TraceHeader, TraceMessage, TraceStep } from
 import { type MachineStep, parsePlain } from '@cluster/core/support';
 import { isMachine } from '../../breakpoint.ts';
 import { explainViolation, type Story } from '../../story/story.ts';
+import type { TraceReader } from '../../trace-reader.ts';
 import { type Change, keyOf, Moment } from './moment.ts';
 import { TraceIndex } from './trace-index.ts';
 import { type Bytes, TraceLines } from './trace-lines.ts';
@@ -85,8 +86,8 @@ export interface StepView {
 
 export class TraceCursor {
   readonly header: TraceHeader;
-  /** Whether the end of the file is missing. */
-  readonly isTruncated: boolean;
+  /** What is wrong with the file; null if nothing is. */
+  readonly notice: string | null;
   readonly #lines: TraceLines;
   readonly #index: TraceIndex;
   /** The moment after the first `#records` records. */
@@ -96,12 +97,12 @@ export class TraceCursor {
   /** Snapshots on the way to the current position, so that stepping back need not replay from far away. */
   #recent: { readonly records: number; readonly moment: Moment }[] = [];
 
-  /** @throws ClusterError `TRACE_UNREADABLE` naming the line. */
-  constructor(bytes: Bytes) {
+  /** @throws ClusterError for a file without a complete step. */
+  constructor(bytes: Bytes, reader: TraceReader) {
     this.#lines = new TraceLines(bytes);
-    this.#index = new TraceIndex(this.#lines);
+    this.#index = new TraceIndex(this.#lines, reader);
     this.header = this.#index.header;
-    this.isTruncated = this.#index.isTruncated || bytes.isTruncated === true;
+    this.notice = this.#index.notice;
   }
 
   get length(): number {
@@ -128,6 +129,11 @@ export class TraceCursor {
       if (passes(this.step(i) as TraceStep)) return i;
     }
     return -1;
+  }
+
+  /** The number of a step and of the last one, e.g. `12 of 345`. */
+  positionOf(index: number): string {
+    return `${this.step(index)?.seq ?? 0} of ${this.step(this.length - 1)?.seq ?? 0}`;
   }
 
   causeOf(index: number): number {
@@ -200,7 +206,9 @@ export class TraceCursor {
   /** The explanation of the trace's violation; null if it has none. Reads the whole trace on the first call. */
   story(): Story | null {
     const { broke } = this.header;
-    return broke === undefined ? null : (this.#story ??= explainViolation(broke, this.records()));
+    // A truncated trace may end before its violation.
+    if (broke === undefined || (this.notice !== null && this.indexOf(broke.seq) === -1)) return null;
+    return (this.#story ??= explainViolation(broke, this.records()));
   }
 
   *records(): Generator<TraceEvent> {

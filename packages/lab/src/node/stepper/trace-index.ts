@@ -3,7 +3,8 @@
  * computed. Records are sorted by the start of their step, because a nested step is written before the one that contains it.
  */
 import type { TraceHeader } from '@cluster/core';
-import { decodeTraceRecord, decodeTraceStart } from '@cluster/core/support';
+import { decodeTraceRecord } from '@cluster/core/support';
+import type { TraceReader } from '../../trace-reader.ts';
 import { type Change, Moment } from './moment.ts';
 import type { TraceLines } from './trace-lines.ts';
 
@@ -21,8 +22,8 @@ const [noStep, outside] = [-2, -1];
 export class TraceIndex {
   readonly header: TraceHeader;
   readonly nodes: readonly string[];
-  /** Whether the file ends within a record, e.g. because its writer was killed. That record is left out. */
-  readonly isTruncated: boolean = false;
+  /** What is wrong with the file; null if nothing is. */
+  readonly notice: string | null;
   readonly #marks: readonly Mark[];
   /** For each record: the offset of its line. */
   readonly #offsets: Float64Array;
@@ -35,24 +36,18 @@ export class TraceIndex {
   readonly #siblings: Int32Array;
   readonly #fates: Fates;
 
-  /** @throws ClusterError `TRACE_UNREADABLE` naming the line. */
-  constructor(lines: TraceLines) {
-    const first = lines.at(0) ?? { text: '', next: 0 };
-    const { header, event } = decodeTraceStart(first.text.replace(/^\uFEFF/, ''));
-    this.header = header;
+  /** @throws ClusterError for a file without a complete step. */
+  constructor(lines: TraceLines, reader: TraceReader) {
     const scan = new Scan();
-    let offset = event === null ? first.next : 0;
-    for (let number = event === null ? 2 : 1; ; number++) {
-      const line = lines.at(offset);
-      if (line === null) break;
-      try {
-        if (line.text.trim() !== '') scan.add(line.text, number, offset);
-      } catch (error) {
-        if (line.isWhole || scan.nodes.size === 0) throw error;
-        this.isTruncated = true;
-      }
+    // A byte-order mark has three bytes.
+    let offset = lines.at(0)?.text.startsWith('\uFEFF') === true ? 3 : 0;
+    for (let line = lines.at(offset); line !== null; line = lines.at(offset)) {
+      const record = reader.line(line.text, line.isWhole, parse);
+      if (record !== null) scan.add(record, offset);
       offset = line.next;
     }
+    this.notice = reader.end();
+    this.header = reader.header as TraceHeader;
     const { offsets, seqs, causes } = scan.inOrder();
     this.nodes = [...scan.nodes].toSorted();
     this.#fates = scan.fates;
@@ -146,8 +141,7 @@ class Scan {
   #isInOrder = true;
   #recordsPerMark = 512;
 
-  add(text: string, line: number, offset: number): void {
-    const record = parse(text, line);
+  add(record: RawRecord, offset: number): void {
     const { seq, node, kind, cause } = record;
     if (seq < this.#highest) this.#isInOrder = false;
     this.#highest = Math.max(this.#highest, seq);

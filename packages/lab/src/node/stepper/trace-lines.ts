@@ -1,12 +1,7 @@
 /** Reads trace lines on demand, by offset: a file may exceed memory or the maximum string length. */
-import { closeSync, fstatSync, openSync, readFileSync, readSync } from 'node:fs';
-import { constants, gunzipSync } from 'node:zlib';
-import { decodeText } from '@cluster/core/node/support';
 
 export interface Bytes {
   readonly size: number;
-  /** Whether they were decompressed from a file that ends too early. */
-  readonly isTruncated?: boolean;
   /** Fills the buffer from this offset, as far as there is data. @returns the number of bytes read. */
   read(into: Uint8Array, offset: number): number;
   close(): void;
@@ -21,45 +16,6 @@ export const memoryBytes = (bytes: Uint8Array): Bytes => ({
   },
   close: () => undefined,
 });
-
-/** @throws what node:fs throws, and for a file that is neither UTF-8, UTF-16 nor valid gzip. */
-export function fileBytes(path: string): Bytes {
-  const file = openSync(path, 'r');
-  const stats = fstatSync(file);
-  // What comes through a pipe cannot be read twice.
-  if (!stats.isFile()) return decoded(readFileSync(file));
-  const { size } = stats;
-  const bytes: Bytes = {
-    size,
-    read: (into, offset) => readSync(file, into, 0, into.length, offset),
-    close: () => closeSync(file),
-  };
-  const start = new Uint8Array(2);
-  bytes.read(start, 0);
-  if (!isGzip(start) && !isUtf16(start)) return bytes;
-  try {
-    return decoded(readFileSync(file));
-  } finally {
-    bytes.close();
-  }
-}
-
-const isGzip = ([first, second]: Uint8Array): boolean => first === 0x1f && second === 0x8b;
-
-/** `{"` with a zero byte in it, or a UTF-16 byte order mark: PowerShell has written it with `>`. */
-const isUtf16 = (bytes: Uint8Array): boolean =>
-  bytes.subarray(0, 2).some((byte) => byte === 0 || byte === 0xff);
-
-/** A compressed or UTF-16 file cannot be read by offset, so it is kept in memory. */
-function decoded(file: Uint8Array): Bytes {
-  if (!isGzip(file)) return memoryBytes(isUtf16(file) ? new TextEncoder().encode(decodeText(file)) : file);
-  try {
-    return memoryBytes(gunzipSync(file));
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'Z_BUF_ERROR') throw error;
-    return { ...memoryBytes(gunzipSync(file, { finishFlush: constants.Z_SYNC_FLUSH })), isTruncated: true };
-  }
-}
 
 const windowBytes = 1 << 20;
 const lineFeed = 10;

@@ -33,8 +33,8 @@ export class OpenRun {
   chapters: readonly Chapter[] = [];
   /** Where playing stops once, because all has been shown. */
   playsUntilMs = Infinity;
-  /** The file of the trace ends in the middle of a record. */
-  isCutOff = false;
+  /** What is wrong with the file of the trace, e.g. that it is truncated. */
+  notice: string | null = null;
   #taken = 0;
 
   constructor(title: string, source: RunLog | WatchedRun, forked: Forked | null = null) {
@@ -82,6 +82,11 @@ export class OpenRun {
   /** Simulates until a step has happened, and no further, so that a fault can be caused directly after it. */
   advanceToSeq(seq: number): void {
     while (this.#seq < seq && !this.isOver && this.log.endMs < soughtMsMax) this.step(soughtMsMax);
+  }
+
+  /** Simulates until an invariant is violated. */
+  advanceToBreak(): void {
+    this.advance(soughtMsMax);
   }
 
   /**

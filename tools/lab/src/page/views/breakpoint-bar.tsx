@@ -2,7 +2,9 @@
 import type { JSX } from 'preact';
 import { formatBreakpoint, parseBreakpoint } from '@cluster/lab/internal';
 import { breakpointHitBy, breakpoints, runToBreakpoint, toggleBreakpoint } from '../breakpoints.ts';
-import { notice, refuse, step } from '../state.ts';
+import { dependOn } from '../depend-on.ts';
+import { whyMissed } from '../run/missed-breakpoints.ts';
+import { growth, notice, refuse, run, step } from '../state.ts';
 
 function add(input: HTMLInputElement): void {
   try {
@@ -15,6 +17,18 @@ function add(input: HTMLInputElement): void {
   } catch (error) {
     refuse(error);
   }
+}
+
+/** The breakpoints that no step of the shown run hits, each with the nearest names. */
+export function MissedBreakpoints(): JSX.Element | null {
+  dependOn(growth);
+  const { value: open } = run;
+  const texts = open === null ? [] : breakpoints.value.flatMap((one) => whyMissed(open, one) ?? []);
+  return texts.length === 0 ? null : (
+    <p class="missed" role="status">
+      {texts.join(' ')}
+    </p>
+  );
 }
 
 export function BreakpointBar(): JSX.Element {

@@ -7,7 +7,6 @@ import { timeIn } from '../run/times.ts';
 import {
   forkObstacle,
   growth,
-  index,
   isFocused,
   isPlaying,
   run,
@@ -15,6 +14,7 @@ import {
   seekTime,
   speed,
   speeds,
+  step,
   textMs,
 } from '../state.ts';
 import { isByHand } from './hand-events.tsx';
@@ -85,7 +85,7 @@ export function Controls(): JSX.Element {
         )}
       </div>
       <output>
-        <b>{log && timeIn(log, textMs.value)}</b> step {index.value + 1} of {log?.length ?? 0}
+        <b>{log && timeIn(log, textMs.value)}</b> step {step.value?.seq ?? 0} of {log?.steps.at(-1)?.seq ?? 0}
       </output>
       <span class="gap" />
       {log?.isReal !== false || isByHand() ? null : (

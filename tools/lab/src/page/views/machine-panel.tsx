@@ -4,6 +4,7 @@ import type { Chart, ChartState, ChartTransition } from '@cluster/diagrams/chart
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { dependOn } from '../depend-on.ts';
+import { lastEntered } from '../run/changed-state.ts';
 import { type MachineNow, machineKey } from '../run/moments.ts';
 import { activePaths, breakpointOn, nameInTrace, whyNot } from '../run/why-not.ts';
 import { brief, milliseconds, noDataSince, spaced, timerName } from '../run/labels.ts';
@@ -112,12 +113,29 @@ export function MachinePanel(): JSX.Element {
           Source
         </button>
       </header>
-      {now === undefined ? (
-        <p class="empty">No machine has taken a step on {shownNode.value} yet.</p>
-      ) : (
-        <Drawing now={now} />
-      )}
+      {now === undefined ? <NoMachine /> : <Drawing now={now} />}
     </section>
+  );
+}
+
+/** Why the shown node has no machine, and the way to its last one. */
+function NoMachine(): JSX.Element {
+  const node = shownNode.value;
+  const log = run.value?.log;
+  const last =
+    log?.steps.findLastIndex(
+      (one, at) =>
+        at <= index.value && one.node === node && one.machines.length > 0 && !log.groups.hides(one.core),
+    ) ?? -1;
+  if (last === -1) return <p class="empty">No machine has taken a step on {node} yet.</p>;
+  const isDown = moment.value.nodes.get(node)?.isUp === false;
+  return (
+    <p class="empty">
+      {isDown
+        ? `${node} is down, so no machine is running on it.`
+        : `No machine is running on ${node} at this step.`}{' '}
+      <button onClick={() => seek(last)}>Go to its last step</button>
+    </p>
   );
 }
 
@@ -219,20 +237,29 @@ function Drawing({ now }: { now: MachineNow }): JSX.Element {
     charted.chart === null ? path : nameInTrace(path, charted.definition);
   const silentSince = moment.value.nodes.get(shownNode.value)?.silentSince.get(now.core);
   const place = useRef<HTMLDivElement>(null);
-  // In a chart that is larger than its panel, scrolls to the active state.
+  const taken = steps.value.flatMap((one) => one.taken).join('\n');
+  // In a chart that is larger than its panel, scrolls to what the step has changed, or else to what has changed last.
   useEffect(() => {
     const box = place.current;
-    const state = [...(box?.querySelectorAll('.state.active') ?? [])].at(-1)?.getBoundingClientRect();
-    if (!box || state === undefined) return;
+    const log = run.value?.log;
+    if (!box || log === undefined || charted.chart === null) return;
+    if (box.scrollWidth <= box.clientWidth && box.scrollHeight <= box.clientHeight) return;
+    const entered = lastEntered(log, index.value, shownNode.value, now, charted.definition);
+    const states = [...box.querySelectorAll<SVGElement>('.state.active')];
+    const target =
+      (entered?.index === index.value ? null : box.querySelector('.words.taken')) ??
+      states.find(({ dataset }) => dataset['path'] === entered?.path) ??
+      states.at(-1);
+    const state = target?.getBoundingClientRect();
+    if (state === undefined) return;
     const view = box.getBoundingClientRect();
     const left = state.left + state.width / 2 - view.left - view.width / 2;
     const top = state.top + state.height / 2 - view.top - view.height / 2;
     box.scrollBy({ left, top });
-  }, [now.state, chart, now.instance, shownNode.value, isWhole.value]);
+  }, [now.state, taken, chart, now.instance, shownNode.value, isWhole.value]);
   const ask = (key: string, says: string): void =>
     askWhoWrote({ node: shownNode.value, core: now.core, machine: now, key }, says);
   const askValue = (key: string, value: unknown): void => ask(key, `${spaced(key)} ${brief(value, 40)}`);
-  const taken = steps.value.flatMap((one) => one.taken).join('\n');
   // While a run plays, the chart is the same most of the time.
   const drawing = useMemo(
     () =>

@@ -203,7 +203,7 @@ const termColours = 3;
 function Entries({ latest, commit }: { latest: unknown; commit: unknown }): JSX.Element {
   const entries = Array.isArray(latest) ? (latest as readonly string[]) : [];
   return (
-    <>
+    <div class="tail">
       {entries.map((entry) => {
         const [, at = '0', term = '0', kind = ''] = /^(\d+)@(\d+) ?(.*)$/.exec(entry) ?? [];
         const isCommitted = Number(at) <= Number(commit);
@@ -218,6 +218,6 @@ function Entries({ latest, commit }: { latest: unknown; commit: unknown }): JSX.
           </span>
         );
       })}
-    </>
+    </div>
   );
 }

@@ -176,6 +176,7 @@ function State({
   ];
   return (
     <g
+      data-path={state.path}
       class={`state ${kind}${isActive ? ' active' : ''}${isAny ? ' any' : ''}${isTroubled(title) ? ' troubled' : ''}`}
     >
       <title>{[title, state.description, ...does].filter((line) => line !== '').join('\n')}</title>

@@ -15,22 +15,11 @@ import {
   world,
 } from '../form.ts';
 import { openFiles } from '../opening.ts';
+import { currentPlace } from '../place.ts';
 import { spaced } from '../run/labels.ts';
 import { scenarios } from '../scenarios.ts';
 import { simulator } from '../simulator.ts';
-import {
-  begin,
-  close,
-  forkObstacle,
-  growth,
-  isHelpOpen,
-  notice,
-  run,
-  runs,
-  show,
-  startScenario,
-  step,
-} from '../state.ts';
+import { begin, close, growth, isHelpOpen, notice, run, runs, show, startScenario } from '../state.ts';
 import { watchNodes } from '../watching.ts';
 import { forgetColours } from './canvas.tsx';
 import { GroupChoice } from './group-choice.tsx';
@@ -97,10 +86,13 @@ export function Toolbar(): JSX.Element {
             <input name="addresses" required placeholder="http://127.0.0.1:…/steps?token=…" />
           </label>
           <button>Watch</button>
+          <button type="button" onClick={() => dialog.current?.close()}>
+            Cancel
+          </button>
         </form>
       </dialog>
-      {forkObstacle.value !== null ? null : (
-        <button title="Copy a link to this run and step" onClick={() => void share()}>
+      {run.value?.connections.value !== null ? null : (
+        <button title="Copy a link to these runs, this step and the breakpoints" onClick={() => void share()}>
           Copy link
         </button>
       )}
@@ -114,6 +106,9 @@ export function Toolbar(): JSX.Element {
     </header>
   );
 }
+
+/** An empty number field has the value NaN. */
+const fieldText = (value: number): number | string => (Number.isNaN(value) ? '' : value);
 
 function RunForm(): JSX.Element {
   const bugs = simulator.value.mutants[world.value] ?? [];
@@ -140,10 +135,11 @@ function RunForm(): JSX.Element {
         nodes
         <input
           type="number"
+          required
           min={2}
           max={100}
           disabled={hasFaults.value}
-          value={nodes.value}
+          value={fieldText(nodes.value)}
           onInput={(event) => (nodes.value = event.currentTarget.valueAsNumber)}
         />
       </label>
@@ -151,9 +147,10 @@ function RunForm(): JSX.Element {
         seed
         <input
           type="number"
+          required
           min={0}
           class="seed"
-          value={seed.value}
+          value={fieldText(seed.value)}
           onInput={(event) => (seed.value = event.currentTarget.valueAsNumber)}
         />
       </label>
@@ -190,12 +187,15 @@ function RunForm(): JSX.Element {
 }
 
 async function share(): Promise<void> {
-  const spec = run.value?.spec ?? null;
-  if (spec === null) return;
-  location.hash = addressOf({ spec, at: step.value?.seq ?? null });
-  const text = await navigator.clipboard.writeText(location.href).then(
-    () => 'The link to this run and step has been copied.',
-    () => 'The URL of this page now links to this run and step.',
+  const place = currentPlace(true);
+  if (place === null) return;
+  const link = new URL(addressOf(place), location.href).href;
+  const needs = place.source?.kind === 'files' ? ` It needs ${place.source.names.join(', ')}.` : '';
+  // A page that is not a secure context has no clipboard.
+  const text = await (async () => navigator.clipboard.writeText(link))().then(
+    () => `The link to this run and step has been copied.${needs}`,
+    () =>
+      'The browser denies access to the clipboard. Copy the URL of this page, which links to this run and step.',
   );
   notice.value = { text, isBad: false };
 }
