@@ -1,4 +1,4 @@
-// Three replicas of an HTTP service run the same cron schedule, and each tick runs on one of them.
+// Three replicas of a service run the same cron schedule, and each tick runs on one of them.
 // One replica is killed in the middle of a job, and then all are restarted in turn.
 //
 //   npm install ../cluster/release/single/cluster-{balancer,core,health,leases,manager,raft,sessions,swim,transactions,transport}-*.tgz croner
@@ -6,7 +6,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,7 +14,6 @@ import { Cron } from 'croner';
 
 const voters = ['a', 'b', 'c'];
 const gossipAddress = (nodeId: string) => `127.0.0.1:${17_311 + voters.indexOf(nodeId)}`;
-const httpPort = (nodeId: string) => 17_321 + voters.indexOf(nodeId);
 
 /** Your job. This one reports to the parent process. */
 async function sendReport(tick: Date) {
@@ -39,14 +37,11 @@ async function replica(nodeId: string, dataDir: string) {
     }
   });
 
-  const server = createServer(async (_request, response) => {
-    const isReady = (await manager.healthCheck()).ready && manager.survives().nodes >= 1;
-    response.writeHead(isReady ? 200 : 503, { connection: 'close' }).end();
-  }).listen(httpPort(nodeId), '127.0.0.1');
+  // Your process manager stops the next replica only when the cluster tolerates that.
+  manager.ready({ survives: 1 }).then(() => process.send?.('ready'), console.error);
 
   await Promise.race([once(process, 'SIGTERM'), once(process, 'disconnect')]);
   cron.stop();
-  await once(server.close(), 'close');
   await manager.leave(); // waits up to 5 s for the jobs that run here
   await manager.stop();
   if (process.connected) process.disconnect?.();
@@ -60,23 +55,19 @@ async function supervise() {
   const finished = new Set<number>();
   const start = (nodeId: string) => {
     const child = fork(import.meta.filename, [nodeId, join(directory, nodeId)]);
-    child.on('message', ({ tick, isFinished }: { tick: number; isFinished: boolean }) =>
-      isFinished ? finished.add(tick) : started.push({ tick, nodeId }),
-    );
     replicas.set(nodeId, child);
+    return new Promise<void>((ready) =>
+      child.on('message', (message: 'ready' | { tick: number; isFinished: boolean }) => {
+        if (message === 'ready') ready();
+        else if (message.isFinished) finished.add(message.tick);
+        else started.push({ tick: message.tick, nodeId });
+      }),
+    );
   };
   const stop = (nodeId: string, signal: NodeJS.Signals) => {
     const child = replicas.get(nodeId) as ChildProcess;
     child.kill(signal);
     return once(child, 'close');
-  };
-  const isReady = (nodeId: string) =>
-    fetch(`http://127.0.0.1:${httpPort(nodeId)}`).then(
-      ({ ok }) => ok,
-      () => false,
-    );
-  const allReady = async () => {
-    while ((await Promise.all(voters.map(isReady))).includes(false)) await sleep(100);
   };
   const nextJob = async () => {
     const count = started.length;
@@ -84,8 +75,7 @@ async function supervise() {
     return started.at(-1) as (typeof started)[number];
   };
 
-  voters.forEach(start);
-  await allReady();
+  await Promise.all(voters.map(start));
   const first = await nextJob();
   // The ticks from before the cluster had formed run together. The kill is meant to interrupt only one job.
   await sleep(1000);
@@ -94,13 +84,11 @@ async function supervise() {
   const killed = await nextJob();
   await stop(killed.nodeId, 'SIGKILL');
   const diedAt = Date.now();
-  start(killed.nodeId);
-  await allReady();
+  await start(killed.nodeId);
 
   for (const nodeId of voters) {
     await stop(nodeId, 'SIGTERM');
-    start(nodeId);
-    await allReady();
+    await start(nodeId);
   }
 
   const { tick: last } = await nextJob();

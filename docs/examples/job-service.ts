@@ -6,7 +6,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { sqlite } from '@cluster/sql';
 
@@ -48,7 +47,7 @@ async function submit(manager: ClusterNetworkManager, name: string) {
 
 const a = await startNode('a');
 const [b, c] = await Promise.all([startNode('b', a), startNode('c', a)]);
-while (a.survives().nodes < 1) await sleep(100); // until all three are voters
+await a.ready({ survives: 1 }); // all three are voters, so one may stop
 await a.query('CREATE TABLE jobs (name TEXT PRIMARY KEY, worker TEXT)', { timeoutMs });
 
 await becomeWorker(a);

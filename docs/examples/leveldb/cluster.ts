@@ -5,7 +5,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterNetworkManager } from '@cluster/manager/node';
 import { importEngine } from '@cluster/raft/node';
 import { ClassicLevel } from 'classic-level';
@@ -33,7 +32,7 @@ async function startNode(nodeId: string, seed?: ClusterNetworkManager) {
 
 const a = await startNode('a');
 const [b, c] = await Promise.all([startNode('b', a), startNode('c', a)]);
-while ((await a.status()).survives?.nodes !== 1) await sleep(100);
+await a.ready({ survives: 1 }); // all three are voters, so one may stop
 await a.stop();
 
 const timeoutMs = 30_000;

@@ -109,7 +109,31 @@ test('a placed shard that has lost its hosts does not hold up a node', async () 
     expect(await errorOf(cluster, name, { timeoutMs: 60_000 })).toBeNull();
 });
 
+test('a restarted voter is ready only with the writes that it has missed', async () => {
+  const cluster = newCluster();
+  await cluster.startAll(voters, { voters });
+  expect(await cluster.query('n1', 'SET a 1')).toBe('ok');
+  cluster.world.crash('n3');
+  expect(await cluster.query('n1', 'SET a 2')).toBe('ok');
+  await cluster.start('n3');
+  expect(await errorOf(cluster, 'n3')).toBeNull();
+  const { rows } = await cluster.world.settle(
+    cluster.at('n3').read('GET a', { consistency: 'stale', local: true }),
+  );
+  expect(rows).toEqual([[2]]);
+});
+
 describe('the error says what is missing', () => {
+  test('a quorum that was lost a moment ago, on the last voter and on a gateway', async () => {
+    const cluster = newCluster();
+    await cluster.startAll([...voters, 'n4'], { voters });
+    await serveWhenReady(cluster, [...voters, 'n4'], [0]);
+    for (const name of ['n1', 'n2']) cluster.world.crash(name);
+    await cluster.world.pass(5000);
+    for (const name of ['n3', 'n4'])
+      expect((await errorOf(cluster, name, { timeoutMs: 1000 }))?.message).toMatch(/quorum: 1 of 3 voters/);
+  });
+
   test('a quorum, on timeout and on abort, and the log says it once', async () => {
     const cluster = newCluster();
     await cluster.start('n1', { voters });
