@@ -32,7 +32,7 @@ export interface SettingsSources {
   readonly extra?:
     | Readonly<Record<string, 'string' | 'string[]' | 'number' | 'boolean' | 'object'>>
     | undefined;
-  /** Receives a warning for each `CLUSTER_` variable that is ignored. Default: standard error. */
+  /** Receives a warning for each `CLUSTER_` variable that is ignored, and for an empty `join`. Default: standard error. */
   readonly logger?: Logger | undefined;
 }
 
@@ -141,7 +141,7 @@ export async function givenSettings({
     if (plain !== name && env[plain] !== undefined)
       throw invalid(`${plain} and ${name} are both set: keep one.`);
     const text = env[name] as string;
-    const content = plain === name ? text : (await read(text, readTextFile)).trim();
+    const content = plain === name ? text : fileContent(await read(text, readTextFile), entry);
     // A secret that failed to mount must not turn encryption or authentication off.
     if (plain !== name && content === '' && secret.test(entry.key))
       throw invalid(`${text}, the file of ${name}, is empty.`);
@@ -157,12 +157,15 @@ export async function givenSettings({
     if (entry !== undefined && text !== undefined) add(key, parse(text, entry, key), 'options');
   }
   const toStandardError = given.get('log.format')?.value === 'json' ? jsonLogger : lineLogger;
-  for (const name of ignored)
-    (logger ?? toStandardError((line) => void process.stderr.write(line))).log(
-      'warn',
-      'ignoring unknown environment variable',
-      { name },
-    );
+  const warnings = logger ?? toStandardError((line) => void process.stderr.write(line));
+  for (const name of ignored) warnings.log('warn', 'ignoring unknown environment variable', { name });
+  // It is not an error, so that one deployment can serve one node or five.
+  const { from = '', value: seeds } = given.get('join') ?? {};
+  if (Array.isArray(seeds) && seeds.length === 0)
+    warnings.log('warn', '`join` lists no seeds, so this node does not search for its cluster', {
+      from,
+      ...(from.endsWith(ofFile) && from in env && { file: env[from] }),
+    });
   return [...given.values()].toSorted((a, b) => (a.key < b.key ? -1 : 1));
 }
 
@@ -237,6 +240,10 @@ function flat(
       : [[key, value] as const];
   });
 }
+
+/** A file with a list may have comment lines. */
+const fileContent = (text: string, { type }: Setting): string =>
+  (type.endsWith('[]') ? text.replaceAll(/^\s*#.*$/gm, '') : text).trim();
 
 /** Lists have commas or line breaks, and objects are JSON. */
 function parse(text: string, { type }: Setting, name: string): unknown {

@@ -4,7 +4,12 @@ import { join } from 'node:path';
 import { describeConfig } from '@cluster/core';
 import { afterAll, describe, expect, it } from 'vitest';
 import { managerConfigSchema, parseManagerConfig } from '../../src/base/config.ts';
-import { givenSettings, settings, variableOf } from '../../src/node/gathered-settings.ts';
+import {
+  givenSettings,
+  settings,
+  type SettingsSources,
+  variableOf,
+} from '../../src/node/gathered-settings.ts';
 import { completeAddresses } from '../../src/node/short-addresses.ts';
 
 const withDockerBridge = () => ['172.17.0.1', '10.0.0.5', '2001:db8::1'];
@@ -19,6 +24,39 @@ const file = (name: string, text: string): string => {
 const refused = (message: string): object => ({
   code: 'MANAGER_CONFIG_INVALID',
   message: expect.stringContaining(message) as string,
+});
+
+describe('the seeds', () => {
+  async function gathered(sources: SettingsSources) {
+    const warned: unknown[] = [];
+    const logger = { log: (_level: string, _message: string, fields?: unknown) => void warned.push(fields) };
+    const { join: seeds } = await settings({ env: {}, ...sources, logger });
+    return { seeds, warned };
+  }
+
+  it.each(['', ' \n\n', '# none yet\n  # a, b\n', ',\n', '[]'])('of the file %j are missed', async (text) => {
+    const path = file('seeds', text);
+    expect(await gathered({ env: { CLUSTER_JOIN_FILE: path } })).toEqual({
+      seeds: [],
+      warned: [{ from: 'CLUSTER_JOIN_FILE', file: path }],
+    });
+  });
+
+  it('are missed in every other source', async () => {
+    const path = file('empty-join.json', '{"join":[]}');
+    expect((await gathered({ env: { CLUSTER_JOIN: ' ' } })).warned).toEqual([{ from: 'CLUSTER_JOIN' }]);
+    expect((await gathered({ options: { join: '' } })).warned).toEqual([{ from: 'options' }]);
+    expect((await gathered({ file: path })).warned).toEqual([{ from: path }]);
+    expect((await gathered({})).warned).toEqual([]);
+  });
+
+  it('may stand between comments', async () => {
+    const path = file('seeds', '# rack 1, old\r\n127.0.0.1:7000\r\n#127.0.0.1:7001\r\n127.0.0.1:7002\r\n');
+    expect(await gathered({ env: { CLUSTER_JOIN_FILE: path } })).toEqual({
+      seeds: ['127.0.0.1:7000', '127.0.0.1:7002'],
+      warned: [],
+    });
+  });
 });
 
 describe('node settings', () => {
