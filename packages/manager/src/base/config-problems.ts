@@ -10,7 +10,8 @@ export class ConfigProblems {
 
   add(error: unknown): undefined {
     if (!ClusterError.is(error)) throw error;
-    this.#errors.push(error);
+    // A later step may use a setting that was found invalid.
+    if (!this.#errors.some(({ message }) => message === error.message)) this.#errors.push(error);
     return undefined;
   }
 

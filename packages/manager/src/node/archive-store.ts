@@ -3,7 +3,7 @@ import { managerError } from '../base/errors.ts';
 import type { ArchiveStore } from '../recovery/archive/store.ts';
 import { withCompression } from './archive-compression.ts';
 import { DirectoryStore } from './archive-stores/directory-store.ts';
-import { openS3Store } from './archive-stores/s3-store.ts';
+import { openS3Store, parseS3Url } from './archive-stores/s3-store.ts';
 
 /** Options of `archiveStore()`. */
 export interface OpenArchiveOptions {
@@ -31,16 +31,26 @@ export async function archiveStore(
   to: string | ArchiveStore,
   { create = false, env = process.env }: OpenArchiveOptions = {},
 ): Promise<ArchiveStore> {
-  if (typeof to !== 'string') {
-    const methods = ['put', 'get', 'list', 'delete'] as const;
-    if (methods.every((name) => typeof (to as ArchiveStore | null)?.[name] === 'function')) return to;
-  } else if (to.startsWith('s3://')) return openS3Store(to, env);
-  else if (to.trim() !== '' && !url.test(to)) return new DirectoryStore(to, create);
-  throw managerError(
+  if (typeof to === 'string') {
+    checkStoreLocation(to);
+    return to.startsWith('s3://') ? openS3Store(to, env) : new DirectoryStore(to, create);
+  }
+  const methods = ['put', 'get', 'list', 'delete'] as const;
+  if (methods.every((name) => typeof (to as ArchiveStore | null)?.[name] === 'function')) return to;
+  throw invalidStore();
+}
+
+/** Needs no credentials. @throws ClusterError `MANAGER_CONFIG_INVALID` unless it is a directory or an S3 URL. */
+export function checkStoreLocation(to: string): void {
+  if (to.startsWith('s3://')) parseS3Url(to);
+  else if (to.trim() === '' || url.test(to)) throw invalidStore();
+}
+
+const invalidStore = (): Error =>
+  managerError(
     'MANAGER_CONFIG_INVALID',
     'The backup store must be a directory, a URL such as s3://bucket/prefix, or an object with put, get, list and delete.',
   );
-}
 
 /** The store as the uploader and the readers use it: its objects are compressed. */
 export const openArchiveStore = async (...to: Parameters<typeof archiveStore>): Promise<ArchiveStore> =>

@@ -18,7 +18,6 @@ import type { TransportConfigInput } from '@cluster/transport';
 import { calls } from '../network/arguments.ts';
 import { codecHashes, composeNode } from '../wiring/open-node.ts';
 import type { QuorumSettings } from '../replication/quorum/open-quorum.ts';
-import { checkSections } from '../wiring/config-sections.ts';
 import {
   checkDatabases,
   type DatabasesInput,
@@ -43,7 +42,7 @@ import { writeBackupFile } from './backup-file.ts';
 import { checkDurability, folderBesideDatabases } from './data-folder.ts';
 import { seedsOf } from './seeds.ts';
 import { checkParts } from './given-parts.ts';
-import { parseGivenSettings } from './given-settings.ts';
+import { checkedSettings } from './settings-check.ts';
 import { developmentIdentityOf, withIdentity } from './identity.ts';
 import type { Environment } from '../wiring/environment.ts';
 import { knownSessionsFile } from './known-sessions.ts';
@@ -161,10 +160,6 @@ export class ClusterNetworkManager extends PortableManager {
     };
     const [input, ownStore] = withoutStore(settings);
     const problems = new ConfigProblems();
-    const given = parseGivenSettings(
-      trace === undefined || isSharedTrace(trace) ? input : { ...input, trace },
-      problems,
-    );
     problems.check(() =>
       checkParts('create', {
         database,
@@ -174,20 +169,24 @@ export class ClusterNetworkManager extends PortableManager {
         metrics,
       }),
     );
-    const logger = guardedLogger(isLogger(givenLogger) ? givenLogger : standardErrorLogger(given.log));
     const engine = givenMachine instanceof EngineStateMachine ? givenMachine : undefined;
     const [counted, listed] = isCounted(shardInputs) ? [shardInputs, []] : [undefined, shardInputs];
     let shards =
       problems.check(() => checkDatabases({ database, shards: listed, participants }, systemClock)) ?? [];
     const shardLogDirs = shards.flatMap((shard) => shard.database.logDir ?? []);
-    const logDir =
-      given.dataDir ??
-      (await problems.checkAsync(folderBesideDatabases((database ?? engine)?.logDir, shardLogDirs)));
+    const checked = checkedSettings(
+      trace === undefined || isSharedTrace(trace) ? input : { ...input, trace },
+      problems,
+      input.dataDir === undefined
+        ? await problems.checkAsync(folderBesideDatabases((database ?? engine)?.logDir, shardLogDirs))
+        : undefined,
+    );
+    const logger = guardedLogger(isLogger(givenLogger) ? givenLogger : standardErrorLogger(checked.log));
+    const logDir = checked.dataDir;
     const places =
       counted &&
       problems.check(() => shardPlaces(counted, logDir === undefined ? null : (name) => join(logDir, name)));
-    const placement = problems.check(() => placementOf(counted, given));
-    const checked = checkSections(logDir === undefined ? given : { ...given, dataDir: logDir }, problems);
+    const placement = problems.check(() => placementOf(counted, checked));
     if (database !== undefined && givenMachine !== undefined)
       problems.add(
         managerError(

@@ -31,10 +31,9 @@ const exposedAddress = ({ bind, advertise, transport }: ManagerConfig): Address 
  */
 export async function withIdentity(
   given: ManagerConfig,
-  input: Readonly<Partial<Record<'clusterName' | 'secrets' | 'tls', unknown>>>,
+  input: Readonly<Partial<Record<'clusterName', unknown>>>,
   problems: ConfigProblems,
 ): Promise<{ readonly config: ManagerConfig; readonly identity: Identity | undefined }> {
-  if (input.tls === undefined && input.secrets === undefined) problems.check(() => requireLoopback(given));
   const { secrets } = given;
   let config = secrets === undefined ? given : await withSecrets(secrets, given, problems);
   const identity = await problems.checkAsync(configuredIdentity(config));
@@ -56,7 +55,7 @@ async function configuredIdentity(config: ManagerConfig): Promise<Identity | und
 }
 
 /** @throws ClusterError `MANAGER_TLS_REQUIRED` */
-function requireLoopback(config: ManagerConfig): void {
+export function requireLoopback(config: ManagerConfig): void {
   const exposed = exposedAddress(config);
   if (exposed !== undefined)
     throw managerError(

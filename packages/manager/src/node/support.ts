@@ -3,6 +3,7 @@ export { queryRunning, restartRunning, watchRunning } from './admin-client.ts';
 export { describeStore, openArchiveStore } from './archive-store.ts';
 export { backupOfRunning, writeBackupFile } from './backup-file.ts';
 export { givenSettings } from './gathered-settings.ts';
+export { checkSettings } from './settings-check.ts';
 export { completeAddress } from './short-addresses.ts';
 export { type CollectedTrace, collectTraces } from './traces/collect-traces.ts';
 export { saveTrace } from './traces/trace-saver.ts';

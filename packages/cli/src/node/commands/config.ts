@@ -20,12 +20,14 @@ const sqlSchema = {
 /** Shows the settings of a node and where they come from. */
 export const configCommand: MakeCommand = ({ err, out }, done) =>
   new Command('config')
-    .description('show the non-default settings that `node` would use, and the source of each')
+    .description(
+      'validate the settings that `node` would use, and show the non-default ones with their sources',
+    )
     .option('--config <file>', 'JSON config file')
     .option('--schema', 'print the JSON schema of the config file')
     .option('--json', 'print one line of JSON')
     .action(async ({ config, schema, json }: Options) => {
-      const { managerConfigSchema, parseManagerConfig } = await import('@cluster/manager/support');
+      const { managerConfigSchema } = await import('@cluster/manager/support');
       if (schema) {
         const text = managerConfigSchema.toJSONSchema({ io: 'input', unrepresentable: 'any' });
         const properties = {
@@ -38,15 +40,14 @@ export const configCommand: MakeCommand = ({ err, out }, done) =>
         return done(0);
       }
       const { settings } = await import('@cluster/manager/node');
-      const { describeStore, givenSettings } = await import('@cluster/manager/node/support');
+      const { checkSettings, describeStore, givenSettings } = await import('@cluster/manager/node/support');
       const sources = await sourcesOf(config === undefined ? {} : { config });
       // Reports invalid settings as `node` would.
       const { sql, ...given }: NodeConfiguration = await settings({
         ...sources,
         logger: silentLogger,
       });
-      // Text sources cannot hold a store object.
-      parseManagerConfig(splitShards(given, true).others as Parameters<typeof parseManagerConfig>[0]);
+      checkSettings(splitShards(given, true).others);
       const warning = await checkSqlSettings(sql);
       if (warning !== null) err(`Warning: ${warning}\n`);
       const rows = (await givenSettings(sources)).map(({ key, value, from }) => ({

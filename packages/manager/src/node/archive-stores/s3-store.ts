@@ -15,12 +15,7 @@ const invalid = (message: string): Error => managerError('MANAGER_CONFIG_INVALID
 
 function settingsOf(to: string, env: Env) {
   const variable = (name: string): string | undefined => env[`AWS_${name}`]?.trim() || undefined;
-  const [, bucket, path = '', query] = /^s3:\/\/(\w[\w.-]+)((?:\/[\w=-][\w.=-]*)*)\/?(\?.*)?$/.exec(to) ?? [];
-  const parameters = new URLSearchParams(query);
-  if (bucket === undefined || parameters.keys().some((key) => key !== 'endpoint' && key !== 'region'))
-    throw invalid(
-      'The S3 URL must be s3://bucket/prefix, with only letters, digits and -_.= in its segments, and only the parameters endpoint and region. Credentials belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.',
-    );
+  const { bucket, path, parameters } = parseS3Url(to);
   const endpoint = parameters.get('endpoint') ?? variable('ENDPOINT_URL_S3') ?? variable('ENDPOINT_URL');
   if (endpoint !== undefined && !(/^https?:\/\/[^@?#]+$/.test(endpoint) && URL.canParse(endpoint)))
     throw invalid(
@@ -125,4 +120,19 @@ export async function openS3Store(to: string, env: Env): Promise<ArchiveStore> {
         await client.send(new sdk.DeleteObjectCommand(at(name)), call);
       }),
   };
+}
+
+/** @throws ClusterError `MANAGER_CONFIG_INVALID` */
+export function parseS3Url(to: string): {
+  readonly bucket: string;
+  readonly path: string;
+  readonly parameters: URLSearchParams;
+} {
+  const [, bucket, path = '', query] = /^s3:\/\/(\w[\w.-]+)((?:\/[\w=-][\w.=-]*)*)\/?(\?.*)?$/.exec(to) ?? [];
+  const parameters = new URLSearchParams(query);
+  if (bucket === undefined || parameters.keys().some((key) => key !== 'endpoint' && key !== 'region'))
+    throw invalid(
+      'The S3 URL must be s3://bucket/prefix, with only letters, digits and -_.= in its segments, and only the parameters endpoint and region. Credentials belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.',
+    );
+  return { bucket, path, parameters };
 }
