@@ -5,7 +5,7 @@ import type { ClusterStatus } from '@cluster/manager';
 import { askRunning, type ClusterNetworkManager } from '@cluster/manager/node';
 import { TestCluster } from '@cluster/manager/testing/cluster';
 import { sqlite } from '@cluster/sql';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { runCli } from '../src/node/program.ts';
 
 // The nodes use the development CA, as `cluster node` does.
@@ -59,6 +59,31 @@ it('`add` makes a node a voter, and `remove` takes its vote away', async () => {
   const refused = await cluster('remove', 'a', '--data', dataOf('a'));
   expect(refused).toMatchObject({ code: 2, out: '' });
   expect(refused.err).toMatch(/^RAFT_CHANGE_INVALID: [^\n]+\n$/);
+});
+
+it('`add` warns that automatic voters stay three, and `--learner` keeps all of them', async () => {
+  const automatic = new TestCluster();
+  onTestFinished(() => automatic.stop());
+  const options = (dataDir: string) => ({ voters: { expect: 3 }, dataDir });
+  const nodes = [];
+  for (const id of ['n1', 'n2', 'n3']) nodes.push(await automatic.join(id, options));
+  await Promise.all(nodes.map((node) => node.ready({ survives: 1 })));
+  const added = await automatic.join('n4', options);
+  await added.ready();
+  const on = ['--data', automatic.path('n1')];
+  expect(await cluster('add', 'n4', '--learner', ...on)).toEqual({
+    code: 0,
+    out: 'n4 is a learner: it replicates the data, and does not vote\n',
+    err: '',
+  });
+  await expect.poll(() => added.leadership.status().voters, { timeout: 60_000 }).toEqual(['n1', 'n2', 'n3']);
+  expect(await cluster('add', 'n4', ...on)).toEqual({
+    code: 0,
+    out: 'n4 has caught up and is a voter\n',
+    err: expect.stringMatching(
+      /^Warning: The cluster keeps 3 voters .* probably n[123], .*--learner.*\n$/,
+    ) as string,
+  });
 });
 
 it('`status` shows a row for each node', async () => {

@@ -92,6 +92,9 @@ const noEndpoint = (): never => {
   throw managerError('MANAGER_NO_ENDPOINT', 'No node that could serve the query is alive and connected.');
 };
 
+/** For `cluster add`, which prints the warning of `addNode()` before the call. */
+export const additionWarnings = new WeakMap<PortableManager, (nodeId: string) => Promise<string | null>>();
+
 /** The portable part of `ClusterNetworkManager`. `@cluster/manager/node` adds sockets, files and `create()`. */
 export class PortableManager implements AsyncDisposable {
   /** Stateful sessions: each has one owner node and a backup replica on another. */
@@ -127,6 +130,7 @@ export class PortableManager implements AsyncDisposable {
     const runtime = new Runtime(environment);
     this.#environment = environment;
     this.#runtime = runtime;
+    additionWarnings.set(this, (id) => runtime.running('addNode').reconfiguration.additionWarning(id));
     this.#shards = new ShardResolver({
       clock: environment.clock,
       queryTimeoutMs: environment.config.queryTimeoutMs,
@@ -856,6 +860,8 @@ export class PortableManager implements AsyncDisposable {
    * becomes a voter once it has nearly caught up; with `voter: false` it stays a learner. Call it on any node: a
    * gateway forwards it to a voter. Idempotent. Default timeout: `membershipTimeoutMs`, renewed while the node receives a
    * snapshot.
+   *
+   * With `voters: { expect }`, the leader removes a surplus voter about 10 s later. The call first logs a warning that names it.
    * @throws ClusterError `RAFT_CHANGE_INVALID`; `MANAGER_CHANGE_UNFINISHED` after the timeout, when the change may
    * still complete; `MANAGER_NOT_VOTER` on a gateway that knows no voter of this version;
    * `TRANSPORT_CERTIFICATE_REVOKED` for a revoked name; `MANAGER_NODE_UNKNOWN` if another node is at `addr`; or a transport

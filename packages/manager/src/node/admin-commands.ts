@@ -8,7 +8,7 @@ import { describeError, failureOf } from '@cluster/core/support';
 import type { Database, RowChange, SqlValue, WatchedRow, WatchItem } from '@cluster/transactions';
 import * as z from 'zod';
 import { asClusterError, managerError } from '../base/errors.ts';
-import type { PortableManager } from '../manager.ts';
+import { additionWarnings, type PortableManager } from '../manager.ts';
 import { premisesOf } from '../recovery/shard-recovery/recovery-plan.ts';
 import type { TraceService } from './traces/trace-service.ts';
 
@@ -40,6 +40,7 @@ const group = z.int().min(0).optional();
 
 const bodies = {
   node: z.strictObject({ id: z.string().min(1).max(128), timeoutMs }),
+  add: z.strictObject({ id: z.string().min(1).max(128), voter: z.boolean().optional(), timeoutMs }),
   remove: z.strictObject({ id: z.string().min(1).max(128), bar: z.boolean().optional(), timeoutMs }),
   certificate: z.strictObject({ id: z.string(), timeoutMs }),
   sql: z.strictObject({
@@ -91,7 +92,10 @@ export const valueFromJson = (value: unknown): SqlValue => jsonValue.parse(value
 
 export function adminCommands(manager: PortableManager): Readonly<Record<string, AdminCommand>> {
   return {
-    '/add': call(bodies.node, async ({ id, ...options }) => manager.addNode({ id }, given(options))),
+    '/add-warning': call(bodies.node, async ({ id }) => ({
+      warning: await additionWarnings.get(manager)?.(id),
+    })),
+    '/add': call(bodies.add, async ({ id, ...options }) => manager.addNode({ id }, given(options))),
     '/remove': call(bodies.remove, async ({ id, ...options }) =>
       manager.removeNode(id, { ...given(options), mustExist: options.bar !== true }),
     ),

@@ -205,7 +205,17 @@ async function untilMember(id: string, data: string, timeout: number, say: Conte
   }
 }
 
-type ChangeOptions = Options & { readonly cancel?: true; readonly revoke?: true };
+type ChangeOptions = Options & { readonly cancel?: true; readonly learner?: true; readonly revoke?: true };
+
+/** A node of 0.10 does not have the command, and the addition itself reports any other error. */
+async function warnOfSurplus(id: string, data: string, say: Context['err']): Promise<void> {
+  const { askRunning } = await import('@cluster/manager/node');
+  const response = await askRunning(data, '/add-warning', { id }, { timeoutMs: responseMs }).catch(
+    () => '{}',
+  );
+  const { warning } = JSON.parse(response) as { readonly warning?: string | null };
+  if (warning) say(line`Warning: ${warning}`);
+}
 
 const nodeChange =
   (
@@ -219,27 +229,46 @@ const nodeChange =
       .description(description)
       .argument('<id>', argument)
       .option('--timeout <seconds>', 'timeout', integer(1, 86_400), 60)
-      .action(async (id: string, { cancel, data, json, revoke, timeout }: ChangeOptions, given: Command) => {
-        const { askRunning } = await import('@cluster/manager/node');
-        if (name === 'add') await untilMember(id, data, timeout, err);
-        const request = (): Promise<string> =>
-          askRunning(
-            data,
-            cancel ? '/cancel-drain' : `/${name}`,
-            { id, timeoutMs: 1000 * timeout, ...(revoke && { bar: true }) },
-            { timeoutMs: 1000 * timeout + responseMs },
-          );
-        const status = async (): Promise<ClusterStatus> =>
-          JSON.parse(
-            await askRunning(data, '/status', undefined, { timeoutMs: responseMs }),
-          ) as ClusterStatus;
-        const mayRenew = given.getOptionValueSource('timeout') === 'default';
-        await (name === 'remove' && !cancel
-          ? removeWithProgress(id, { request, status, mayRenew, say: err })
-          : request());
-        out(json ? `${JSON.stringify({ id })}\n` : line`${id} ${cancel ? 'is not draining' : isDone}`);
-        done(0);
-      });
+      .action(
+        async (
+          id: string,
+          { cancel, data, json, learner, revoke, timeout }: ChangeOptions,
+          given: Command,
+        ) => {
+          const { askRunning } = await import('@cluster/manager/node');
+          if (name === 'add') await untilMember(id, data, timeout, err);
+          if (name === 'add' && !learner) await warnOfSurplus(id, data, err);
+          const request = (): Promise<string> =>
+            askRunning(
+              data,
+              cancel ? '/cancel-drain' : `/${name}`,
+              {
+                id,
+                timeoutMs: 1000 * timeout,
+                ...(revoke && { bar: true }),
+                ...(learner && { voter: false }),
+              },
+              { timeoutMs: 1000 * timeout + responseMs },
+            );
+          const status = async (): Promise<ClusterStatus> =>
+            JSON.parse(
+              await askRunning(data, '/status', undefined, { timeoutMs: responseMs }),
+            ) as ClusterStatus;
+          const mayRenew = given.getOptionValueSource('timeout') === 'default';
+          await (name === 'remove' && !cancel
+            ? removeWithProgress(id, { request, status, mayRenew, say: err })
+            : request());
+          const outcome = cancel
+            ? 'is not draining'
+            : learner
+              ? 'is a learner: it replicates the data, and does not vote'
+              : isDone;
+          out(json ? `${JSON.stringify({ id })}\n` : line`${id} ${outcome}`);
+          done(0);
+        },
+      );
+    if (name === 'add')
+      command.option('--learner', 'make it a learner instead: a replica that does not vote');
     return name === 'remove'
       ? command
           .option('--revoke', 'also revoke its certificates, for example because the machine is compromised')

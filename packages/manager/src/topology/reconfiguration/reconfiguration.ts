@@ -27,6 +27,8 @@ import {
   refuseIfRevoked,
   retryWhileUnreachable,
 } from './new-node.ts';
+import { isManaged } from '../voters/autopilot.ts';
+import { surplusWarning } from '../voters/surplus.ts';
 import { whileProgressing } from './while-progressing.ts';
 import type { CatalogueComponent } from '../../replication/catalogue/ports.ts';
 import type { ShardHostComponent } from '../../replication/hosting/ports.ts';
@@ -111,11 +113,16 @@ export class Reconfiguration {
     { voter = true, ...call }: CallOptions & { readonly voter?: boolean | undefined },
   ): Promise<void> {
     const { id: nodeId } = node;
+    let mayWarn = voter;
     const attempt = async (): Promise<void> => {
       const deadline = this.#deadline(call);
       if (this.#options.bootstrap.isFenced) throw splitBrain();
       await refuseIfRevoked(this.#options.revocations, nodeId, deadline);
       await this.#join(node, deadline);
+      const warning = mayWarn ? await this.additionWarning(nodeId, deadline) : null;
+      mayWarn = false;
+      if (warning !== null)
+        this.#options.context.logger.log('warn', 'addNode: a voter will be removed', { warning });
       const add = (): Promise<void> => this.#change({ call: 'addNode', nodeId, voter }, deadline);
       await (node.addr == null ? add() : retryWhileUnreachable(add, this.#options.context, deadline));
     };
@@ -124,6 +131,20 @@ export class Reconfiguration {
     const isLearner = (): boolean =>
       this.#options.replicas.data?.log.status().learners.includes(nodeId) ?? true;
     return whileProgressing(attempt, async () => (isLearner() ? this.#options.snapshotsTo(nodeId) : null));
+  }
+
+  /** Which voter the autopilot will remove if this node becomes one; null if none, or if no leader is known. */
+  async additionWarning(nodeId: string, deadline = this.#deadline({})): Promise<string | null> {
+    const { catalogue, knownVoters, membership, replicas, reports } = this.#options;
+    const voters = knownVoters.all();
+    if (!voters.some((id) => isManaged(membership.member(id)))) return null;
+    const leaderId =
+      replicas.data === null
+        ? await deadline.limit(replicas.dataLocator.findLeader(), 'MANAGER_CHANGE_UNFINISHED')
+        : replicas.data.log.status().leaderId;
+    if (leaderId === null) return null;
+    const isPlaced = catalogue.replicas !== null || reports.placement !== null;
+    return surplusWarning(nodeId, { voters, leaderId, isPlaced, member: (id) => membership.member(id) });
   }
 
   async #join(node: NewNode, deadline: Deadline): Promise<void> {
