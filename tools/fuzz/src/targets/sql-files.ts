@@ -22,8 +22,11 @@ if (purpose === 'write') {
   for (let i = 0; i < 50 && !existsSync(path + '-read'); i++) await sleep(20);
   if (existsSync(path + '-read')) writeFileSync(path + '-together', '');
 } else writeFileSync(path + '-read', '');
-parentPort.on('message', ({ id, call }) => {
-  parentPort.postMessage({ id, ok: true, value: { appliedIndex: 0, sessions: [], rules: 0 }, holder: null });
+parentPort.on('message', (message) => {
+  // The messages of 0.2 have no envelope.
+  const { id, call } = message['@cluster/sql'] ?? message;
+  const reply = { id, ok: true, value: { appliedIndex: 0, sessions: [], rules: 0 }, holder: null };
+  parentPort.postMessage('@cluster/sql' in message ? { '@cluster/sql': reply } : reply);
   if (call === 'close') parentPort.close();
 });`;
 
