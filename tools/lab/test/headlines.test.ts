@@ -9,9 +9,11 @@ import { incidentsOf } from '../src/page/run/incidents/incidents.ts';
 import { type Draft, type Fields, logOf, type Parts, stall } from './drafts.ts';
 
 const machines = (await exportedMachines(workspaceRoot())).map(({ machine }) => machine);
-const running = ['a', 'b'].flatMap((node) =>
-  [0, 200_000].map((ms): Draft => [ms, node, 'swim', { type: 'TIMER' }]),
-);
+/** In the end, the two nodes are in contact. */
+const running = ['a', 'b'].flatMap((node): Draft[] => [
+  [0, node, 'swim', { type: 'TIMER' }],
+  [200_000, node, 'swim', { type: 'PACKET', from: node === 'a' ? 'b' : 'a' }],
+]);
 
 /** A click makes any entry the headline. */
 const sentences = (...drafts: readonly Draft[]): string[] =>

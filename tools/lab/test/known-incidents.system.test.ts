@@ -1,6 +1,6 @@
 /**
  * Stages incidents whose cause is known, and compares the headline with the truth: the fault that was injected, and the writes that were
- * acknowledged. The oracle reads only the sentences and their times.
+ * acknowledged. The oracle reads only the sentences and their times. `known-incidents-deployed.system.test.ts` has the real processes.
  */
 import type { TraceEvent, TraceHeader, TraceRecord } from '@cluster/core';
 import { describe, expect, test } from 'vitest';
@@ -12,7 +12,7 @@ import { mergeLogs } from '../src/page/run/merge-logs.ts';
 import { Moments } from '../src/page/run/moments.ts';
 import { RunLog } from '../src/page/run/run-log.ts';
 import { hostsOf, suspicionsAt } from '../src/page/run/suspicions.ts';
-import { databases, originMs, StagedCluster } from './staged-cluster.ts';
+import { type Kind, kinds, originMs, StagedCluster } from './staged-cluster.ts';
 
 /** What the lab must show. Without it, the run is healthy and must have no headline. */
 interface Truth {
@@ -21,10 +21,16 @@ interface Truth {
   readonly place?: RegExp;
   /** Those that the ring shows as suspected or dead there. */
   readonly dead?: readonly string[];
+  /** An entry that the list must have. */
+  readonly entry?: RegExp;
 }
 
 interface Scenario {
   readonly nodes?: number;
+  /** Only placed shards have hosts of their own, and record their load. */
+  readonly needsPlacement?: true;
+  /** Only then may any sentence speak of a partition. */
+  readonly cutsLinks?: true;
   /** Default: the nodes start together, and then work until their shards are placed. */
   readonly start?: (cluster: StagedCluster) => Promise<void>;
   readonly stage: (cluster: StagedCluster) => Promise<Truth | void>;
@@ -45,9 +51,41 @@ const cutOff = (cluster: StagedCluster, name: string): Truth => ({
   place: pattern(`^${name} raft:0 raft.role`),
 });
 
+const groupsOf = ({ databases }: StagedCluster): string =>
+  ['the main group(, the control store)?', ...Object.keys(databases).slice(1)].join(', ');
+
+/** Placed shards report a missing replica after some seconds. */
+const down = (name: string): RegExp =>
+  pattern(
+    `(^${name} was unreachable|lacked a replica on ${name}) .*until the trace ends, because ${name} refused connections`,
+  );
+
+/** Kills the leader and a follower of the main group. */
+async function loseMajority(
+  cluster: StagedCluster,
+  ms: number,
+): Promise<Truth & { dead: readonly string[] }> {
+  const [leader, follower, survivor] = await cluster.hostsOf('main');
+  const dead = [leader, follower].toSorted();
+  crash(cluster, ...dead);
+  await cluster.work(ms);
+  const hosts = dead.join(', ');
+  const headline = `^${survivor} saw no quorum in ${groupsOf(cluster)} without ${hosts} .*, because ${hosts} refused connections`;
+  return { headline: pattern(headline), place: pattern(`^${survivor} raft:0 raft.role`), dead };
+}
+
+/** Kills the leader, and restarts it. Its elections are over long before what follows. */
+async function failOver(cluster: StagedCluster): Promise<void> {
+  const [leader] = await cluster.hostsOf('main');
+  crash(cluster, leader);
+  await cluster.work(5000);
+  await cluster.start(leader);
+  await cluster.work(20_000);
+}
+
 const hot: Truth = { headline: /^shard-4 was hot .* until the trace ends/, place: /raft:4 raft.role/ };
 
-const core: Readonly<Record<string, Scenario>> = {
+const scenarios = {
   'a fresh start': { stage: (cluster) => cluster.work(5000) },
   'a fresh start in which the shards take long to be founded': {
     async start(cluster) {
@@ -57,18 +95,94 @@ const core: Readonly<Record<string, Scenario>> = {
     },
     stage: (cluster) => cluster.work(5000),
   },
-  'a lost majority of the main group': {
+  'a killed leader': {
+    async stage(cluster) {
+      const [leader] = await cluster.hostsOf('main');
+      crash(cluster, leader);
+      await cluster.work(8000);
+      return {
+        headline: down(leader),
+        entry: pattern(`replacing ${leader}.*, because ${leader} refused connections`),
+      };
+    },
+  },
+  'a trace right after a kill': {
+    async stage(cluster) {
+      await failOver(cluster);
+      const [, follower] = await cluster.hostsOf('main');
+      crash(cluster, follower);
+      await cluster.work(1000);
+      return { headline: down(follower) };
+    },
+  },
+  'a lost majority of the main group': { stage: (cluster) => loseMajority(cluster, 20_000) },
+  'a trace right after the loss of a majority': {
+    async stage(cluster) {
+      await failOver(cluster);
+      return { headline: (await loseMajority(cluster, 1000)).headline };
+    },
+  },
+  'two hosts that lose power': {
     async stage(cluster) {
       const [leader, follower, survivor] = await cluster.hostsOf('main');
-      const dead = [leader, follower].toSorted();
-      crash(cluster, ...dead);
+      cluster.isolate(survivor);
+      crash(cluster, leader, follower);
       await cluster.work(20_000);
-      const headline = `^${survivor} saw no quorum in the main group.*, because ${dead.join(', ')} refused connections`;
-      return { headline: pattern(headline), place: pattern(`^${survivor} raft:0 raft.role`), dead };
+      const hosts = others(cluster, survivor);
+      return {
+        headline: pattern(
+          `^${survivor} saw no quorum in ${groupsOf(cluster)} .*unknown: there is no trace of ${hosts}`,
+        ),
+      };
+    },
+  },
+  'a follower that loses power': {
+    async stage(cluster) {
+      const [, follower] = await cluster.hostsOf('main');
+      cluster.isolate(follower);
+      crash(cluster, follower);
+      await cluster.work(8000);
+      return {
+        headline: pattern(
+          `(^${follower} was unreachable|lacked a replica on ${follower}) .*until the trace ends`,
+        ),
+      };
+    },
+  },
+  'a killed node that is then removed': {
+    nodes: 4,
+    async stage(cluster) {
+      const [leader, follower] = await cluster.hostsOf('main');
+      crash(cluster, follower);
+      await cluster.work(10_000);
+      await cluster.world.settle(cluster.at(leader).removeNode(follower));
+      await cluster.work(30_000);
+      return { headline: pattern(`^(?!.*until the trace ends).*${follower} refused connections`) };
+    },
+  },
+  'a slow restart of two killed nodes': {
+    async stage(cluster) {
+      const { headline, dead } = await loseMajority(cluster, 10_000);
+      cluster.openMs = 6000;
+      await cluster.world.settle(Promise.all(dead.map((name) => cluster.launch(name))));
+      await cluster.work(15_000);
+      return { headline };
+    },
+  },
+  'a trace during a slow restart': {
+    async stage(cluster) {
+      const { dead } = await loseMajority(cluster, 2000);
+      cluster.openMs = 60_000;
+      for (const name of dead) cluster.launch(name).catch(() => undefined);
+      await cluster.world.pass(20_000);
+      return {
+        headline: pattern(`until (the|its) trace ends.*, because ${dead.join(', ')} were still starting`),
+      };
     },
   },
   'a lost majority of one shard': {
     nodes: 5,
+    needsPlacement: true,
     async stage(cluster) {
       const all = await Promise.all(['shard-3', 'shard-4'].map((shard) => cluster.hostsOf(shard)));
       const pairs = all.flatMap((hosts, at) =>
@@ -92,6 +206,7 @@ const core: Readonly<Record<string, Scenario>> = {
       const [, follower] = await cluster.hostsOf('main');
       crash(cluster, follower);
       await cluster.work(20_000);
+      if (cluster.kind !== 'placed shards') return { headline: down(follower), dead: [follower] };
       return {
         headline: pattern(
           `^shard-3, shard-4 lacked a replica on ${follower} .*, because ${follower} refused connections`,
@@ -101,16 +216,33 @@ const core: Readonly<Record<string, Scenario>> = {
       };
     },
   },
-  'a hot shard': { stage: (cluster) => cluster.work(20_000, 'shard-4').then(() => hot) },
+  'a hot shard': {
+    needsPlacement: true,
+    stage: (cluster) => cluster.work(20_000, 'shard-4').then(() => hot),
+  },
   'a full disk': {
     async stage(cluster) {
+      if (cluster.kind !== 'placed shards') await failOver(cluster);
       const [, node] = await cluster.hostsOf('main');
       cluster.world.perform({ type: 'diskFull', node, full: true });
       await cluster.work(15_000);
-      return { headline: pattern(`lacked a replica on ${node} .*, because ${node} ran out of disk space`) };
+      const what =
+        cluster.kind === 'placed shards' ? `lacked a replica on ${node} .*, because ${node} ` : `^${node}: `;
+      return { headline: pattern(`${what}.*disk space`) };
+    },
+  },
+  'a trace during a partition': {
+    cutsLinks: true,
+    async stage(cluster) {
+      await failOver(cluster);
+      const [leader] = await cluster.hostsOf('main');
+      cluster.isolate(leader);
+      await cluster.work(20_000);
+      return { ...cutOff(cluster, leader), entry: /was cut off .* until the trace ends/ };
     },
   },
   'an isolated follower': {
+    cutsLinks: true,
     async stage(cluster) {
       const [, follower] = await cluster.hostsOf('main');
       cluster.isolate(follower);
@@ -121,6 +253,7 @@ const core: Readonly<Record<string, Scenario>> = {
     },
   },
   'an isolated leader': {
+    cutsLinks: true,
     async stage(cluster) {
       const [leader] = await cluster.hostsOf('main');
       cluster.isolate(leader);
@@ -130,9 +263,6 @@ const core: Readonly<Record<string, Scenario>> = {
       return cutOff(cluster, leader);
     },
   },
-};
-
-const neighbours: Readonly<Record<string, Scenario>> = {
   'nodes that start 15 s apart': {
     async start(cluster) {
       for (const name of cluster.names) await cluster.start(name).then(() => cluster.work(15_000));
@@ -140,17 +270,19 @@ const neighbours: Readonly<Record<string, Scenario>> = {
     stage: (cluster) => cluster.work(5000),
   },
   'a partition that leaves no majority': {
+    cutsLinks: true,
     async stage(cluster) {
       cluster.world.partition(cluster.names.map((name) => [name]));
       await cluster.work(20_000);
       cluster.world.heal();
       await cluster.work(5000);
       return {
-        headline: /^the main group, shard-3, shard-4 had no quorum for [^,]*, because of a network partition/,
+        headline: pattern(`^${groupsOf(cluster)} had no quorum for [^,]*, because of a network partition`),
       };
     },
   },
   'a one-way partition': {
+    cutsLinks: true,
     async stage(cluster) {
       const [from, to] = await cluster.hostsOf('main');
       cluster.world.perform({ type: 'cut', from, to });
@@ -170,6 +302,7 @@ const neighbours: Readonly<Record<string, Scenario>> = {
     },
   },
   'two voters that are isolated one after the other': {
+    cutsLinks: true,
     async stage(cluster) {
       cluster.isolate('n3');
       await cluster.work(20_000);
@@ -179,6 +312,8 @@ const neighbours: Readonly<Record<string, Scenario>> = {
     },
   },
   'a shard that is still hot after a partition has healed': {
+    needsPlacement: true,
+    cutsLinks: true,
     async stage(cluster) {
       cluster.isolate('n3');
       await cluster.work(20_000, 'shard-4');
@@ -188,6 +323,7 @@ const neighbours: Readonly<Record<string, Scenario>> = {
     },
   },
   'a crash soon after a partition has healed': {
+    cutsLinks: true,
     async stage(cluster) {
       cluster.isolate('n3');
       await cluster.work(20_000);
@@ -195,9 +331,22 @@ const neighbours: Readonly<Record<string, Scenario>> = {
       await cluster.work(5000);
       crash(cluster, 'n1');
       await cluster.work(15_000);
-      return { headline: /lacked a replica on n1 .*, because n1 refused connections/ };
+      return { headline: down('n1') };
     },
   },
+} satisfies Record<string, Scenario>;
+
+/** The part of the matrix that CI runs. */
+const inCi: Readonly<Record<Kind, readonly (keyof typeof scenarios)[]>> = {
+  'no shards': ['a trace right after a kill', 'an isolated leader'],
+  "replicas: 'all'": ['a killed leader', 'a lost majority of the main group'],
+  'placed shards': [
+    'a fresh start',
+    'a slow restart of two killed nodes',
+    'an isolated follower',
+    'a hot shard',
+    'a full disk',
+  ],
 };
 
 function open(traces: readonly (readonly TraceRecord[])[]): RunLog {
@@ -210,7 +359,11 @@ function open(traces: readonly (readonly TraceRecord[])[]): RunLog {
 }
 
 /** What the acknowledged writes contradict in a sentence. */
-function falsehoodsIn({ writes }: StagedCluster, log: RunLog, incident: Incident): readonly string[] {
+function falsehoodsIn(
+  { writes, databases }: StagedCluster,
+  log: RunLog,
+  incident: Incident,
+): readonly string[] {
   const sentence = sentenceOf(incident);
   const [fromMs, toMs] = [incident.fromMs, incident.toMs].map((ms) => ms + log.originMs - originMs) as [
     number,
@@ -236,24 +389,28 @@ function expectNoHeadline(logs: readonly RunLog[]): void {
   expect(logs.flatMap((log) => headlineIn(log) ?? []).map(sentenceOf)).toEqual([]);
 }
 
-async function expectTruth(seed: number, { nodes = 3, start, stage }: Scenario): Promise<void> {
-  const cluster = new StagedCluster(seed, nodes);
+async function expectTruth(seed: number, kind: Kind, scenario: Scenario): Promise<void> {
+  const { nodes = 3, cutsLinks, start, stage } = scenario;
+  const cluster = new StagedCluster(seed, kind, nodes);
   await (start?.(cluster) ??
     cluster.start(...cluster.names).then(() => cluster.work(nodes > 3 ? 35_000 : 10_000)));
   const truth = await stage(cluster);
-  expect(new Set(cluster.writes.map(({ database }) => database)).size).toBe(3);
+  expect(new Set(cluster.writes.map(({ database }) => database))).toEqual(
+    new Set(Object.keys(cluster.databases)),
+  );
 
   const traces = cluster.traces();
   // A click makes any incident the headline, and a user may open the trace of any one node.
   const [log, ...parts] = [open(traces), ...traces.map((trace) => open([trace]))];
-  const falsehoods = [log, ...parts].flatMap((one) =>
-    incidentsOf(one).flatMap((incident) => falsehoodsIn(cluster, one, incident)),
-  );
-  expect(falsehoods).toEqual([]);
+  const found = [log, ...parts].flatMap((one) => incidentsOf(one).map((incident) => ({ one, incident })));
+  expect(found.flatMap(({ one, incident }) => falsehoodsIn(cluster, one, incident))).toEqual([]);
+  const sentences = found.map(({ incident }) => sentenceOf(incident));
+  expect(sentences.filter((sentence) => !cutsLinks && /partition|was cut off/.test(sentence))).toEqual([]);
   if (truth === undefined) return expectNoHeadline([log, ...parts]);
 
   const headline = headlineIn(log);
   expect(headline && sentenceOf(headline)).toMatch(truth.headline);
+  expect(sentences).toContainEqual(expect.stringMatching(truth.entry ?? /./));
   const { index, machine } = placeOf(log, headline as Incident);
   const [node = '', moment] = [log.steps[index]?.node, new Moments(log).after(index)];
   const shown = moment.nodes.get(node)?.machines.get(machine ?? '');
@@ -262,9 +419,16 @@ async function expectTruth(seed: number, { nodes = 3, start, stage }: Scenario):
   expect(truth.dead && dead).toEqual(truth.dead);
 }
 
-describe('the headline names the cause, and invents no outage', { timeout: 120_000 }, () => {
-  test.each(Object.entries(core))('%s', (_, scenario) => expectTruth(1, scenario));
-  describe.each([2, 3, 4])('with seed %i', { tags: 'night' }, (seed) => {
-    test.each(Object.entries({ ...core, ...neighbours }))('%s', (_, scenario) => expectTruth(seed, scenario));
-  });
-});
+describe.each(kinds)(
+  'with %s, the headline names the cause, and invents no outage',
+  { timeout: 120_000 },
+  (kind) => {
+    const all = Object.entries<Scenario>(scenarios).filter(
+      ([, one]) => kind === 'placed shards' || !one.needsPlacement,
+    );
+    test.each(inCi[kind])('%s', (name) => expectTruth(1, kind, scenarios[name]));
+    describe.each([2, 3])('with seed %i', { tags: 'night' }, (seed) => {
+      test.each(all)('%s', (_, scenario) => expectTruth(seed, kind, scenario));
+    });
+  },
+);

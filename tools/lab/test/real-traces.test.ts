@@ -95,7 +95,7 @@ describe('the incidents of a trace', () => {
         ],
         restart(6000),
       ],
-      /^unknown: a was still starting/,
+      /^a was still starting/,
     ],
     ['stalled long before', [leading, ...stall(1000, 'a', 800), resumed], /^unknown: $/],
     ['stalls too briefly', [leading, ...stall(5150, 'a', 100), resumed], /^unknown: $/],
@@ -165,6 +165,91 @@ describe('the incidents of a trace', () => {
     ]);
     expect(texts(logOf(...lost, raft(0, 'c', {}), raft(9300, 'c', {})))[0]?.[1]).toBe(
       'network partition: a heard nothing from b, c, which kept running',
+    );
+  });
+
+  const lifecycle = (ms: number, node: string, type: string, from: string, to: string): Draft => [
+    ms,
+    node,
+    'manager',
+    { type },
+    { machines: role(from, to).map((one) => ({ ...one, machine: 'manager.lifecycle' })) },
+  ];
+  const dials = (node: string, peer: string, reason: string, fromMs: number, toMs: number): Draft[] => {
+    const effects = [
+      { type: 'handshakeFailed', peer, refusal: { code: 'TRANSPORT_CONNECT_FAILED', reason } },
+    ];
+    return every(500, fromMs, toMs).map((ms) => [
+      ms,
+      node,
+      'transport',
+      { type: 'DIAL_FAILED' },
+      { effects },
+    ]);
+  };
+  const refusals = (node: string, peer: string, fromMs: number, toMs: number): Draft[] =>
+    dials(node, peer, 'connect ECONNREFUSED', fromMs, toMs);
+  const causes = (...drafts: readonly Draft[]): string => texts(logOf(...drafts)).join('\n');
+
+  test.each([
+    [9250, false],
+    [5100, true],
+  ])('with a peer that has started at %i ms, a silence until 9.2 s is a partition: %s', (ms, isPartition) => {
+    const start = [
+      lifecycle(1000, 'a', 'START', 'created', 'starting'),
+      lifecycle(ms, 'a', 'OPENED', 'starting', 'running.alone'),
+    ];
+    const silence = [following, campaign, ...campaigns('b', 'a'), raft(9300, 'b', {}), raft(9300, 'a', {})];
+    expect(causes(...start, ...silence)).toMatch(
+      isPartition ? /network partition/ : /,a was still starting$/,
+    );
+  });
+
+  test('a restarted node was not cut off while it was down', () => {
+    const restarted = [restart(8500), ...dials('a', 'b', 'timed out', 8600, 9100), raft(9300, 'a', {})];
+    const found = causes(following, ...refusals('b', 'a', 1000, 8000), ...campaigns('b', 'a'), ...restarted);
+    expect(found).toContain('a refused connections');
+    expect(found).not.toContain('partition');
+  });
+
+  test('a firewall that rejects connections between running nodes is a partition', () => {
+    expect(causes(leading, following, ...refusals('b', 'a', 1000, 8000), raft(9300, 'a', {}))).toMatch(
+      /network partition: b heard nothing from a/,
+    );
+  });
+
+  test('a node that has just been killed comes before an earlier election, until it is back', () => {
+    const killed = [...takeover, ...refusals('b', 'c', 95_000, 96_000)];
+    expect(sentence(logOf(...killed))).toBe(
+      'c was unreachable from b for at least 0.5 s, until the trace ends, because c refused connections.',
+    );
+    const back: Draft = [96_000, 'b', 'raft:0', { type: 'MESSAGE', from: 'c' }];
+    expect(incidentsOf(logOf(...killed, back)).filter(({ isOngoing }) => isOngoing)).toEqual([]);
+  });
+
+  test('a node that has long been dead comes before a later failure that has ended', () => {
+    const later = failure(50_000, 'b', 'rolling restart halted', 'hook');
+    expect(sentence(logOf(following, ...refusals('b', 'c', 1000, 96_000), later))).toMatch(
+      /^c was unreachable/,
+    );
+  });
+
+  test('an old missed probe of a node without a trace is not taken to last', () => {
+    const effects = [{ type: 'notify', notice: 'Suspect', member: { name: 'c' } }];
+    const log = logOf(
+      [1000, 'b', 'swim', { type: 'TIMER' }, { effects }],
+      ...takeover,
+      raft(96_000, 'b', {}),
+    );
+    expect(sentence(log)).toMatch(/^b became leader/);
+  });
+
+  test('a quiesced leader that has lost its followers has no quorum, whatever its role', () => {
+    const groups = ['raft:0', 'raft:3'].map((core) =>
+      raft(0, 'a', { role: 'leader', term: 2, leader: 'a', voters: ['a', 'b', 'c'], group: 'shard 3' }, core),
+    );
+    expect(sentence(logOf(...groups, ...['b', 'c'].flatMap((peer) => refusals('a', peer, 1000, 2000))))).toBe(
+      'a saw no quorum in the main group, shard-3 without b, c for at least 0.5 s, until the trace ends, because b, c refused connections.',
     );
   });
 

@@ -1,4 +1,4 @@
-/** Managers with placed shards in virtual time, which record as deployed nodes do, and a workload that notes which writes succeeded. */
+/** Managers in virtual time, which record as deployed nodes do, and a workload that notes which writes succeeded. */
 import { RingRecorder, type TraceRecord, Tracer } from '@cluster/core';
 import { traceHeader } from '@cluster/core/internal';
 import { recordingLogger } from '@cluster/core/support';
@@ -8,8 +8,9 @@ import { World } from '@cluster/sim';
 
 export const originMs = Date.UTC(2027, 0, 2, 3, 4, 5);
 const voters = ['n1', 'n2', 'n3'];
-/** By name: the Raft group of each database. */
-export const databases: Readonly<Record<string, number>> = { main: 0, 'shard-3': 3, 'shard-4': 4 };
+/** How a cluster replicates its shards, if it has any. */
+export const kinds = ['no shards', "replicas: 'all'", 'placed shards'] as const;
+export type Kind = (typeof kinds)[number];
 
 type Manager = ReturnType<typeof simulatedManager>;
 
@@ -22,15 +23,22 @@ export interface Write {
 
 export class StagedCluster {
   readonly world: World;
+  readonly kind: Kind;
   readonly names: readonly string[];
+  /** By name: the Raft group of each database. */
+  readonly databases: Readonly<Record<string, number>>;
   readonly writes: Write[] = [];
   /** That of the nodes that start from now on. */
   electionTimeoutMs = 600;
+  /** How long the nodes that start from now on take to open each database. */
+  openMs = 0;
   readonly #managers = new Map<string, Manager>();
   readonly #rings = new Map<string, RingRecorder>();
   #rounds = 0;
 
-  constructor(seed: number, nodes: number) {
+  constructor(seed: number, kind: Kind, nodes: number) {
+    this.kind = kind;
+    this.databases = { main: 0, ...(kind !== 'no shards' && { 'shard-3': 3, 'shard-4': 4 }) };
     this.world = new World({ seed });
     this.names = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
     for (const name of this.names) this.world.spawn(name, (ports) => this.#boot(ports), { down: true });
@@ -45,10 +53,13 @@ export class StagedCluster {
   }
 
   async start(...names: readonly string[]): Promise<void> {
-    for (const name of names) {
-      this.world.restart(name);
-      await this.world.settle(this.at(name).start());
-    }
+    for (const name of names) await this.world.settle(this.launch(name));
+  }
+
+  /** Starts a node, and lets no time pass. */
+  launch(name: string): Promise<unknown> {
+    this.world.restart(name);
+    return this.at(name).start();
   }
 
   async stop(name: string): Promise<void> {
@@ -80,7 +91,7 @@ export class StagedCluster {
       const { running } = this;
       const manager = this.at(running[this.#rounds++ % running.length] as string);
       const sentMs = world.nowMs;
-      for (const [database, group] of Object.entries(databases)) {
+      for (const [database, group] of Object.entries(this.databases)) {
         manager.query('ADD writes 1', { group, timeoutMs: 3000 }).then(
           () => this.writes.push({ database, sentMs, acknowledgedMs: world.nowMs }),
           () => undefined,
@@ -102,7 +113,16 @@ export class StagedCluster {
     const ring = new RingRecorder(4096, 2 ** 24, 1024);
     const tracer = new Tracer({ sink: ring, sharedMs: () => originMs + world.nowMs });
     const logger = recordingLogger(given.logger, tracer, given.clock, name);
-    const open = (dir: string): StoredKvDatabase => new StoredKvDatabase(world.diskOf(name), dir);
+    const { kind, openMs } = this;
+    const open = (dir: string): StoredKvDatabase => {
+      const database = new StoredKvDatabase(world.diskOf(name), dir);
+      const { stateMachine } = database;
+      const restore: typeof stateMachine.restore = (...args) =>
+        void given.clock.setTimer(openMs, () => stateMachine.restore?.(...args));
+      return openMs === 0
+        ? database
+        : Object.assign(database, { stateMachine: { ...stateMachine, restore } });
+    };
     const config = {
       raft: {
         heartbeatMs: 200,
@@ -113,10 +133,14 @@ export class StagedCluster {
       join: voters.map((one) => `${world.addressOf(one)}:7946`),
       ...(!voters.includes(name) && { bootstrap: 'never' as const }),
     };
-    const shards = { count: 2, replicas: 3 as const, open: ({ dir }: { readonly dir: string }) => open(dir) };
+    const replicas = kind === 'placed shards' ? (3 as const) : ('all' as const);
+    const shards = { count: 2, replicas, open: ({ dir }: { readonly dir: string }) => open(dir) };
     this.#managers.set(
       name,
-      simulatedManager({ ...given, tracer, logger }, { config, database: open('main'), shards }),
+      simulatedManager(
+        { ...given, tracer, logger },
+        { config, database: open('main'), ...(kind !== 'no shards' && { shards }) },
+      ),
     );
     this.#rings.set(name, ring);
     return {};

@@ -23,7 +23,10 @@ export const report = computed(() => {
   return {
     log,
     incidents,
-    hosts: hostsOf(log),
+    hosts: hostsOf(
+      log,
+      incidents.flatMap(({ kind, isOngoing, nodes }) => (kind === 'verdict' && isOngoing ? nodes : [])),
+    ),
     routes: routesOf(log),
     replicaChanges: replicaChangesOf(log),
     slow,

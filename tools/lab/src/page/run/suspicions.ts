@@ -51,9 +51,12 @@ export function suspicionsAt({ nodes }: Moment): ReadonlyMap<string, Suspicion> 
   );
 }
 
-/** The nodes of a run, and the members without a trace that one of them has suspected: a killed process leaves none. */
-export function hostsOf(log: RunLog): readonly string[] {
-  const hosts = new Set(log.nodes);
+/**
+ * The nodes of a run, and the members without a trace that one of them has suspected: a killed process leaves none.
+ * @param missing those that have gone missing too recently to be suspected.
+ */
+export function hostsOf(log: RunLog, missing: readonly string[] = []): readonly string[] {
+  const hosts = new Set([...log.nodes, ...missing]);
   for (const { core, view } of log.steps)
     if (core === 'swim' && view !== undefined) for (const [member] of suspectsIn(view)) hosts.add(member);
   if (hosts.size === log.nodes.length) return log.nodes;

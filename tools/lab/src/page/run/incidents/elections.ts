@@ -6,10 +6,21 @@ import type { TraceStep } from '@cluster/core';
 import { messageKindOf } from '../message-kind.ts';
 import { duration } from '../times.ts';
 import type { Evidence } from './evidence.ts';
-import { type Cause, type Incident, severities } from './incident.ts';
+import {
+  type Cause,
+  groupsMax,
+  type Incident,
+  lengthOf,
+  listed,
+  type NodePeriod,
+  overlap,
+  severities,
+} from './incident.ts';
 
 /** A replica that has been without a leader for less is only taking part in an election. */
 const leaderlessMsMin = 2000;
+/** A voter without a leader campaigns at least this often. One that has moved away is closed without a step. */
+const campaignEveryMsMax = 10_000;
 /** A leadership transfer takes no longer. */
 const windowMs = 1000;
 
@@ -25,9 +36,19 @@ interface Replica {
   last: number;
 }
 
+/** A period in which one replica knew no leader. */
+interface Leaderless extends NodePeriod {
+  readonly core: string;
+  readonly index: number;
+  /** Whether it never learned of one. */
+  readonly isOpen: boolean;
+  readonly cause: Cause;
+}
+
 export function electionIncidents(evidence: Evidence): readonly Incident[] {
   const { log } = evidence;
-  const incidents: (Incident | undefined)[] = [];
+  const elections: Incident[] = [];
+  const gaps: (Leaderless | undefined)[] = [];
   const replicas = new Map<string, Replica>();
   /** By group: the latest term that has a leader. */
   const terms = new Map<string, { readonly term: number; readonly leader: string; readonly index: number }>();
@@ -36,7 +57,7 @@ export function electionIncidents(evidence: Evidence): readonly Incident[] {
     const key = `${node}\n${core}`;
     const stopped = input.type === 'START' ? replicas.get(key) : undefined;
     if (stopped !== undefined) {
-      incidents.push(leaderless(evidence, stopped));
+      gaps.push(leaderless(evidence, stopped));
       replicas.delete(key);
     }
     const replica = replicas.get(key) ?? {
@@ -61,18 +82,26 @@ export function electionIncidents(evidence: Evidence): readonly Incident[] {
     const isNew = before === undefined || replica.term > before.term;
     if (isNew) terms.set(core, { term: replica.term, leader, index });
     if (isNew && before !== undefined)
-      incidents.push(election(evidence, replica, index, leader, before.leader));
+      elections.push(election(evidence, replica, index, leader, before.leader));
     // The time up to an election is reported with that election.
     else if (!isNew && log.timeAt(index) - log.timeAt(before.index) >= leaderlessMsMin)
-      incidents.push(leaderless(evidence, replica, index));
+      gaps.push(leaderless(evidence, replica, index));
     Object.assign(replica, { leader, lostAt: undefined });
   }
-  for (const replica of replicas.values()) incidents.push(leaderless(evidence, replica));
-  return incidents.filter((incident) => incident !== undefined);
+  for (const replica of replicas.values()) gaps.push(leaderless(evidence, replica));
+  return [
+    ...elections,
+    ...leaderlessIncidents(
+      evidence,
+      gaps.filter((gap) => gap !== undefined),
+    ),
+  ];
 }
 
-const inGroup = ({ log }: Evidence, core: string): string =>
-  log.groups.areSeveral ? ` (Raft group: ${log.groups.nameOf(core)})` : '';
+function inGroup({ log: { groups } }: Evidence, ...cores: readonly string[]): string {
+  const names = groups.all.filter((core) => cores.includes(core)).map((core) => groups.nameOf(core));
+  return groups.areSeveral ? ` (Raft group${names.length > 1 ? 's' : ''}: ${listed(names, groupsMax)})` : '';
+}
 
 /** Whether a step receives the vote request of a transfer, which shows one without the traces of its two parties. */
 const isInvited = ({ input }: TraceStep): boolean =>
@@ -127,27 +156,52 @@ function leaderless(
   evidence: Evidence,
   { node, core, leader, lostAt, last }: Replica,
   end?: number,
-): Incident | undefined {
+): Leaderless | undefined {
   if (lostAt === undefined || (leader === undefined && end !== undefined)) return undefined;
   const { log } = evidence;
   const ms = log.timeAt(last) - log.timeAt(lostAt);
   if (ms < leaderlessMsMin) return undefined;
-  const text = `${node} had no leader for ${duration(ms)}${end === undefined ? ', until its trace ends' : ''}${inGroup(evidence, core)}`;
   // The loss of the leader accounts only for the time of an election. What matters is why the node still had none later.
   const absence = { observer: node, core, index: log.indexAt(log.timeAt(lostAt) + ms / 2), silentMs: ms / 2 };
   const isolation = evidence.explainIsolation(absence);
   const link = leader === undefined ? undefined : evidence.explain({ ...absence, node: leader });
   const cause = isolation.kind === 'unknown' && link?.kind === 'partition' ? link : isolation;
   const period = { fromMs: log.timeAt(lostAt), toMs: log.timeAt(last) };
-  return {
-    kind: 'leaderless',
-    nodes: [node],
-    ...period,
-    index: lostAt,
-    text,
-    severity: severities.serious,
-    cause,
-  };
+  return { node, core, ...period, index: lostAt, isOpen: end === undefined, cause };
+}
+
+/** One incident for the replicas of a node that had no leader at the same time, and for the same reason. */
+function leaderlessIncidents(evidence: Evidence, gaps: readonly Leaderless[]): readonly Incident[] {
+  const groups: [Leaderless, ...Leaderless[]][] = [];
+  for (const gap of gaps.toSorted((a, b) => b.fromMs - a.fromMs)) {
+    const group = groups.find(
+      ([first]) =>
+        first.node === gap.node &&
+        first.isOpen === gap.isOpen &&
+        first.cause.text === gap.cause.text &&
+        overlap(first, gap, -lengthOf(first) / 2),
+    );
+    if (group === undefined) groups.push([gap]);
+    else group.push(gap);
+  }
+  return groups.map((group) => {
+    const [{ node, fromMs, index, isOpen, cause }] = group;
+    const toMs = Math.min(...group.map((one) => one.toMs));
+    const where = inGroup(evidence, ...group.map(({ core }) => core));
+    const text = `${node} had no leader for ${duration(toMs - fromMs)}${isOpen ? ', until its trace ends' : ''}${where}`;
+    const isOngoing = isOpen && group.some((one) => evidence.isAtEnd(node, one.toMs, campaignEveryMsMax));
+    return {
+      kind: 'leaderless',
+      nodes: [node],
+      fromMs,
+      toMs,
+      isOngoing,
+      index,
+      text,
+      severity: severities.serious,
+      cause,
+    };
+  });
 }
 
 /** @param index the step in which the replica lost it. */

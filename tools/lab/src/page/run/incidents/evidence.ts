@@ -11,7 +11,6 @@ import { type DegradedLink, degradedLinksOf, linkCause } from './degraded-links.
 import {
   type BrokenLink,
   type Cause,
-  type Finding,
   instant,
   listed,
   overlap,
@@ -19,8 +18,9 @@ import {
   unknownCause,
 } from './incident.ts';
 import { Leaders } from './leaders.ts';
-import { type Outage, Outages } from './outages.ts';
-import { reasonInWords, reasonOf } from './reasons.ts';
+import { Lifetimes } from './lifetimes.ts';
+import { type Disconnection, isNoResponse, type Outage, Outages, retryMsMax } from './outages.ts';
+import { recordedCause } from './reasons.ts';
 import { type Resource, slowCause, type SlowPeriod, slowPeriodsOf } from './slowness.ts';
 import { type Stall, stallCause } from './stalls.ts';
 
@@ -48,38 +48,26 @@ export interface Absence {
 const silentMsDefault = 1000;
 /** Load or a few lost packets can also cause a shorter silence between running nodes. */
 const partitionMsMin = 2000;
-/** Within one process, the monotonic clock and the wall clock do not move apart by this much between two steps. */
-export const clockJumpMsMin = 1000;
-
 /** A node reports an unavailable host within this time. */
 const reportLagMs = 10_000;
-/** A sentence names the causes of at most this many hosts. */
+/** A sentence names at most this many causes. */
 const causesMax = 3;
+/** During a partition, the traces of its two sides are collected one after the other. */
+const collectionMs = 30_000;
 
-/** The states in which a node, or its replica of one group, has stopped answering. */
-const endStates = new Set([
-  'raft.role failed',
-  'swim.agent leaving',
-  'swim.agent stopped',
-  'manager.lifecycle stopping',
-  'manager.lifecycle failed',
-]);
+const wordings = {
+  refused: (nodes) => `${listed(nodes)} refused connections`,
+  starting: (nodes) => `${listed(nodes)} ${nodes.length === 1 ? 'was' : 'were'} still starting`,
+  diskFull: (nodes) => `${listed(nodes)} ran out of disk space`,
+  untraced: (nodes) => `there is no trace of ${listed(nodes)}`,
+} satisfies Record<string, Cause['wording']>;
 
-const fatalFailures = new Set(['start failed', 'node failed', 'uncaught exception']);
-
-const recordedCause = (index: number, what: string, failure: Notable): Cause => ({
-  kind: 'recorded',
-  index,
-  text: `${what}: ${reasonOf(failure)}`,
-  summary: [what, reasonInWords(failure)].filter(Boolean).join(': '),
-});
-
-/** Whether an error code only says that a peer did not respond. */
-export const isNoResponse = (code = ''): boolean =>
-  /UNREACHABLE|CONNECT_FAILED|SILENT|TIMEOUT|^NET_|CLOSED|CONNECTION_LOST/.test(code);
-
-/** When the process of a step began, by the wall clock. */
-export const originOf = ({ t, at = t }: TraceStep): number => at - t;
+/** Undefined without a step that shows it. */
+function causeAt(index: number | undefined, node: string, what: keyof typeof wordings): Cause | undefined {
+  if (index === undefined) return undefined;
+  const wording = wordings[what];
+  return { kind: what === 'untraced' ? 'unknown' : 'recorded', index, text: wording([node]), wording };
+}
 
 const partitionText = (observer: string, nodes: readonly string[]): string =>
   `network partition: ${observer} heard nothing from ${nodes.join(', ')}, which kept running`;
@@ -94,15 +82,32 @@ const oneWayCause = (index: number, link: BrokenLink): Cause => ({
 /** A node records a one-way partition when it has lasted for some seconds, and then this often. */
 const oneWayEveryMs = 10_000;
 
-/** A step in which a node or one of its replicas started or ended. */
-interface Boundary {
-  readonly index: number;
+interface Explained {
   readonly node: string;
-  /** Undefined for the whole node. */
-  readonly group: string | undefined;
-  /** Undefined for a start. */
-  readonly end?: Cause;
+  readonly cause: Cause;
 }
+
+/** One cause for the absence of several nodes. Undefined if there are none. */
+function combined(observer: string, all: readonly Explained[]): Cause | undefined {
+  const [first] = all;
+  if (first === undefined) return undefined;
+  const nodesOf = (some: readonly Explained[]): readonly string[] => some.map(({ node }) => node);
+  const links = all.flatMap(({ cause }) => cause.links ?? []);
+  if (links.length === all.length && !links.some(({ isOneWay }) => isOneWay))
+    return { ...first.cause, links, text: partitionText(observer, nodesOf(all)) };
+  const textOf = (words: (cause: Cause) => string): string =>
+    Array.from(
+      Map.groupBy(all, ({ cause }) => cause.wording ?? words(cause)),
+      ([key, alike]) => (typeof key === 'string' ? key : key(nodesOf(alike))),
+    )
+      .filter(Boolean)
+      .slice(0, causesMax)
+      .join('; ');
+  const summary = textOf(({ text, summary = text }) => summary);
+  return { ...first.cause, links, text: textOf(({ text }) => text), summary };
+}
+
+const isKnown = ({ cause }: Explained): boolean => cause.kind !== 'unknown';
 
 export class Evidence {
   readonly log: RunLog;
@@ -111,9 +116,13 @@ export class Evidence {
   readonly slow: readonly SlowPeriod[];
   readonly degraded: readonly DegradedLink[];
   readonly leaders: Leaders;
+  readonly lifetimes: Lifetimes;
   /** What the nodes have concluded themselves, by the rule of `cluster status`. */
   readonly #oneWay: { readonly index: number; readonly link: BrokenLink }[] = [];
-  readonly #boundaries: Boundary[] = [];
+  /** By the node that was not reached. */
+  readonly #disconnections: ReadonlyMap<string, readonly Disconnection[]>;
+  /** The nodes that probe their peers. */
+  readonly #probing = new Set<string>();
   readonly #outages: Outages;
   /** By node and member: the step in which it first knew that member. */
   readonly #met = new Map<string, Map<string, number>>();
@@ -121,8 +130,7 @@ export class Evidence {
   constructor(log: RunLog) {
     this.log = log;
     this.#outages = new Outages(log);
-    /** By node: when its process began. This shows a restart whose first steps were not kept. */
-    const origins = new Map<string, number>();
+    this.lifetimes = new Lifetimes(log);
     for (const [index, step] of log.steps.entries()) {
       const { node, core, input } = step;
       const { ms } = input as Fields;
@@ -130,17 +138,16 @@ export class Evidence {
       const notable = notableOf(step);
       if (input.type === 'PAUSED' && typeof ms === 'number')
         this.stalls.push({ node, index, fromMs: atMs, toMs: atMs + ms, ms });
-      if (core !== 'world' && originOf(step) - (origins.get(node) ?? -Infinity) >= clockJumpMsMin) {
-        origins.set(node, originOf(step));
-        this.#boundaries.push({ index, node, group: undefined });
-      }
-      this.#addBoundary(step, index, notable);
+      this.lifetimes.add(step, index, notable);
+      if (core === 'swim' || core === 'health') this.#probing.add(node);
       if (core === 'swim') this.#addMembers(step, index);
       this.#outages.add(step, index, notable);
       if (notable !== null)
         this.rare.push({ ...notable, subject: notable.subject ?? this.#dialled(index), index, step, atMs });
     }
-    this.leaders = new Leaders(log, this.stalls);
+    const disconnections = this.#outages.disconnections();
+    this.#disconnections = Map.groupBy(disconnections, ({ node }) => node);
+    this.leaders = new Leaders(log, this.stalls, disconnections);
     this.slow = slowPeriodsOf(log);
     this.degraded = degradedLinksOf(log, this.stalls, this.slow);
     for (const rare of this.rare) if (rare.what === 'one-way partition') this.#addOneWay(rare);
@@ -195,104 +202,126 @@ export class Evidence {
     );
   }
 
-  /** Why a node was not heard from. */
+  /** Whether a node's trace is part of the latest collection, and ends at this time or soon after it. */
+  isAtEnd(node: string, ms: number, slackMs = silentMsDefault): boolean {
+    const endMs = this.log.timeAt(this.lifetimes.lastStepOf(node));
+    return ms + slackMs >= endMs && endMs + collectionMs >= this.log.endMs;
+  }
+
+  /**
+   * Whether the observer has not heard from a node between a verdict and the end of the latest collection.
+   * @param isLasting whether the trace would show the end of that verdict. Otherwise only a recent one counts.
+   */
+  isStillAbsent({ observer, node, index }: Absence, isLasting: boolean): boolean {
+    const isDisconnected = this.#between(observer, node).some(
+      ({ isOpen, toMs, fromMs }) =>
+        isOpen && fromMs <= this.log.timeAt(index) && this.isAtEnd(observer, toMs),
+    );
+    const isSilent = !this.#outages.hasHeard(observer, node, this.log.timeAt(index), Infinity);
+    const isCurrent = this.isAtEnd(observer, isLasting ? Infinity : this.log.timeAt(index), retryMsMax);
+    return isDisconnected || (isSilent && isCurrent);
+  }
+
+  /** Whether the observer has connected to a node again after a time. */
+  hasReconnected(observer: string, node: string, sinceMs: number): boolean {
+    const last = this.#between(observer, node).at(-1);
+    return last !== undefined && !last.isOpen && last.toMs >= sinceMs;
+  }
+
+  #between(observer: string, node: string): readonly Disconnection[] {
+    return this.#disconnections.get(node)?.filter((one) => one.observer === observer) ?? [];
+  }
+
+  /** Why a node was not heard from. Every cause of an absence is named here, whatever has noticed it. */
   explain(absence: Absence): Cause {
     const { node, observer, core, index } = absence;
+    const { lifetimes } = this;
     const outage = this.#outages.at(observer, node, core, index);
     const unknown = this.#unknown(absence);
     // A node that has no later step, and was never heard again, may have been killed during a stall.
     const mayBeDead = unknown.text !== '' && outage?.end === Infinity;
+    const refusal = this.#refusal(absence);
     return (
-      this.endOf(absence) ??
-      (outage && this.#rejection(absence, outage)) ??
+      lifetimes.endOf(absence) ??
+      causeAt(lifetimes.startupAt(absence), node, 'starting') ??
+      (outage && refusal === undefined ? this.#rejection(absence, outage) : undefined) ??
       this.oneWayBetween(observer, node, index) ??
       (outage && this.#partition(absence, outage)) ??
+      causeAt(refusal, node, 'refused') ??
+      causeAt(this.#fullDisk(absence), node, 'diskFull') ??
+      causeAt(lifetimes.lateReplicaAt(absence), node, 'starting') ??
       (mayBeDead
         ? undefined
-        : (this.#stall(absence, outage) ?? this.#slowness(absence) ?? this.#degradedLink(absence))) ??
+        : (this.#stall(absence, outage) ??
+          this.#slowness(absence) ??
+          this.#degradedLink(absence) ??
+          this.#ownStartup(absence))) ??
       unknown
     );
   }
 
   /** Why a node did not hear from a majority. The absence of fewer peers does not account for that. */
   explainIsolation(absence: Omit<Absence, 'node'>): Cause {
-    const { observer, core, index } = absence;
-    const campaign = this.#nearestCampaign(observer, core, index);
-    const peers = campaign.voters.toSorted().map((node) => ({
-      node,
-      cause: this.explain({ ...absence, node, core: campaign.core }),
-    }));
-    const absent = peers.filter(({ cause }) => cause.kind !== 'unknown');
-    const textOf = (some: typeof peers): string =>
-      [...new Set(some.map(({ cause }) => cause.text))].filter(Boolean).join('; ');
-    const [first] = absent;
-    if (first === undefined || 2 * absent.length <= peers.length)
-      return unknownCause(index, textOf(peers.filter((peer) => !absent.includes(peer))));
-    const links = absent.flatMap(({ cause }) => cause.links ?? []);
-    const isCutOff = links.length === absent.length && !links.some(({ isOneWay }) => isOneWay);
-    if (isCutOff)
-      return {
-        ...first.cause,
-        links,
-        text: partitionText(
-          observer,
-          absent.map(({ node }) => node),
-        ),
-      };
-    const summary = [...new Set(absent.map(({ cause }) => cause.summary ?? cause.text))].join('; ');
-    return { ...first.cause, links, text: textOf(absent), summary };
+    const { observer, index } = absence;
+    const { core, voters } = this.#nearestCampaign(observer, absence.core, index);
+    const peers = voters
+      .toSorted()
+      .map((node) => ({ node, cause: this.explain({ ...absence, node, core }) }));
+    const known = peers.filter(isKnown);
+    const told = 2 * known.length > peers.length ? known : peers.filter((peer) => !isKnown(peer));
+    const cause = combined(observer, told);
+    return cause === undefined || cause.kind === 'unknown' ? unknownCause(index, cause?.text) : cause;
   }
 
-  /** Why a node could not count on these hosts during a period. Undefined if there are none. */
-  explainUnavailable(observer: string, hosts: readonly string[], period: Period): Cause | undefined {
-    const index = this.log.indexAt((period.fromMs + period.toMs) / 2);
-    const causes = hosts.map((node) => {
-      const absence = { node, observer, core: 'transport', index };
-      const cause = node === observer ? unknownCause(index) : this.explain(absence);
-      return { node, cause, sign: cause.kind === 'unknown' ? this.#signOf(node, period) : undefined };
-    });
-    const known = causes.filter(({ cause, sign }) => cause.kind !== 'unknown' || sign !== undefined);
-    const told = known.length > 0 ? known : causes;
-    const [first] = told;
-    if (first === undefined) return undefined;
-    const untraced = hosts.filter((node) => !this.log.nodes.includes(node));
-    if (known.length === 0 && untraced.length > 0)
-      return unknownCause(index, `there is no trace of ${listed(untraced)}`);
-    const links = told.flatMap(({ cause }) => cause.links ?? []);
-    if (links.length === told.length && !links.some(({ isOneWay }) => isOneWay))
-      return {
-        ...first.cause,
-        links,
-        text: partitionText(
-          observer,
-          told.map(({ node }) => node),
-        ),
-      };
-    const alike = (what: string): string =>
-      listed(told.flatMap(({ node, sign }) => (sign?.text === what ? node : [])));
-    const textOf = (words: (cause: Cause) => string): string =>
-      [...new Set(told.map(({ cause, sign }) => (sign ? `${alike(sign.text)} ${sign.text}` : words(cause))))]
-        .filter(Boolean)
-        .slice(0, causesMax)
-        .join('; ');
-    return {
-      ...(first.sign ? { kind: 'recorded', index: first.sign.index } : first.cause),
-      links,
-      text: textOf(({ text }) => text),
-      summary: textOf(({ text, summary = text }) => summary),
-    };
+  /** Why a node could not count on the replicas of these hosts during a period. Undefined if there are none. */
+  explainUnavailable(
+    observer: string,
+    hosts: readonly string[],
+    core: string,
+    period: Period,
+  ): Cause | undefined {
+    const silentMs = Math.max(silentMsDefault, (period.toMs - period.fromMs) / 2);
+    const absence = { observer, core, index: this.log.indexAt((period.fromMs + period.toMs) / 2), silentMs };
+    const peers = hosts.map((node) => ({ node, cause: this.explain({ ...absence, node }) }));
+    return combined(observer, peers.some(isKnown) ? peers.filter(isKnown) : peers);
   }
 
-  /** What a host was seen to do during a period, as a predicate. */
-  #signOf(node: string, period: Period): Finding | undefined {
-    const during = this.rare.filter(({ atMs }) => overlap(instant(atMs), period, reportLagMs));
-    const full = during.find(({ step, code }) => step.node === node && code?.endsWith('DISK_FULL') === true);
-    if (full !== undefined) return { index: full.index, text: 'ran out of disk space' };
-    const refusal = during.find(
-      ({ what, subject, reason = '', atMs }) =>
-        what === 'connection failed' && subject === node && atMs <= period.toMs && /refused/i.test(reason),
-    );
-    return refusal && { index: refusal.index, text: 'refused connections' };
+  /** The dial that a node refused while it was absent. A peer may notice the absence just before it dials. */
+  #refusal({ node, observer, index, silentMs = silentMsDefault }: Absence): number | undefined {
+    const atMs = this.log.timeAt(index);
+    const noticed = { fromMs: atMs - silentMs, toMs: atMs + silentMsDefault };
+    const isNear = (dial: number): boolean => overlap(instant(this.log.timeAt(dial)), noticed);
+    const refusals = (this.#disconnections.get(node) ?? [])
+      .filter((one) => overlap(one, noticed))
+      .toSorted((a, b) => Number(b.observer === observer) - Number(a.observer === observer))
+      // A dial that timed out had another cause.
+      .filter(({ dials, refusals }) => {
+        const nearest = dials.findLast((dial) => dial <= index) ?? (dials[0] as number);
+        return refusals.includes(nearest) || refusals.some(isNear);
+      })
+      .map((one) => one.refusals[0] as number);
+    // A node that was heard in between was not yet down.
+    return refusals.find((dial) => !this.#outages.hasHeard(observer, node, atMs, this.log.timeAt(dial)));
+  }
+
+  /** A full disk stops the replicas of a node, but not its responses to probes. */
+  #fullDisk({ node, core, index, silentMs = silentMsDefault }: Absence): number | undefined {
+    if (groupOf(core) === undefined) return undefined;
+    const nowMs = this.log.timeAt(index);
+    return this.rare.find(
+      ({ step, code = '', atMs }) =>
+        step.node === node &&
+        code.endsWith('DISK_FULL') &&
+        overlap(instant(atMs), { fromMs: nowMs - silentMs - reportLagMs, toMs: nowMs }),
+    )?.index;
+  }
+
+  /** A node that is starting does not hear from peers that it has not met yet. */
+  #ownStartup({ observer, core, index }: Absence): Cause | undefined {
+    const first = this.lifetimes.startupAt({ node: observer, core, index });
+    return first === undefined
+      ? undefined
+      : { kind: 'recorded', index: first, text: wordings.starting([observer]) };
   }
 
   /** Whether so many voters of a Raft group were down, or knew no leader, that the others cannot have had one. */
@@ -301,36 +330,11 @@ export class Evidence {
     const [part] = leaders.leaderless(core, period);
     if (part?.fromMs !== period.fromMs || part.toMs !== period.toMs) return false;
     const index = log.indexAt((period.fromMs + period.toMs) / 2);
-    const unknown = leaders.untraced(core, period).filter((node) => !this.endOf({ node, core, index }));
+    const unknown = leaders
+      .untraced(core, period)
+      .filter((node) => !this.lifetimes.endOf({ node, core, index }));
     const { length } = leaders.votersAt(core, period.fromMs);
     return length > 0 && 2 * unknown.length <= length;
-  }
-
-  /** The failure or shutdown after which a node was still down at a step. */
-  endOf(absence: Pick<Absence, 'node' | 'core' | 'index'>): Cause | undefined {
-    const earlier = this.#boundariesOf(absence).filter(({ index }) => index <= absence.index);
-    const ends = earlier.slice(earlier.findLastIndex(({ end }) => end === undefined) + 1);
-    // A node that fails also shuts down.
-    return (ends.findLast(({ end }) => end?.kind === 'recorded') ?? ends[0])?.end;
-  }
-
-  #addBoundary({ node, core, input, machines }: TraceStep, index: number, notable: Notable | null): void {
-    const place = { index, node, group: groupOf(core) };
-    const ends = machines.some(
-      ({ machine, from, to }) => from !== to && from !== '' && endStates.has(`${machine} ${to}`),
-    );
-    if (notable?.kind === 'failure' && (ends || fatalFailures.has(notable.what)))
-      this.#boundaries.push({
-        ...place,
-        end: recordedCause(index, `${node} failed`, notable),
-      });
-    else if (ends)
-      this.#boundaries.push({ ...place, end: { kind: 'shutdown', index, text: `${node} shut down` } });
-    else if (input.type === 'START') this.#boundaries.push(place);
-  }
-
-  #boundariesOf({ node, core }: Pick<Absence, 'node' | 'core'>): readonly Boundary[] {
-    return this.#boundaries.filter((one) => one.node === node && (one.group ?? core) === core);
   }
 
   /** The other voters of a Raft group, as the campaign nearest to a step shows them. Any group will do for a core that has none. */
@@ -371,15 +375,29 @@ export class Evidence {
     return undefined;
   }
 
-  /** Both nodes provably ran for a good part of the outage. */
-  #partition(absence: Absence, { attempts, fromMs, toMs }: Outage): Cause | undefined {
-    const { node, observer, index } = absence;
+  /** Both nodes provably ran for a good part of the outage. The time in which either was down or starting does not count. */
+  #partition({ node, observer, core, index }: Absence, outage: Outage): Cause | undefined {
     const { log } = this;
-    const first = attempts[0] as number;
-    const next = this.#boundariesOf(absence).find((one) => one.index > first)?.index ?? log.length;
-    const untilMs = Math.min(toMs, log.timeAt(this.#lastStepOf(node, next)));
+    const [own, peer] = [observer, node].map((name) =>
+      this.lifetimes.runningAround({ node: name, core, index }),
+    );
+    if (own === undefined || peer === undefined) return undefined;
+    const attempts = outage.attempts.filter((at) => at >= Math.max(own.first, peer.first));
+    const [first] = attempts;
+    if (first === undefined) return undefined;
+    const fromMs = log.timeAt(first);
+    const untilMs = Math.min(outage.toMs, log.timeAt(own.last), log.timeAt(peer.last));
     const stalledMs = (name: string): number => this.#longestStall([name], fromMs, untilMs)?.overlapMs ?? 0;
-    if (next <= index || untilMs - fromMs - stalledMs(node) - stalledMs(observer) < partitionMsMin)
+    if (untilMs - fromMs - stalledMs(node) - stalledMs(observer) < partitionMsMin) return undefined;
+    const isTooSlow = (one: SlowPeriod): boolean =>
+      one.resource === 'eventLoop' &&
+      [node, observer].includes(one.node) &&
+      overlap(one, { fromMs, toMs: untilMs }) &&
+      2 * one.latencyMs > untilMs - fromMs;
+    if (this.slow.some(isTooSlow)) return undefined;
+    // A replica that is not open yet ignores Raft messages. Where nodes probe each other, a probe or a connection must have failed too.
+    const isOfDetector = (at: number): boolean => groupOf(log.steps[at]?.core ?? '') === undefined;
+    if (this.#probing.has(observer) && !attempts.some((at) => isOfDetector(at) && log.timeAt(at) <= untilMs))
       return undefined;
     const attemptsOf = (name: string): readonly number[] =>
       attempts.filter((at) => log.steps[at]?.node === name);
@@ -396,7 +414,7 @@ export class Evidence {
     )
       return undefined;
     // The step of a failure detector names the peer.
-    const shown = attemptsOf(observer).find((at) => groupOf(log.steps[at]?.core ?? '') === undefined);
+    const shown = attemptsOf(observer).find(isOfDetector);
     // A connection needs both directions, but datagrams show which one works. Those near either end may be from outside of the partition.
     const quarterMs = (untilMs - fromMs) / 4;
     const quartersHeard = (one: string, peer: string): number =>
@@ -472,23 +490,10 @@ export class Evidence {
   #unknown(absence: Absence): Cause {
     const { node, index } = absence;
     const { log } = this;
-    const start = this.#boundariesOf(absence).find(
-      (one) => one.index > index && one.end === undefined,
-    )?.index;
-    const last = this.#lastStepOf(node, start ?? log.length);
+    const start = this.lifetimes.nextStart(absence);
+    const last = this.lifetimes.lastStepOf(node, start);
     const timeOf = (at: number): string => timeIn(log, log.timeAt(at));
     if (last >= index) return unknownCause(index);
-    // A manager starts its components one after another.
-    const before = this.rare.findLast(
-      ({ step, index: at }) => at <= last && step.node === node && step.core === 'manager',
-    )?.step;
-    const after = log.steps[start ?? -1];
-    if (
-      before?.input.type === 'START' &&
-      after &&
-      Math.abs(originOf(after) - originOf(before)) < clockJumpMsMin
-    )
-      return unknownCause(last, `${node} was still starting`);
     if (last !== -1)
       return unknownCause(
         last,
@@ -496,14 +501,6 @@ export class Evidence {
       );
     if (start !== undefined)
       return unknownCause(start, `the trace of ${node} begins only at ${timeOf(start)}`);
-    return unknownCause(index, `there is no trace of ${node}`);
-  }
-
-  /** The last step of a node's cores before an index; -1 if there is none. */
-  #lastStepOf(node: string, before: number): number {
-    const { steps, lastOf } = this.log;
-    let at = Math.min(before - 1, lastOf.get(node) ?? -1);
-    while (at >= 0 && (steps[at]?.node !== node || steps[at]?.core === 'world')) at--;
-    return at;
+    return causeAt(index, node, 'untraced') as Cause;
   }
 }

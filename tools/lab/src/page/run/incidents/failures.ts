@@ -8,19 +8,21 @@ import { grouped, spaced } from '../labels.ts';
 import { addressText } from '../member-names.ts';
 import { packetOf } from '../message-kind.ts';
 import { dayAndTime, duration } from '../times.ts';
+import { openAbsences } from './absences.ts';
 import { probesInWords } from './degraded-links.ts';
-import { type Evidence, isNoResponse, type Rare } from './evidence.ts';
+import type { Evidence, Rare } from './evidence.ts';
 import {
   type Cause,
   type Incident,
   instant,
+  lengthOf,
   listed,
   type Period,
   severities,
   spanOf,
   unknownCause,
 } from './incident.ts';
-import { isHearsay } from './outages.ts';
+import { isHearsay, isNoResponse } from './outages.ts';
 import { reasonInWords, reasonOf } from './reasons.ts';
 import { followsMembershipChange, precedesJoin } from './membership-changes.ts';
 import { slowCause } from './slowness.ts';
@@ -93,7 +95,7 @@ function nameOf(evidence: Evidence, rare: Rare): string {
   }
   // Those from before and after the end of a node have different causes.
   if (isVerdict(rare) && node !== undefined)
-    return `about ${node} ${evidence.endOf({ node, core: step.core, index })?.index}`;
+    return `about ${node} ${evidence.lifetimes.endOf({ node, core: step.core, index })?.index}`;
   // A log line may begin with the name of the failure that it reports.
   return (
     rare.code ??
@@ -130,10 +132,18 @@ export function failureIncidents(evidence: Evidence): readonly Incident[] {
   const reported = new Set(troubles.filter((rare) => !isLogged(rare)).map(({ index }) => index));
   const recorded = new Set(troubles.filter(isRecord).map(({ index }) => evidence.log.causeOf(index)));
   const byName = new Map<string, Episode[]>();
+  const absences = openAbsences(evidence);
+  /** By member: the verdicts since it has gone missing for good. Earlier ones may have had another cause. */
+  const open = new Map<string, Episode>();
   for (const rare of troubles) {
     // A log line that only repeats the step during which it was written.
     if (isLogged(rare) && reported.has(evidence.log.causeOf(rare.index))) continue;
     if (!isRecord(rare) && recorded.has(rare.index)) continue;
+    const subject = isVerdict(rare) && rare.step.core !== 'balancer' ? (subjectOf(rare) ?? '') : '';
+    if (rare.index >= (absences.get(subject)?.[0]?.index ?? Infinity)) {
+      if (open.get(subject)?.push(rare) === undefined) open.set(subject, [rare]);
+      continue;
+    }
     const name = nameOf(evidence, rare);
     const episodes = byName.get(name) ?? [];
     byName.set(name, episodes);
@@ -141,11 +151,14 @@ export function failureIncidents(evidence: Evidence): readonly Incident[] {
     if (episode === undefined) episodes.push([rare]);
     else episode.push(rare);
   }
-  return [...byName.values()]
-    .flat()
-    .map((episode) =>
-      (isVerdict(episode[0]) && subjectOf(episode[0]) !== undefined ? verdict : failure)(evidence, episode),
-    );
+  return [
+    ...[...byName.values()]
+      .flat()
+      .map((episode) =>
+        (isVerdict(episode[0]) && subjectOf(episode[0]) !== undefined ? verdict : failure)(evidence, episode),
+      ),
+    ...Array.from(open, ([node, episode]) => openVerdict(evidence, episode, node, absences.get(node) ?? [])),
+  ];
 }
 
 const periodOf = (episode: Episode): Period => spanOf(episode.map(({ atMs }) => instant(atMs)));
@@ -177,11 +190,41 @@ function reportOf(
   return `${step.node}: ${action}${subject === undefined ? '' : ` (${subject})`}${howLong}${reason === '' ? '' : `: ${reason}`}`;
 }
 
+/** Whether a failure has stopped its node or replica, and that has not started again. */
+function isUnrepaired({ lifetimes, log }: Evidence, { index, step: { node } }: Rare): boolean {
+  return [index, log.causeOf(index)].some(
+    (at) => lifetimes.endOf({ node, core: log.steps[at]?.core ?? '', index: log.length })?.index === at,
+  );
+}
+
+/** Whether the Raft log of a node has waited for disk space, and has persisted nothing since. */
+function waitsForDisk({ log }: Evidence, { code, reason = '', index, step: { node } }: Rare): boolean {
+  if (code !== 'DISK_FULL' || !reason.startsWith('the Raft log waits')) return false;
+  return (
+    log.steps.findLastIndex((step) => step.node === node && step.view?.['durable'] !== undefined) < index
+  );
+}
+
+/** Whether a failure has repeated for a while, and its next repetition was not yet due when the trace ended. */
+function isRecurring(evidence: Evidence, episode: Episode): boolean {
+  const { atMs, step } = episode.at(-1) as Rare;
+  // An attempt that began during an outage may fail after it.
+  const hasReconnected = evidence.rare.some(
+    (one) =>
+      one.what === 'peer connected' && one.step.node === step.node && one.atMs > atMs - verdictEpisodeMs,
+  );
+  if (hasReconnected) return false;
+  const before = episode.findLast((rare) => atMs - rare.atMs > echoMs);
+  return (
+    before !== undefined && evidence.isAtEnd(step.node, atMs, Math.min(verdictEpisodeMs, atMs - before.atMs))
+  );
+}
+
 function failure(evidence: Evidence, episode: Episode): Incident {
   const first = episode.find((rare) => !isLogged(rare)) ?? episode[0];
   const { index, step, what } = first;
   const cause = causeOf(evidence, first);
-  if (what === 'one-way partition') return oneWay(episode, cause);
+  if (what === 'one-way partition') return oneWay(evidence, episode, cause);
   // The other side of a connection may know more.
   const other = episode.find(
     (rare) => !isLogged(rare) && rare.step.node !== step.node && /^(swim|transport)$/.test(rare.step.core),
@@ -195,10 +238,12 @@ function failure(evidence: Evidence, episode: Episode): Incident {
   const nodes = listed(episode.map((rare) => rare.step.node));
   const telling = [first, ...episode.filter(isLogged)].find((rare) => reasonOf(rare) !== '') ?? first;
   const reason = reasonOf(telling);
+  const isStopped = episode.some((rare) => isUnrepaired(evidence, rare) || waitsForDisk(evidence, rare));
   // The manager's machines retry what has failed without a reason.
   const isRoutine =
     what === 'call rejected' ||
     what === 'removal attempt failed' ||
+    staleLeaseCause(evidence, first) !== undefined ||
     (isLogged(first) && (step.input as Fields)['level'] !== 'error') ||
     (what.endsWith(' failed') && reason === '');
   const repeats =
@@ -208,6 +253,7 @@ function failure(evidence: Evidence, episode: Episode): Incident {
     kind: step.core === 'balancer' ? 'routing' : 'failure',
     nodes: [...new Set(episode.map((rare) => rare.step.node))],
     ...period,
+    isOngoing: isStopped || isRecurring(evidence, episode),
     code: first.code,
     summary: reportOf(first, reasonInWords(telling), isRecord(first) ? episode : [first], forPeriod(period)),
     index,
@@ -215,19 +261,20 @@ function failure(evidence: Evidence, episode: Episode): Incident {
     severity:
       followsMembershipChange(evidence.rare, episode[0], period) || precedesJoin(evidence, episode)
         ? severities.minor
-        : isRoutine
+        : isRoutine && !isStopped
           ? severities.warning
           : severities.serious,
     cause: cause ?? (reason === '' ? unknownCause(index) : undefined),
   };
 }
 
-function oneWay(episode: Episode, cause: Cause | undefined): Incident {
+function oneWay(evidence: Evidence, episode: Episode, cause: Cause | undefined): Incident {
   const [{ index, step, subject = '' }] = episode;
   const period = spanOf([periodOf(episode), ...(cause?.links ?? [])]);
   const text = `${step.node} could not reach ${brief(subject)}${forPeriod(period)}`;
   const incident = { kind: 'failure', nodes: [step.node], ...period, index, text } as const;
-  return { ...incident, severity: severities.serious, cause: cause ?? unknownCause(index) };
+  const isOngoing = evidence.isAtEnd(step.node, period.toMs, verdictEpisodeMs / 2);
+  return { ...incident, isOngoing, severity: severities.serious, cause: cause ?? unknownCause(index) };
 }
 
 /** A call needs its own node and a majority. The slowness of one other node does not account for its timeout. */
@@ -259,11 +306,32 @@ function causeOf(evidence: Evidence, rare: Rare): Cause | undefined {
   if (subject === undefined) return undefined;
   if (step.core === 'balancer') return whyFailing(evidence, index, subject);
   if (what === 'one-way partition') return evidence.oneWayBetween(step.node, subject, index);
-  if (what === 'node lease revoked') return evidence.explain({ ...absence, node: subject });
+  if (what === 'node lease revoked')
+    return staleLeaseCause(evidence, rare) ?? evidence.explain({ ...absence, node: subject });
   if (what !== 'rolling restart halted') return rivalsIn(rare);
   // A shutdown is part of the restart.
-  const end = evidence.endOf({ ...absence, node: subject });
+  const end = evidence.lifetimes.endOf({ ...absence, node: subject });
   return end?.kind === 'recorded' ? end : undefined;
+}
+
+/** The lease of a process outlasts it, the longer if the control store had no quorum. Its revocation is then no new fault. */
+function staleLeaseCause(
+  { lifetimes, rare: all }: Evidence,
+  { what, subject: node, index }: Rare,
+): Cause | undefined {
+  if (what !== 'node lease revoked' || node === undefined) return undefined;
+  const started = lifetimes.lastStartup(node, index)?.first;
+  const acquires = ({ step, index: at }: Rare): boolean =>
+    step.node === node &&
+    at > (started ?? 0) &&
+    at < index &&
+    step.machines.some(({ machine, to }) => machine === 'leases.nodeLease' && to.startsWith('held'));
+  if (started === undefined || all.some(acquires)) return undefined;
+  return {
+    kind: 'recorded',
+    index: started,
+    text: `${node} had restarted, and the lease was that of its earlier process`,
+  };
 }
 
 /** The two addresses that claim one member name. */
@@ -305,6 +373,29 @@ function verdict(evidence: Evidence, episode: Episode): Incident {
           : severities.warning,
     cause: witness === undefined ? unknownCause(index) : whyJudged(evidence, witness, subject),
   };
+}
+
+/** @param witnesses the verdicts after which their nodes have not heard from it. */
+function openVerdict(
+  evidence: Evidence,
+  episode: Episode,
+  node: string,
+  witnesses: readonly Rare[],
+): Incident {
+  const { lifetimes, log } = evidence;
+  const incident = verdict(evidence, episode);
+  const last = witnesses.at(-1) as Rare;
+  // What keeps it away now matters more than why it left.
+  const latest = whyJudged(evidence, last, node);
+  const cause = latest.kind === 'unknown' ? incident.cause : latest;
+  // A few missed probes of a node that still runs may be a false alarm.
+  const isRunning = lifetimes.lastStepOf(node) > incident.index;
+  const isProven = cause?.kind === 'recorded' || cause?.kind === 'partition';
+  if (incident.severity !== severities.serious && isRunning && !isProven) return incident;
+  const observers = witnesses.map(({ step }) => step.node).toSorted();
+  const period = spanOf([incident, instant(log.timeAt(lifetimes.lastStepOf(last.step.node)))]);
+  const summary = `${brief(node)} was unreachable from ${listed(observers)} for at least ${duration(lengthOf(period))}, until the trace ends`;
+  return { ...incident, ...period, isOngoing: true, summary, severity: severities.serious, cause };
 }
 
 function whyJudged(evidence: Evidence, rare: Rare, node: string): Cause {

@@ -1,5 +1,13 @@
 /** Chooses the incident on which a trace opens, and says in one sentence what happened. */
-import { type Incident, incidentKinds, overlap, severities, shardKinds } from './incident.ts';
+import {
+  type Incident,
+  incidentKinds,
+  isOfShards,
+  lengthOf,
+  overlap,
+  severities,
+  shardKinds,
+} from './incident.ts';
 import { sampledEveryMs } from './shard-reports.ts';
 import { isResource } from './slowness.ts';
 
@@ -34,8 +42,6 @@ const contentionDuring = (latest: Incident, incidents: readonly Incident[]): Inc
     ? incidents.findLast((one) => one.kind === 'lock' && overlap(one, latest, slackMs))
     : undefined;
 
-const lengthOf = ({ fromMs, toMs }: Incident): number => toMs - fromMs;
-
 /** Whether users lose more by the problem of a shard than by the other incident, or that one is only its symptom. */
 function outranks({ kind }: Incident, other: Incident): boolean {
   if (kind === 'noQuorum') return true;
@@ -43,8 +49,6 @@ function outranks({ kind }: Incident, other: Incident): boolean {
   if (kind === 'hot') return ['apply', 'lock', 'queue', 'eventLoop', 'routing'].includes(other.kind);
   return other.kind !== 'leaderless' && !isResource(other.kind);
 }
-
-const isOfShards = ({ kind }: Incident): boolean => shardKinds.some((one) => one === kind);
 
 /** The incidents of the highest severity that occurs, unless all are minor. */
 export function mostSevere(incidents: readonly Incident[]): readonly Incident[] {
@@ -54,10 +58,10 @@ export function mostSevere(incidents: readonly Incident[]): readonly Incident[] 
   return incidents.filter(({ severity }) => severity === highest);
 }
 
-/** A shard that is still hot matters more than whatever has ended. */
+/** What is still wrong matters more than whatever has ended. */
 function current(incidents: readonly Incident[]): readonly Incident[] {
-  const hot = incidents.findLast(({ kind, isOngoing }) => kind === 'hot' && isOngoing);
-  return incidents.filter((one) => hot === undefined || (one.isOngoing ?? one.toMs + slackMs >= hot.toMs));
+  const ongoing = incidents.filter(({ isOngoing }) => isOngoing === true);
+  return ongoing.length > 0 ? ongoing : incidents;
 }
 
 /** The one that has lasted until last, and of those the longest. */
@@ -68,7 +72,7 @@ function latestOf(incidents: readonly Incident[]): Incident | undefined {
     .toSorted((a, b) => lengthOf(b) - lengthOf(a))[0];
 }
 
-/** Ranks the latest incidents by what users lose. */
+/** Ranks the ongoing incidents, or else the latest, by what users lose. */
 export function headlineOf(all: readonly Incident[]): Incident | undefined {
   const incidents = current(all);
   const latest = shardKinds.flatMap((kind) => latestOf(incidents.filter((one) => one.kind === kind)) ?? []);

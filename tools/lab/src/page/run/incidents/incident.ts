@@ -15,6 +15,8 @@ export const overlap = (a: Period, b: Period, slackMs = 0): boolean =>
 
 export const instant = (ms: number): Period => ({ fromMs: ms, toMs: ms });
 
+export const lengthOf = ({ fromMs, toMs }: Period): number => toMs - fromMs;
+
 /** From the earliest start to the latest end. */
 export const spanOf = (periods: readonly Period[]): Period => ({
   fromMs: Math.min(...periods.map(({ fromMs }) => fromMs)),
@@ -57,6 +59,8 @@ export interface Cause extends Finding {
   readonly kind: 'recorded' | 'shutdown' | 'stall' | 'slow' | 'link' | 'partition' | 'unknown';
   /** For the headline, without error codes. Default: `text`. */
   readonly summary?: string;
+  /** The text for several nodes, if others may have the same cause. */
+  readonly wording?: (nodes: readonly string[]) => string;
   /** A stall and its repetitions. */
   readonly stalls?: readonly NodePeriod[];
   /** Those of a partition. */
@@ -65,8 +69,10 @@ export interface Cause extends Finding {
 
 export const unknownCause = (index: number, text = ''): Cause => ({ kind: 'unknown', index, text });
 
-/** The problems of placed shards, by what their users lose. */
+/** The problems of Raft groups, by what their users lose. */
 export const shardKinds = ['noQuorum', 'cutOff', 'missingReplica', 'stuckMove', 'hot', 'founding'] as const;
+
+export const isOfShards = ({ kind }: Incident): boolean => shardKinds.some((one) => one === kind);
 
 /** Of several incidents with one cause, the kind that comes first describes best what happened. */
 export const incidentKinds = [
@@ -92,7 +98,7 @@ export interface Incident extends Finding, Period {
   readonly nodes: readonly string[];
   /** The Raft core of its group, where its step does not show that. */
   readonly group?: string | undefined;
-  /** Whether a problem of shards lasts until the trace ends. */
+  /** Whether it is still wrong when the trace ends. */
   readonly isOngoing?: boolean;
   /** What happened to whom and for how long. Default: `text`. */
   readonly summary?: string;
@@ -109,8 +115,13 @@ export interface Incident extends Finding, Period {
 export const severities = { minor: 0, warning: 1, serious: 2 } as const;
 export type Severity = (typeof severities)[keyof typeof severities];
 
+/** A sentence names more Raft groups than nodes. */
+export const groupsMax = 12;
+
 /** Names each item once, and only the first of many. */
-export function listed(items: readonly string[]): string {
+export function listed(items: readonly string[], max = 4): string {
   const all = [...new Set(items)];
-  return all.length > 4 ? `${all.slice(0, 3).join(', ')} and ${all.length - 3} more` : all.join(', ');
+  return all.length > max
+    ? `${all.slice(0, max - 1).join(', ')} and ${all.length - max + 1} more`
+    : all.join(', ');
 }

@@ -22,8 +22,10 @@ export function incidentsOf(log: RunLog, evidence = new Evidence(log)): readonly
     ...shardIncidents(evidence),
     ...unfinishedRemovals(evidence),
     ...sessionMoves(evidence),
-    ...slowIncidents(log, evidence.slow),
-    ...linkIncidents(evidence.degraded),
+    ...[...slowIncidents(log, evidence.slow), ...linkIncidents(evidence.degraded)].map((incident) => ({
+      ...incident,
+      isOngoing: incident.nodes.some((node) => evidence.isAtEnd(node, incident.toMs)),
+    })),
     ...stallIncidents(evidence.stalls),
   ].toSorted((a, b) => listedMs(a) - listedMs(b) || a.index - b.index);
 }

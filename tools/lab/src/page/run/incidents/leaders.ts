@@ -3,7 +3,8 @@
  * views of its voters.
  */
 import type { RunLog } from '../run-log.ts';
-import { type NodePeriod, type Period, subtract } from './incident.ts';
+import { type NodePeriod, overlap, type Period, subtract } from './incident.ts';
+import type { Disconnection } from './outages.ts';
 
 interface Replica {
   readonly node: string;
@@ -16,9 +17,16 @@ interface Replica {
   sinceMs: number | undefined;
 }
 
+/** A period in which a voter was disconnected from so many others that the rest are no majority. */
+export interface Isolation extends NodePeriod {
+  /** The Raft core of the group. */
+  readonly core: string;
+  readonly disconnections: readonly Disconnection[];
+}
+
 interface Group {
-  /** The periods in which a running voter knew a leader. */
-  readonly led: Period[];
+  /** The periods in which a running voter knew a leader, and was not isolated. */
+  led: NodePeriod[];
   readonly traced: NodePeriod[];
   readonly configurations: { readonly atMs: number; readonly voters: readonly string[] }[];
   firstLeader?: { readonly atMs: number; readonly isFounder: boolean };
@@ -28,16 +36,19 @@ interface Group {
 const slackMs = 2000;
 
 export class Leaders {
+  readonly isolations: Isolation[] = [];
+  readonly #log: RunLog;
   readonly #groups = new Map<string, Group>();
 
   /** @param stalls a stalled node keeps its view, whatever happens to the leader. */
-  constructor(log: RunLog, stalls: readonly NodePeriod[]) {
+  constructor(log: RunLog, stalls: readonly NodePeriod[], disconnections: readonly Disconnection[]) {
+    this.#log = log;
     const replicas = new Map<string, Replica>();
     const loseLeader = (replica: Replica, toMs: number): void => {
       const { group, node, sinceMs } = replica;
       if (sinceMs === undefined) return;
       const stalled = stalls.filter((one) => one.node === node);
-      group.led.push(...subtract({ fromMs: sinceMs, toMs }, stalled));
+      group.led.push(...subtract({ fromMs: sinceMs, toMs }, stalled).map((part) => ({ ...part, node })));
       replica.sinceMs = undefined;
     };
     const end = (replica: Replica, toMs: number): void => {
@@ -69,11 +80,49 @@ export class Leaders {
       }
     }
     for (const replica of replicas.values()) end(replica, log.timeAt(log.lastOf.get(replica.node) ?? 0));
+    const byObserver = Map.groupBy(disconnections, ({ observer }) => observer);
+    for (const [core, group] of this.#groups) {
+      const isolations = group.traced.flatMap((one) =>
+        this.#isolationsOf(core, one, byObserver.get(one.node)),
+      );
+      this.isolations.push(...isolations);
+      // An isolated leader keeps its role until it notices, which takes long in a quiesced group.
+      group.led = group.led.flatMap(({ node, ...period }) => {
+        const own = isolations.filter((one) => one.node === node);
+        return subtract(period, own).map((part) => ({ ...part, node }));
+      });
+    }
+  }
+
+  #isolationsOf(core: string, traced: NodePeriod, all: readonly Disconnection[] = []): readonly Isolation[] {
+    const { node } = traced;
+    const during = all.filter((one) => overlap(one, traced));
+    const edges = [traced, ...during]
+      .flatMap(({ fromMs, toMs }) => [fromMs, toMs])
+      .filter((ms) => ms >= traced.fromMs && ms <= traced.toMs)
+      .toSorted((a, b) => a - b);
+    return edges.flatMap((fromMs, at) => {
+      const [toMs, voters] = [edges[at + 1] ?? fromMs, this.votersAt(core, fromMs)];
+      const disconnections = during.filter(
+        (one) => voters.includes(one.node) && one.fromMs <= fromMs && one.toMs >= toMs,
+      );
+      const isIsolated = toMs > fromMs && voters.includes(node) && 2 * disconnections.length >= voters.length;
+      return isIsolated ? { node, core, fromMs, toMs, disconnections } : [];
+    });
   }
 
   /** The parts of a period in which no trace shows a leader. @param core the Raft core of the group. */
   leaderless(core: string, period: Period): readonly Period[] {
     return subtract(period, this.#groupOf(core).led);
+  }
+
+  /** The time at which the last trace that shows a leader ends, if it still shows one then. */
+  ledUntilTraceEnds(core: string): number | undefined {
+    const { led } = this.#groupOf(core);
+    const lastMs = Math.max(...led.map(({ toMs }) => toMs));
+    const isTraceEnd = ({ node, toMs }: NodePeriod): boolean =>
+      toMs === lastMs && toMs === this.#log.timeAt(this.#log.lastOf.get(node) ?? 0);
+    return led.some(isTraceEnd) ? lastMs : undefined;
   }
 
   /** Empty if no trace has a replica of the group. */

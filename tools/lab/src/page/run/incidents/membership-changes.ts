@@ -51,7 +51,7 @@ function isHarmlessVoterChange(all: readonly Rare[], first: Rare, { toMs }: Peri
 }
 
 /** Its peers keep dialling a removed node for a while after it has stopped. */
-function wasRemoved(all: readonly Rare[], node: string, { toMs }: Period): boolean {
+export function wasRemoved(all: readonly Rare[], node: string, { toMs }: Period): boolean {
   const [latest, ...earlier] = configurationsUntil(all, toMs).toSorted((a, b) => b.index - a.index);
   return (
     latest !== undefined &&

@@ -3,7 +3,7 @@ import type { TraceStep } from '@cluster/core';
 import { groupOf, mainGroup } from '../groups.ts';
 import { machineKey } from '../moments.ts';
 import type { RunLog } from '../run-log.ts';
-import type { Incident } from './incident.ts';
+import { type Incident, isOfShards } from './incident.ts';
 
 export interface Place {
   readonly index: number;
@@ -58,8 +58,8 @@ function placeInShard(
 export function placeOf(log: RunLog, incident: Incident): Place {
   const { index, kind, group } = incident;
   const step = log.steps[index];
+  if (isOfShards(incident) && group !== undefined) return placeInShard(log, incident, group);
   if (step?.core !== 'world') return { index, group: groupOf(step?.core ?? ''), machine: null };
-  if (step.input.type === 'SHARDS' && group !== undefined) return placeInShard(log, incident, group);
   // A failure is recorded beside the step whose machine has taken the failure transition.
   const cause = log.steps[log.causeOf(index)];
   const changed = cause?.machines.find(({ from, to }) => from !== to) ?? cause?.machines[0];

@@ -2,6 +2,7 @@
 import type { Notable } from '@cluster/core/internal';
 import { brief } from '../brief.ts';
 import { spaced } from '../labels.ts';
+import type { Cause } from './incident.ts';
 
 export const reasonOf = ({ code, reason }: Notable): string =>
   brief(
@@ -31,3 +32,10 @@ export function reasonInWords({ code = '', reason = '' }: Notable): string {
   const text = reason.replaceAll(redactedParts, '').replaceAll(codes, codeInWords).replace(/\.$/, '');
   return brief(text || codeInWords(code), 300);
 }
+
+export const recordedCause = (index: number, what: string, failure: Notable): Cause => ({
+  kind: 'recorded',
+  index,
+  text: `${what}: ${reasonOf(failure)}`,
+  summary: [what, reasonInWords(failure)].filter(Boolean).join(': '),
+});

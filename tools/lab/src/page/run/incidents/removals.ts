@@ -2,8 +2,9 @@
 import { brief } from '../brief.ts';
 import { replicaChangeOf } from '../replica-changes.ts';
 import { duration } from '../times.ts';
-import { clockJumpMsMin, type Evidence, originOf, type Rare } from './evidence.ts';
+import type { Evidence, Rare } from './evidence.ts';
 import { type Incident, severities } from './incident.ts';
+import { clockJumpMsMin, originOf } from './lifetimes.ts';
 
 /** An election delays a step by less. */
 const stuckMs = 5000;
@@ -19,7 +20,8 @@ export const isRemovedAfter = (all: readonly Rare[], node: string, ms: number): 
   );
 
 /** The removals that have waited in one step for long when the trace of their process ends. */
-export function unfinishedRemovals({ log, rare: all }: Evidence): readonly Incident[] {
+export function unfinishedRemovals(evidence: Evidence): readonly Incident[] {
+  const { log, rare: all } = evidence;
   const latest = new Map(all.filter(isRemoval).map((rare) => [`${rare.step.node}\n${rare.step.core}`, rare]));
   return [...latest.values()].flatMap((rare) => {
     const { atMs: fromMs, index, step } = rare;
@@ -31,6 +33,7 @@ export function unfinishedRemovals({ log, rare: all }: Evidence): readonly Incid
     const toMs = log.timeAt(last);
     if (toMs - fromMs < stuckMs) return [];
     const text = `The removal of ${brief(removedBy(rare))} has waited in one step for ${duration(toMs - fromMs)}: ${brief(step.node)} ${activity}`;
-    return { kind: 'failure', nodes: [step.node], fromMs, toMs, index, text, severity: severities.warning };
+    const incident = { kind: 'failure', nodes: [step.node], fromMs, toMs, index, text } as const;
+    return { ...incident, isOngoing: evidence.isAtEnd(step.node, toMs), severity: severities.warning };
   });
 }

@@ -1,5 +1,5 @@
 /**
- * Turns what nodes have reported about placed shards into incidents. A node that is cut off reports that no shard has a quorum, so each
+ * Turns what nodes have seen of Raft groups into incidents. A node that is cut off reports that no shard has a quorum, so each
  * report is checked against the Raft views of all traces. What they do not confirm is attributed to the nodes that have reported it.
  */
 import { mainGroup } from '../groups.ts';
@@ -7,16 +7,25 @@ import { duration } from '../times.ts';
 import type { Evidence } from './evidence.ts';
 import {
   type Cause,
+  groupsMax,
   type Incident,
+  lengthOf,
   listed,
   overlap,
   type Period,
   type Severity,
   severities,
   type shardKinds,
+  spanOf,
   subtract,
 } from './incident.ts';
-import { type Report, type ReportedProblem, reportedProblems, sampledEveryMs } from './shard-reports.ts';
+import {
+  coreOf,
+  type Report,
+  type ReportedProblem,
+  reportedProblems,
+  sampledEveryMs,
+} from './shard-reports.ts';
 
 /** A part of a reported problem, and what the traces show of it. */
 interface Claim extends Period {
@@ -27,20 +36,30 @@ interface Claim extends Period {
   readonly reports: readonly Report[];
   /** Whether it holds for the cluster, and not only for the nodes that have reported it. */
   readonly isConfirmed: boolean;
+  /** Of joined claims: when the last one ended. */
+  readonly lastMs?: number;
 }
 
 /** A shorter part of a report is an election, or the time that a node takes to notice one. */
 const partMsMin = 3000;
 /** A sample may be late, and the traces of a cluster are collected one after another. */
 const slackMs = 1.5 * sampledEveryMs;
+/** Nodes that restart open their replicas, one after another, within this time. */
+const recoveryMs = 60_000;
 /** The shards are founded, and get their replicas, within this time after the main group. */
 const foundingMs = 15_000;
 
-const coreOf = (shard: string): string => (shard === 'main' ? mainGroup : shard.replace(/^shard-/, 'raft:'));
 const distinct = (names: readonly string[]): readonly string[] =>
   [...new Set(names)].toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 const reportersOf = ({ reports }: Pick<Claim, 'reports'>): readonly string[] =>
   distinct(reports.map(({ node }) => node));
+
+const isOpen = ({ toMs }: Period, reports: readonly Report[]): boolean =>
+  reports.some((one) => one.isOpen === true && one.toMs <= toMs);
+
+/** What is still wrong counts from its first moment. */
+const isBrief = (period: Period, reports: readonly Report[]): boolean =>
+  lengthOf(period) < partMsMin && !isOpen(period, reports);
 
 function isMajority({ leaders }: Evidence, claim: Pick<Claim, 'reports' | 'toMs'>): boolean {
   const voters = leaders.votersAt(mainGroup, claim.toMs);
@@ -58,13 +77,21 @@ function isBeingFounded({ leaders }: Evidence, shard: string, { fromMs }: Period
 const followsFounding = (evidence: Evidence, shard: string, { fromMs, toMs }: Period): boolean =>
   toMs - fromMs <= foundingMs && isBeingFounded(evidence, shard, { fromMs: fromMs - sampledEveryMs, toMs });
 
+/** The traces of the side with the leader may have been collected first. Nothing is known about the time after them. */
+function whileTraced({ leaders }: Evidence, reported: ReportedProblem): ReportedProblem {
+  const toMs = leaders.ledUntilTraceEnds(coreOf(reported.subject));
+  if (toMs === undefined || toMs <= reported.fromMs || toMs >= reported.toMs) return reported;
+  const reports = reported.reports.map((one) => ({ ...one, toMs: Math.min(one.toMs, toMs) }));
+  return { ...reported, toMs, reports: reports.filter((one) => one.fromMs < toMs) };
+}
+
 function quorumClaims(evidence: Evidence, reported: ReportedProblem): readonly Claim[] {
   const { leaders } = evidence;
   const { subject: shard } = reported;
   const core = coreOf(shard);
   const claim = (kind: Claim['kind'], period: Period): readonly Claim[] => {
     const reports = reported.reports.filter((one) => overlap(one, period, -1));
-    if (period.toMs - period.fromMs < partMsMin || reports.length === 0) return [];
+    if (reports.length === 0 || isBrief(period, reports)) return [];
     // A report has the unavailable hosts of all its shards.
     const voters = leaders.votersAt(core, period.fromMs);
     const hosts = distinct(reports.flatMap((one) => one.hosts)).filter(
@@ -85,13 +112,13 @@ function quorumClaims(evidence: Evidence, reported: ReportedProblem): readonly C
   const cutOff = reportersOf(reported).flatMap((node) =>
     led.flatMap((whole) => {
       const reports = whole.reports.filter((one) => one.node === node);
-      const [first, last] = [reports[0], reports.at(-1)];
-      if (first === undefined || last === undefined) return [];
+      if (reports.length === 0) return [];
+      const own = spanOf(reports);
       const hosts = whole.hosts.filter(
         (host) => host !== node && reports.some((one) => one.hosts.includes(host)),
       );
-      const period = { fromMs: Math.max(whole.fromMs, first.fromMs), toMs: Math.min(whole.toMs, last.toMs) };
-      return period.toMs - period.fromMs < partMsMin ? [] : { ...whole, ...period, hosts, reports };
+      const period = { fromMs: Math.max(whole.fromMs, own.fromMs), toMs: Math.min(whole.toMs, own.toMs) };
+      return isBrief(period, reports) ? [] : { ...whole, ...period, hosts, reports };
     }),
   );
   return [...lost, ...cutOff];
@@ -99,7 +126,7 @@ function quorumClaims(evidence: Evidence, reported: ReportedProblem): readonly C
 
 function claimsOf(evidence: Evidence, reported: ReportedProblem): readonly Claim[] {
   const { problem: kind, subject, reports, fromMs, toMs } = reported;
-  if (kind === 'noQuorum') return quorumClaims(evidence, reported);
+  if (kind === 'noQuorum') return quorumClaims(evidence, whileTraced(evidence, reported));
   const kindFor = (shards: readonly string[]): Claim['kind'] =>
     kind !== 'hot' && shards.every((shard) => followsFounding(evidence, shard, reported)) ? 'founding' : kind;
   if (kind !== 'missingReplica')
@@ -118,16 +145,19 @@ function claimsOf(evidence: Evidence, reported: ReportedProblem): readonly Claim
 }
 
 /** Joins the claims that say the same about the same time. The result has only the time that they share. */
-function joined(claims: readonly Claim[]): readonly Claim[] {
+function joined(claims: readonly Claim[], endMs: number): readonly Claim[] {
+  const endTogether = (a: Claim, b: Claim): boolean =>
+    Math.abs(a.toMs - b.toMs) <= slackMs ||
+    (Math.max(a.toMs, b.toMs) + slackMs < endMs && Math.abs(a.toMs - b.toMs) <= recoveryMs);
   const all: Claim[] = [];
   for (const claim of claims) {
     const at = all.findIndex(
       (one) =>
         one.kind === claim.kind &&
         one.isConfirmed === claim.isConfirmed &&
-        overlap(one, claim, -partMsMin) &&
+        overlap(one, claim, -Math.min(partMsMin, lengthOf(one) / 2, lengthOf(claim) / 2)) &&
         Math.abs(one.fromMs - claim.fromMs) <= slackMs &&
-        Math.abs(one.toMs - claim.toMs) <= slackMs &&
+        endTogether(one, claim) &&
         ((claim.isConfirmed && claim.kind !== 'cutOff') ||
           reportersOf(one).join() === reportersOf(claim).join()),
     );
@@ -138,21 +168,35 @@ function joined(claims: readonly Claim[]): readonly Claim[] {
         ...known,
         fromMs: Math.max(known.fromMs, claim.fromMs),
         toMs: Math.min(known.toMs, claim.toMs),
+        lastMs: Math.max(known.lastMs ?? known.toMs, claim.toMs),
         shards: distinct([...known.shards, ...claim.shards]),
         hosts: distinct([...known.hosts, ...claim.hosts]),
-        reports: [
-          ...new Map([...known.reports, ...claim.reports].map((one) => [one.index, one])).values(),
-        ].toSorted((a, b) => a.index - b.index),
+        reports: [...new Set([...known.reports, ...claim.reports])].toSorted((a, b) => a.index - b.index),
       };
   }
   return all;
 }
 
-function describe(evidence: Evidence, claim: Claim, isOngoing: boolean): string {
+function nameOf({ log }: Evidence, shard: string): string {
+  if (shard === 'main') return 'the main group';
+  const name = log.groups.nameOf(coreOf(shard));
+  if (name === 'control store') return 'the control store';
+  return name.startsWith('shard') || !log.groups.all.includes(coreOf(shard))
+    ? shard
+    : `Raft group ${name.replace(/^group /, '')}`;
+}
+
+/** @param max how many groups it names. */
+function describe(evidence: Evidence, claim: Claim, isOngoing: boolean, max: number): string {
   const { kind, isConfirmed } = claim;
   const { detail, node } = claim.reports.at(-1) as Report;
-  const howLong = `for at least ${duration(claim.toMs - claim.fromMs)}`;
-  const shards = listed(claim.shards.map((name) => (name === 'main' ? 'the main group' : name)));
+  const { fromMs, toMs, lastMs = toMs } = claim;
+  const longest = lastMs - toMs > slackMs ? ` (some for ${duration(lastMs - fromMs)})` : '';
+  const howLong = `for at least ${duration(lengthOf(claim))}${longest}${isOngoing ? ', until the trace ends' : ''}`;
+  const shards = listed(
+    claim.shards.map((shard) => nameOf(evidence, shard)),
+    max,
+  );
   const were = claim.shards.length === 1 ? 'was' : 'were';
   const reporters = reportersOf(claim);
   const hosts = listed(claim.hosts);
@@ -172,7 +216,7 @@ function describe(evidence: Evidence, claim: Claim, isOngoing: boolean): string 
     case 'stuckMove':
       return `${shards} could not move ${howLong}: ${detail}`;
     case 'hot':
-      return `${shards} ${were} hot ${howLong}${isOngoing ? ', until the trace ends' : ''}: ${detail} on ${node}`;
+      return `${shards} ${were} hot ${howLong}: ${detail} on ${node}`;
     case 'founding':
       return `${shards} ${were} being founded ${howLong}`;
   }
@@ -191,19 +235,34 @@ function causeOf(evidence: Evidence, claim: Claim): Cause | undefined {
   if (kind === 'founding') return undefined;
   if (kind === 'noQuorum' && hosts.length === 0)
     return { kind: 'recorded', index, text: `${node} reached no host with a replica` };
-  const cause = evidence.explainUnavailable(node, hosts, claim);
+  const cause = evidence.explainUnavailable(node, hosts, coreOf(claim.shards[0] ?? 'main'), claim);
   return cause?.kind === 'unknown' && kind === 'missingReplica' ? undefined : cause;
 }
 
+/** The last sample may be from before a host came back. */
+function lastsUntilEnd(evidence: Evidence, claim: Claim): boolean {
+  const { toMs, hosts, reports } = claim;
+  const isBack = (host: string): boolean =>
+    reportersOf(claim).some((node) => evidence.hasReconnected(node, host, toMs - sampledEveryMs));
+  return isOpen(claim, reports) || (toMs + slackMs >= evidence.log.endMs && !hosts.some(isBack));
+}
+
 export function shardIncidents(evidence: Evidence): readonly Incident[] {
-  const { log } = evidence;
-  const claims = joined(reportedProblems(log).flatMap((reported) => claimsOf(evidence, reported)));
-  return claims.map((claim) => {
+  const claims = joined(
+    reportedProblems(evidence).flatMap((reported) => claimsOf(evidence, reported)),
+    evidence.log.endMs,
+  );
+  return claims.flatMap((claim) => {
     const { kind, fromMs, toMs, hosts, reports, shards } = claim;
     const { index } = reports.at(kind === 'hot' ? -1 : 0) as Report;
-    const isOngoing = toMs + slackMs >= log.endMs;
-    const text = describe(evidence, claim, isOngoing);
     const cause = causeOf(evidence, claim);
+    // A node also misses peers that are starting or overloaded, and may be the leader that it does not count on.
+    if (kind === 'cutOff' && cause?.kind !== 'partition') return [];
+    const isOngoing = lastsUntilEnd(evidence, claim);
+    const [text, summary] = [Infinity, groupsMax].map((max) => describe(evidence, claim, isOngoing, max)) as [
+      string,
+      string,
+    ];
     // A missing replica outranks the move that would replace it, which alone knows the obstacle.
     const stuck = claims.findLast(
       (one) =>
@@ -226,7 +285,7 @@ export function shardIncidents(evidence: Evidence): readonly Incident[] {
       nodes: kind === 'cutOff' || hosts.length === 0 ? reportersOf(claim) : hosts,
       group: coreOf(shards[0] ?? 'main'),
       text: obstacle === undefined ? text : `${text}, and could not move: ${obstacle}`,
-      ...(isTold && { summary: text, cause }),
+      ...(isTold && { summary, cause }),
       severity: severityOf(evidence, claim, isOngoing),
     };
   });
