@@ -241,7 +241,9 @@ function causeOf(evidence: Evidence, claim: Claim): Cause | undefined {
 
 /** The last sample may be from before a host came back. */
 function lastsUntilEnd(evidence: Evidence, claim: Claim): boolean {
-  const { toMs, hosts, reports } = claim;
+  const { kind, toMs, reports } = claim;
+  // The report of a move does not name the host that it waits for.
+  const hosts = kind === 'stuckMove' ? evidence.log.nodes : claim.hosts;
   const isBack = (host: string): boolean =>
     reportersOf(claim).some((node) => evidence.hasReconnected(node, host, toMs - sampledEveryMs));
   return isOpen(claim, reports) || (toMs + slackMs >= evidence.log.endMs && !hosts.some(isBack));
