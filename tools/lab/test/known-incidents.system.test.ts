@@ -391,7 +391,7 @@ function expectNoHeadline(logs: readonly RunLog[]): void {
 
 async function expectTruth(seed: number, kind: Kind, scenario: Scenario): Promise<void> {
   const { nodes = 3, cutsLinks, start, stage } = scenario;
-  const cluster = new StagedCluster(seed, kind, nodes);
+  const cluster = new StagedCluster(seed, nodes, kind);
   await (start?.(cluster) ??
     cluster.start(...cluster.names).then(() => cluster.work(nodes > 3 ? 35_000 : 10_000)));
   const truth = await stage(cluster);

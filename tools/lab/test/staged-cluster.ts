@@ -36,7 +36,7 @@ export class StagedCluster {
   readonly #rings = new Map<string, RingRecorder>();
   #rounds = 0;
 
-  constructor(seed: number, kind: Kind, nodes: number) {
+  constructor(seed: number, nodes: number, kind: Kind = 'placed shards') {
     this.kind = kind;
     this.databases = { main: 0, ...(kind !== 'no shards' && { 'shard-3': 3, 'shard-4': 4 }) };
     this.world = new World({ seed });

@@ -34,6 +34,7 @@ export function unfinishedRemovals(evidence: Evidence): readonly Incident[] {
     if (toMs - fromMs < stuckMs) return [];
     const text = `The removal of ${brief(removedBy(rare))} has waited in one step for ${duration(toMs - fromMs)}: ${brief(step.node)} ${activity}`;
     const incident = { kind: 'failure', nodes: [step.node], fromMs, toMs, index, text } as const;
-    return { ...incident, isOngoing: evidence.isAtEnd(step.node, toMs), severity: severities.warning };
+    const isOngoing = evidence.isAtEnd(step.node, toMs);
+    return { ...incident, isOngoing, severity: isOngoing ? severities.serious : severities.warning };
   });
 }
