@@ -23,9 +23,17 @@ it('recovers the compacted writes from the database, wherever that is', { timeou
   const node = await start(old);
   await node.query('CREATE TABLE t (n)');
   let rows = 0;
-  const snapshotFiles = (): string => readdirSync(join(old, 'snapshots')).join();
-  while (snapshotFiles() !== 'meta-00000000-a,meta-00000000-b' || rows < 25)
-    await node.query('INSERT INTO t VALUES (?)', { params: [++rows] });
+  const insert = () => node.query('INSERT INTO t VALUES (?)', { params: [++rows] });
+  const isCompacted = async (): Promise<boolean> => {
+    const entries = node.logEntries({ fromIndex: 1 });
+    const outcome = await entries.next().catch((error) => error);
+    await entries.return?.();
+    return outcome.code === 'MANAGER_LOG_ENTRIES_GONE';
+  };
+  while (rows < 25 || !(await isCompacted())) await insert();
+  // The record of the compaction is durable with the next write.
+  await insert();
+  expect(readdirSync(join(old, 'snapshots')).filter((name) => !name.includes('meta'))).toEqual([]);
   await node.stop();
 
   let said = '';
