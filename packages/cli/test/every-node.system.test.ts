@@ -60,6 +60,8 @@ const entries = {
   client: async ({ client }, sql, options) =>
     lastOf((await client.query(sql, { ...shard, ...options, local: true })).rows),
   clientRows: ({ client }, sql, options) => streamed(client.rows(sql, { ...shard, ...options })),
+  clientLibsql: async ({ client }, sql, { params = [] }) =>
+    lastOf((await libsqlClient(client, shard).execute({ sql, args: [...params] })).rows),
   port: async ({ url }, sql, { params = [] }) => {
     const args = params.map((value) => ({ type: 'integer', value: String(value) }));
     const body = JSON.stringify({ requests: [{ type: 'execute', stmt: { sql, args } }, { type: 'close' }] });
@@ -147,9 +149,11 @@ const table: readonly Row[] = [
   },
   {
     input: 'a schema migration in an interactive transaction',
-    through: ['libsql'],
-    call: async (_entry, { manager }) => {
-      const transaction = await libsqlClient(manager, shard).transaction('write');
+    through: ['libsql', 'clientLibsql'],
+    call: async (entry, { client, manager }) => {
+      const transaction = await libsqlClient(entry === entries.libsql ? manager : client, shard).transaction(
+        'write',
+      );
       await transaction.executeMultiple(
         'DROP TABLE IF EXISTS m; CREATE TABLE m (n); INSERT INTO m VALUES (1)',
       );
@@ -163,7 +167,7 @@ const table: readonly Row[] = [
     through: all,
     call: statement(''),
     value: 'null',
-    failsAt: except(all, 'libsql', 'port'),
+    failsAt: except(all, 'libsql', 'clientLibsql', 'port'),
   },
   {
     input: 'a read of 1,000,000 characters',
