@@ -21,7 +21,11 @@ export {
   type SimpleCreateOptions,
 } from './node/create.ts';
 export type { BackupOptions } from './recovery/backup/backup.ts';
-export { engineDatabase, type EngineDatabaseOptions } from './node/engine-database.ts';
+export {
+  engineDatabase,
+  type EngineDatabaseOptions,
+  type IdempotencyLimits,
+} from './node/engine-database.ts';
 export type { EngineChange, EngineKey } from './node/engine-watch/engine-changes.ts';
 export type { QueryBatch, QueryEngine } from './node/query-engine.ts';
 export type { EngineRequest, EngineResult } from './node/engine-codec.ts';

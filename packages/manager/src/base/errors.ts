@@ -193,6 +193,25 @@ export const managerErrors = {
       'The entries were removed by log compaction or a restore. Increase raft.logTailEntries to retain more of them. To keep a copy of tables, use watch(), which recovers by itself.',
     retry: 'useless',
   },
+  MANAGER_IDEMPOTENCY_KEY_REUSED: {
+    fault: 'caller',
+    advice: 'Use a new key for each write. A retry must have the same statement and parameters.',
+  },
+  MANAGER_IDEMPOTENCY_KEYS_FULL: {
+    fault: 'caller',
+    advice:
+      'Nothing was written. Retry when keys have expired, or increase `idempotency.keysMax` of engineDatabase(). With a shorter `idempotency.retentionMs`, new keys expire sooner.',
+  },
+  MANAGER_IDEMPOTENCY_RESULT_EVICTED: {
+    fault: 'caller',
+    advice:
+      'Do not repeat the write with a new key: read the data. To keep more results, increase `idempotency.resultBytesMax` of engineDatabase().',
+  },
+  MANAGER_NODES_OUTDATED: {
+    // So that a client does not retry at one node after another until it times out.
+    fault: 'caller',
+    advice: 'Upgrade and start all nodes, or remove the dead ones. Then retry.',
+  },
   MANAGER_WATCH_NOT_ENABLED: {
     fault: 'caller',
     advice: 'Call enableWatch() with all tables to watch, for the same shard.',

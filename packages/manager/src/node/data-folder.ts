@@ -18,8 +18,14 @@ export interface FolderOwner {
 }
 
 export const identityFile = 'identity.json';
-/** Releases before 0.8 know only the first. They would found placed shards again. */
-const formats = { first: 1, placed: 2 };
+/**
+ * A format is 1 plus the bits of the features that the directory may hold, and a release refuses a format above those that it knows.
+ * Releases before 0.8 would found placed shards again. Those before 0.11 would skip an engine's writes with an idempotency key.
+ */
+const features = { placed: 1, keyed: 2 };
+const formats = { first: 1, newest: 1 + features.placed + features.keyed };
+const hasFeature = (format: number, feature: keyof typeof features): boolean =>
+  ((format - 1) & features[feature]) !== 0;
 const identitySchema = z.object({ format: z.int(), cluster: z.string(), node: z.string() });
 
 /**
@@ -43,11 +49,15 @@ export async function takeDataFolder(path: string, owner: FolderOwner): Promise<
   }
 }
 
-/** Marks a locked directory as one that may hold placed shards. @throws ClusterError `MANAGER_DATA_UNREADABLE` */
-export async function raiseDataFormat(path: string, owner: FolderOwner): Promise<void> {
+/** Marks a locked directory as one that may hold this feature. @throws ClusterError `MANAGER_DATA_UNREADABLE` */
+export async function raiseDataFormat(
+  path: string,
+  owner: FolderOwner,
+  feature: keyof typeof features,
+): Promise<void> {
   try {
-    const identity = identityIn(await readFile(join(path, identityFile), 'utf8'));
-    if (identity?.format !== formats.placed) await writeOwner(path, owner, formats.placed);
+    const format = identityIn(await readFile(join(path, identityFile), 'utf8'))?.format ?? formats.first;
+    if (!hasFeature(format, feature)) await writeOwner(path, owner, format + features[feature]);
   } catch (error) {
     throw unreadable(path, error);
   }
@@ -66,7 +76,7 @@ export async function ownerOfFolder(path: string): Promise<FolderOwner | null> {
       'MANAGER_DATA_UNREADABLE',
       `${join(path, identityFile)} does not contain a valid node identity.`,
     );
-  if (identity.format > formats.placed)
+  if (identity.format > formats.newest)
     throw managerError(
       'MANAGER_DATA_UNREADABLE',
       `The data directory ${path} was written by a newer version.`,
@@ -80,7 +90,7 @@ export async function ownerOfFolder(path: string): Promise<FolderOwner | null> {
 /** Whether its node has ever been started with a number of `replicas`. */
 export async function mayHoldPlacedShards(path: string): Promise<boolean> {
   const text = await readFile(join(path, identityFile), 'utf8').catch(() => '');
-  return identityIn(text)?.format === formats.placed;
+  return hasFeature(identityIn(text)?.format ?? formats.first, 'placed');
 }
 
 /** Whether the directory contains Raft log files, possibly of a node that is still waiting to be added. */

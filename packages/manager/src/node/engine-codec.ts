@@ -1,7 +1,7 @@
 /**
  * The commands and results of `engineDatabase()`, as msgpack arrays. Both are stored, so their form must not change.
  *
- *     command  [statement, params]
+ *     command  [statement, params], or with an idempotency key [statement, params, [1, key, digest, atMs, …limits]]
  *     result   [columns, rows, rowsAffected, lastInsertRowid], or [code, message] for a rejected write
  *
  * The `details` of an error follow its message, after a separator: 0.10 would take a third element for a result.
@@ -12,8 +12,10 @@ import type { SqlValue, StatementResult } from '@cluster/transactions';
 import { isSqlValue } from '@cluster/transactions/database';
 import * as z from 'zod';
 import { decodeDetails, encodeDetails, ownFieldsOf } from '../base/error-details.ts';
+import { managerError } from '../base/errors.ts';
 import { RecordPacker } from '../network/messaging/record-codec.ts';
 import { databaseError } from '../data/queries/database-error.ts';
+import { fingerprintOf, type KeyedWrite } from './engine-keys/key-table.ts';
 import type { EngineChange } from './engine-watch/engine-changes.ts';
 
 /** The arguments of `query()`, in the engine's own language. Bytes are a plain `Uint8Array` on every replica. */
@@ -46,10 +48,40 @@ const resultSchema = z.strictObject({
 });
 type StoredResult = [string[], SqlValue[][], number, StatementResult['lastInsertRowid']] | [string, string];
 
-/** Every replica checks every command, for which a schema is too slow. */
-const isCommand = (fields: unknown): fields is [string, SqlValue[]] =>
+type StoredKeyedWrite = [
+  version: 1,
+  key: string,
+  digest: string,
+  atMs: number,
+  retentionMs: number,
+  keysMax: number,
+  resultBytesMax: number,
+];
+
+/** The digest must have the canonical form of 16 bytes, which is what a restart reads back. */
+const isKeyedWrite = (fields: unknown): fields is StoredKeyedWrite =>
   Array.isArray(fields) &&
-  fields.length === 2 &&
+  fields.length === 7 &&
+  fields[0] === 1 &&
+  typeof fields[1] === 'string' &&
+  typeof fields[2] === 'string' &&
+  /^[\w-]{21}[AQgw]$/.test(fields[2]) &&
+  fields.slice(3).every(Number.isSafeInteger);
+
+/** The first byte of a msgpack array. */
+const [twoElements, threeElements] = [0x92, 0x93];
+
+/** The responses to a write with an idempotency key that do not come from the engine. */
+const refusalCodes = [
+  'MANAGER_IDEMPOTENCY_KEY_REUSED',
+  'MANAGER_IDEMPOTENCY_KEYS_FULL',
+  'MANAGER_IDEMPOTENCY_RESULT_EVICTED',
+] as const;
+
+/** Every replica checks every command, for which a schema is too slow. */
+const isCommand = (fields: unknown): fields is [string, SqlValue[], StoredKeyedWrite?] =>
+  Array.isArray(fields) &&
+  (fields.length === 2 || (fields.length === 3 && isKeyedWrite(fields[2]))) &&
   typeof fields[0] === 'string' &&
   Array.isArray(fields[1]) &&
   fields[1].every(isSqlValue);
@@ -110,14 +142,45 @@ export class EngineCodec {
     return this.#packer.pack([statement, params], false);
   }
 
+  encodeKeyedCommand(
+    statement: string,
+    params: readonly SqlValue[],
+    write: Omit<KeyedWrite, 'digest'>,
+  ): Uint8Array {
+    const { atMs, key, keysMax, resultBytesMax, retentionMs } = write;
+    const digest = fingerprintOf(this.#packer.pack([statement, params], true));
+    const stored: StoredKeyedWrite = [1, key, digest, atMs, retentionMs, keysMax, resultBytesMax];
+    return this.#packer.pack([statement, params, stored], false);
+  }
+
+  /** False: {@link keyOf} is null. It decodes nothing. */
+  mayHaveKey(command: Uint8Array): boolean {
+    return command[0] === threeElements;
+  }
+
+  /** Null for a command without an idempotency key. */
+  keyOf(command: Uint8Array): KeyedWrite | null {
+    const stored = this.mayHaveKey(command) ? this.#fieldsOf(command)?.[2] : undefined;
+    if (stored === undefined) return null;
+    const [, key, digest, atMs, retentionMs, keysMax, resultBytesMax] = stored;
+    return { key, digest, atMs, retentionMs, keysMax, resultBytesMax };
+  }
+
   /** Null for other bytes, which `propose()` can append. */
   decodeCommand(command: Uint8Array): EngineRequest | null {
-    try {
-      const fields = this.#packer.unpack(command);
-      return isCommand(fields) ? requestOf(...fields) : null;
-    } catch {
-      return null;
-    }
+    const fields = this.#fieldsOf(command);
+    return fields && requestOf(fields[0], fields[1]);
+  }
+
+  encodeRefusal(code: (typeof refusalCodes)[number], message: string): Uint8Array {
+    return this.#packer.pack([code, message], false);
+  }
+
+  /** Whether this result of `encodeResult` is that of a write that was not rejected. */
+  isApplied(result: Uint8Array): boolean {
+    return (
+      result[0] !== twoElements || (this.#packer.unpack(result) as [string, string])[1].startsWith(noResult)
+    );
   }
 
   /** Never throws, because every replica would stop at the same entry. */
@@ -143,6 +206,9 @@ export class EngineCodec {
     const stored = this.#packer.unpack(bytes) as StoredResult;
     if (stored.length === 2) {
       const [code, text] = stored;
+      const refusal = refusalCodes.find((one) => one === code);
+      if (refusal !== undefined)
+        throw managerError(refusal, text, { stateChanged: refusal === 'MANAGER_IDEMPOTENCY_RESULT_EVICTED' });
       const end = text.lastIndexOf(detailsSeparator);
       const details = end < 0 ? undefined : decodeDetails(text.slice(end + detailsSeparator.length));
       const message = details ? text.slice(0, end) : text;
@@ -153,5 +219,14 @@ export class EngineCodec {
     }
     const [columns, rows, rowsAffected, lastInsertRowid] = stored;
     return { columns, rows, rowsAffected, lastInsertRowid };
+  }
+
+  #fieldsOf(command: Uint8Array): [string, SqlValue[], StoredKeyedWrite?] | null {
+    try {
+      const fields = this.#packer.unpack(command);
+      return isCommand(fields) ? fields : null;
+    } catch {
+      return null;
+    }
   }
 }

@@ -1,6 +1,7 @@
 /** Turns a storage engine that serves reads into a `Database`. `EngineStateMachine` replicates it, and this file translates requests. */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { argumentError, CallChecks, rules } from '@cluster/core/support';
+import { complete } from '@cluster/core';
+import { systemWallClock } from '@cluster/core/node';
+import { argumentError, CallChecks, rules, toPromise } from '@cluster/core/support';
 import {
   type EngineBatch,
   type EngineOptions,
@@ -9,12 +10,13 @@ import {
   type StorageEngine,
 } from '@cluster/raft/node';
 import { packResults } from '@cluster/raft/node/support';
-import type { Database, DatabaseRules, SqlValue } from '@cluster/transactions';
+import type { Database, SqlValue } from '@cluster/transactions';
 import { enableWatchSql } from '@cluster/transactions/support';
 import { managerError } from '../base/errors.ts';
 import { forwardingSignal, takesSignal } from '../base/takes-signal.ts';
 import { databaseError, userError } from '../data/queries/database-error.ts';
 import type { Classifier } from '../data/queries/statement.ts';
+import { type Batch, splitBatch } from '../replication/containment/split-batch.ts';
 import {
   completeResult,
   EngineCodec,
@@ -23,8 +25,29 @@ import {
   requestOf,
   thrownError,
 } from './engine-codec.ts';
+import { KeyedEngine } from './engine-keys/keyed-engine.ts';
+import { EngineVersions } from './engine-versions.ts';
 import { WatchedEngine, withHistorySeed } from './engine-watch/watched-engine.ts';
 import type { QueryEngine } from './query-engine.ts';
+
+/**
+ * The limits of the idempotency keys of one database, which every replica keeps in memory. Each write carries those of the node that
+ * accepted it, so a rolling restart can change them.
+ */
+export interface IdempotencyLimits {
+  /** How long a new key is retained. Default: 24 hours. */
+  readonly retentionMs?: number | undefined;
+  /**
+   * With this many unexpired keys, a write with a new one fails with `MANAGER_IDEMPOTENCY_KEYS_FULL`. A key needs about 300 bytes.
+   * Default: 1,000,000. At most 10,000,000.
+   */
+  readonly keysMax?: number | undefined;
+  /**
+   * The total size of the stored results above 128 bytes. Beyond it the oldest are evicted, and a retry of their writes fails with
+   * `MANAGER_IDEMPOTENCY_RESULT_EVICTED`. Default: 64 MiB. At most 1 GiB.
+   */
+  readonly resultBytesMax?: number | undefined;
+}
 
 /** The options of {@link engineDatabase}. */
 export interface EngineDatabaseOptions<Record extends SnapshotRecord = SnapshotRecord> extends EngineOptions<
@@ -34,7 +57,11 @@ export interface EngineDatabaseOptions<Record extends SnapshotRecord = SnapshotR
    * Runs before the request is routed, also on nodes without a replica. Throw to reject an invalid request before it enters the Raft log.
    */
   readonly classify: (request: EngineRequest) => 'read' | 'write';
+  /** Bounds the memory that writes with an `idempotencyKey` need. */
+  readonly idempotency?: IdempotencyLimits | undefined;
 }
+
+const dayMs = 24 * 60 * 60 * 1000;
 
 const calls = new CallChecks('MANAGER_CONFIG_INVALID', {
   arguments: {
@@ -43,7 +70,13 @@ const calls = new CallChecks('MANAGER_CONFIG_INVALID', {
     classify: rules.callable,
     result: rules.supplied('apply', 'read', 'metadata', 'snapshot', 'install', 'flush', 'close'),
   },
-  options: {},
+  options: {
+    'engineDatabase.idempotency': {
+      retentionMs: rules.whole(1, 366 * dayMs),
+      keysMax: rules.whole(1, 10_000_000),
+      resultBytesMax: rules.whole(0, 2 ** 30),
+    },
+  },
 });
 
 /**
@@ -55,14 +88,23 @@ const calls = new CallChecks('MANAGER_CONFIG_INVALID', {
 export function engineDatabase<Record extends SnapshotRecord>(
   options: EngineDatabaseOptions<Record>,
 ): Database & { released(): Promise<void> } {
-  const { dir, open, classify } = options ?? {};
+  const { dir, open, classify, idempotency = {} } = options ?? {};
   calls.check('engineDatabase', { dir, open, classify });
+  calls.check('engineDatabase.idempotency', {}, idempotency);
+  const { retentionMs = dayMs, keysMax = 1_000_000, resultBytesMax = 64 * 1024 * 1024 } = idempotency;
   const codec = new EngineCodec();
   let opened: QueryEngine | undefined;
+  let keyed: KeyedEngine | undefined;
+  const versions = new EngineVersions(() => packResults(stateMachine));
   const stateMachine = new EngineStateMachine({
     dir,
-    open: async (path) => withEncodedCommands((opened = await open(path)), codec),
+    open: async (path) => {
+      const engine = await withEncodedCommands((opened = await open(path)), codec, versions);
+      keyed = engine.keyed;
+      return engine;
+    },
   });
+  splitBatches(stateMachine, ({ entries }) => keyed?.batchLength(entries) ?? entries.length);
   // `decodeBatch` copies what it keeps of a command.
   Object.assign(stateMachine, { sharedCommands: true });
   const read: Database['read'] = async (statement, params, signal) => {
@@ -73,10 +115,33 @@ export function engineDatabase<Record extends SnapshotRecord>(
     );
     return { columns, rows };
   };
-  const versions = versionsOf(stateMachine);
   const admitWatch = async (params: readonly SqlValue[]): Promise<void> => {
     await stateMachine.read((engine) => engine.watched.admit(params));
     await versions.agreed();
+  };
+  const encodeWrite: Database['encodeWrite'] = (statement, params) => {
+    if (statement !== enableWatchSql) return codec.encodeCommand(statement, params);
+    if (versions.current() >= 1) return codec.encodeCommand(statement, withHistorySeed(params));
+    throw managerError('MANAGER_WATCH_UNSUPPORTED', 'enableWatch() needs 0.11 on every replica.');
+  };
+  const encodeIdempotentWrite = async (
+    statement: string,
+    params: readonly SqlValue[],
+    key: string,
+  ): Promise<Uint8Array> => {
+    // UTF-8 would replace the surrogate, and two keys could become the same.
+    if (!key.isWellFormed())
+      throw argumentError('MANAGER_ARGUMENT_INVALID', 'idempotencyKey must not contain a lone surrogate');
+    // It is idempotent without a key.
+    if (statement === enableWatchSql) return encodeWrite(statement, params);
+    await versions.agreed();
+    if (!versions.acceptsKeys)
+      throw managerError(
+        'MANAGER_NODES_OUTDATED',
+        'The write was rejected: idempotencyKey needs 0.11 on every replica, and one is older or has been down since this node started.',
+      );
+    const atMs = Math.floor(systemWallClock.nowMs());
+    return codec.encodeKeyedCommand(statement, params, { key, atMs, retentionMs, keysMax, resultBytesMax });
   };
   return {
     stateMachine,
@@ -88,34 +153,29 @@ export function engineDatabase<Record extends SnapshotRecord>(
     // oxlint-disable-next-line typescript/unbound-method -- it is inspected, not called
     read: forwardingSignal(read, () => typeof opened?.read !== 'function' || takesSignal(opened.read, 2)),
     admitWrite: (statement, params) => (statement === enableWatchSql ? admitWatch(params) : undefined),
-    encodeWrite: (statement, params) => {
-      if (statement !== enableWatchSql) return codec.encodeCommand(statement, params);
-      if (versions.current() >= 1) return codec.encodeCommand(statement, withHistorySeed(params));
-      throw managerError('MANAGER_WATCH_UNSUPPORTED', 'enableWatch() needs 0.11 on every replica.');
-    },
+    encodeWrite,
+    encodeIdempotentWrite,
     decodeResult: (bytes) => codec.decodeResult(bytes),
   };
 }
 
-/** The members of a new cluster report their versions within this time. */
-const agreement = { polls: 100, pollMs: 20 } as const;
-
-/** Version 1 (0.11) packs results, and adds `enableWatch`. It changes no other command, so each start can begin at 0. */
-function versionsOf(stateMachine: EngineStateMachine): DatabaseRules & { agreed(): Promise<void> } {
-  let current = 0;
-  let isPending = (): boolean => false;
-  return {
-    watchAgreement: (given) => void (isPending = given),
-    agreed: async () => {
-      for (let polls = 0; polls < agreement.polls && isPending(); polls++) await sleep(agreement.pollMs);
-    },
-    newest: 1,
-    current: () => current,
-    raise: (version) => {
-      current = Math.max(current, version);
-      if (current >= 1) packResults(stateMachine);
-    },
+/** Applies each batch of Raft in as many parts as its idempotency keys need. */
+function splitBatches(stateMachine: EngineStateMachine, lengthOf: (batch: Batch) => number): void {
+  const whole = stateMachine.apply;
+  const apply: typeof whole = (batch, done) => {
+    const [first, second] = splitBatch(batch, lengthOf(batch));
+    if (second === null) return whole(batch, done);
+    const applyParts = async (): Promise<readonly Uint8Array[]> => {
+      const results: (readonly Uint8Array[])[] = [];
+      for (let [part, rest]: readonly [Batch, Batch | null] = [first, second]; ;) {
+        results.push(await toPromise<readonly Uint8Array[]>((applied) => whole(part, applied)));
+        if (rest === null) return results.flat();
+        [part, rest] = splitBatch(rest, lengthOf(rest));
+      }
+    };
+    void complete(applyParts, done);
   };
+  Object.assign(stateMachine, { apply });
 }
 
 /** Adapts an engine's `classify` to that of a `Database`. */
@@ -139,7 +199,10 @@ export const classifierOf = (classify: EngineDatabaseOptions['classify']): Class
 async function withEncodedCommands(
   engine: QueryEngine,
   codec: EngineCodec,
-): Promise<StorageEngine & Pick<QueryEngine, 'read'> & { readonly watched: WatchedEngine }> {
+  versions: EngineVersions,
+): Promise<
+  StorageEngine & Pick<QueryEngine, 'read'> & { readonly keyed: KeyedEngine; readonly watched: WatchedEngine }
+> {
   try {
     calls.check('open', { result: engine });
   } catch (error) {
@@ -147,13 +210,21 @@ async function withEncodedCommands(
     throw error;
   }
   const watched = new WatchedEngine(engine);
+  const encoded = {
+    apply: (batch: EngineBatch) => watched.apply(decodeBatch(batch, codec)),
+    metadata: watched.metadata.bind(watched),
+    snapshot: watched.snapshot.bind(watched),
+    install: watched.install.bind(watched),
+  };
+  const keyed = new KeyedEngine(encoded, codec, versions.onKeysUsed);
   return {
+    keyed,
     watched,
-    apply: (batch) => watched.apply(decodeBatch(batch, codec)),
+    apply: (batch) => keyed.apply(batch),
     read: (request, signal) => engine.read(request, signal),
-    metadata: () => watched.metadata(),
-    snapshot: (signal) => watched.snapshot(signal),
-    install: (batches, signal) => watched.install(batches, signal),
+    metadata: () => keyed.metadata(),
+    snapshot: (signal) => keyed.snapshot(signal),
+    install: (batches, signal) => keyed.install(batches, signal),
     flush: () => engine.flush(),
     close: () => engine.close(),
   };

@@ -86,7 +86,7 @@ export function nodePorts({
     return {
       disk: fileDisk(dataDir),
       databases: directories,
-      raiseFormat: () => raiseDataFormat(dataDir, { clusterName, nodeId }),
+      raiseFormat: (feature) => raiseDataFormat(dataDir, { clusterName, nodeId }, feature),
       shardDirectories: shardDirectoriesIn(dataDir),
       openLogs: (name, wal = {}, onDiskProblem) =>
         openLogFolder({ dataDir: join(dataDir, name), nodeId, wal, metrics, onDiskProblem }),

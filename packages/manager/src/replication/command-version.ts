@@ -12,6 +12,7 @@ import { CommandVersionUpgrade } from './command-version-upgrade.ts';
 import { agreedMembers } from './committed-members.ts';
 import { mainGroup } from './durable-state.ts';
 import type { LogPort } from './ports.ts';
+import type { GuardedRules, PreviousReleaseGuard } from './previous-release.ts';
 import type { Shard } from './shard.ts';
 
 const pollMs = 1000;
@@ -30,6 +31,7 @@ export interface CommandVersionsOptions {
   readonly logOf: (group: number) => LogPort | null;
   /** Whether gossip has declared that node dead, or it has left. */
   readonly isGone: (nodeId: string) => boolean;
+  readonly previousRelease?: Pick<PreviousReleaseGuard, 'exclude' | 'isPrevious'> | undefined;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -68,10 +70,10 @@ export class CommandVersions {
     { group, isCounted }: Pick<Shard, 'group' | 'isCounted'>,
     database: Database,
   ): (() => void) | undefined {
-    const { nodeId, clock, isGone, logOf, tracer, onBug } = this.#options;
+    const { nodeId, clock, isGone, logOf, previousRelease, tracer, onBug } = this.#options;
     database.watchCopies?.((index) => this.#hasAppliedElsewhere(group, index));
     if (database.rules === undefined) return undefined;
-    const { rules } = database;
+    const rules: GuardedRules = database.rules;
     /** By member: since when it has not reported the newest version. -Infinity: it has reported an older one. */
     const lacking = new Map<string, number>();
     const versionOf = async (member: string): Promise<number> => {
@@ -104,6 +106,11 @@ export class CommandVersions {
       versionOf: (member, done) => void complete(() => versionOf(member), done),
     });
     this.#upgrades.add(upgrade);
+    if (previousRelease !== undefined)
+      rules.watchPreviousRelease?.({
+        isMember: () => members()?.some(previousRelease.isPrevious) === true,
+        exclude: previousRelease.exclude,
+      });
     rules.watchAgreement?.(
       () =>
         rules.current() < rules.newest &&

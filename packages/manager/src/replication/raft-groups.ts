@@ -76,8 +76,8 @@ export interface NodeFolder {
   readonly databases?: DatabaseDirectories;
   /** Default: through `disk`. */
   readonly shardDirectories?: ShardDirectories;
-  /** Makes releases before 0.8 refuse the directory. Absent in memory and in the simulator. */
-  readonly raiseFormat?: () => Promise<void>;
+  /** Makes the releases without this feature refuse the directory. Absent in memory and in the simulator. */
+  readonly raiseFormat?: (feature: 'placed' | 'keyed') => Promise<void>;
   release(): Promise<void>;
 }
 

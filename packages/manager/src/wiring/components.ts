@@ -8,6 +8,7 @@ import type { MessengerComponent } from '../network/messaging/ports.ts';
 import type { BalancerPort } from '../data/queries/ports.ts';
 import type { QuorumComponent } from '../replication/quorum/ports.ts';
 import type { RaftChannel } from '../replication/application-channel-adapter.ts';
+import type { PreviousReleaseGuard } from '../replication/previous-release.ts';
 import type { BackupRequest } from '../recovery/backup/backup.ts';
 import type { ShardHostComponent } from '../replication/hosting/ports.ts';
 import type { LogPort } from '../replication/ports.ts';
@@ -50,6 +51,7 @@ export interface Components {
   readonly datacenterOf: (nodeId: string) => string;
   /** Why a node is refused for its release; null if it is not. */
   readonly releaseProblemOf: (nodeId: string) => string | null;
+  readonly previousRelease?: PreviousReleaseGuard;
   /** The channel of a Raft group that the application runs itself. */
   raftChannel(groupId: number): RaftChannel;
   readonly catalogue: CatalogueComponent;

@@ -78,6 +78,7 @@ import { LatencyWatch } from '../base/latency-watch.ts';
 import { guardAdmission } from '../topology/removals/admission-adapter.ts';
 import { openTombstoneFile } from '../topology/removals/tombstone-file.ts';
 import { LeftMembers } from '../topology/voters/left-members.ts';
+import { PreviousReleaseGuard } from '../replication/previous-release.ts';
 import { raftChannel } from '../replication/raft-channel.ts';
 import { openRevocations } from '../replication/coordination/revocations.ts';
 import { Relays } from '../operations/health/relays.ts';
@@ -233,7 +234,7 @@ async function openNode(
   // Only the main log decides about such a directory. Once recorded, it would pass the next start.
   const claimsLater = catalogueFile.unprovenReplaced.length > 0;
   if (!claimsLater) await claim();
-  if (parts.placement !== undefined) await folder.raiseFormat?.();
+  if (parts.placement !== undefined) await folder.raiseFormat?.('placed');
   const tombstones = await openTombstoneFile(folder.disk, logger, bootId);
   const leftMembers = config.autopilot === undefined ? null : await LeftMembers.open(folder.disk, logger);
   closers.leftMembers = () => leftMembers?.stop();
@@ -348,6 +349,11 @@ async function openNode(
   const { disk } = folder;
   parts.diskProblems.watch(databases);
   closers.diskProblems = () => parts.diskProblems.stop();
+  const previousRelease = new PreviousReleaseGuard({
+    logger,
+    isPrevious: releases.isPrevious,
+    markDirectory: () => folder.raiseFormat?.('keyed'),
+  });
   const { logs, opened, shardHost, localLogs, isolation, closeGate } = await openLocalLogs(disk, catalogue, {
     ...parts,
     logger: shardLogger(packageLogger(logger), clock),
@@ -357,7 +363,7 @@ async function openNode(
     foundings,
     transfers,
     targets,
-    channel: raftChannel(transport, isFar),
+    channel: previousRelease.guard(raftChannel(transport, isFar)),
     batchClock,
     stalls: parts.eventLoop.meter,
     beforeRestoredStart: () => waitForOldLeases({ config, clock, logger }, signal),
@@ -497,6 +503,7 @@ async function openNode(
     paths,
     datacenterOf,
     releaseProblemOf: releases.problemOf,
+    previousRelease,
     raftChannel: applicationChannels({ transport, messenger: plain, isFar, clock: batchClock, logger }),
     catalogue,
     // The main log of a former member is outdated.

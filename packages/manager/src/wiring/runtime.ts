@@ -673,6 +673,7 @@ export class Runtime {
         logOf: (group) =>
           group === raftGroups.controlStore.groupId ? (coordination?.log() ?? null) : replicas.logOf(group),
         isGone: (id) => members.isGone(id),
+        previousRelease: components.previousRelease,
         onBug,
       }),
     );

@@ -45,6 +45,10 @@ const blocks: readonly string[] = [
       ['write sessions', '`raft.sessionsMax` (4,096). Opening another closes the least recently used'],
       ['results of a write session', 'the last 256'],
       ['idempotency keys', '24 hours. Each new key removes up to 16 expired ones'],
+      [
+        'idempotency keys of an engine',
+        'the same, in memory, within `idempotency` of `engineDatabase()`. With `keysMax` (1,000,000) unexpired keys, new ones are refused. Above `resultBytesMax` (64 MiB), the oldest results above 128 bytes are evicted: their retries fail, and are not applied',
+      ],
     ],
   ),
   '## Memory and metrics',

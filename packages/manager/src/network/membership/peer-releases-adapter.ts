@@ -24,6 +24,8 @@ import { enveloped, envelopeTypeId } from '../messaging/extended-types.ts';
 /** The latest process that was admitted under a node ID, or refused for its release. */
 interface Process {
   readonly bootId: string;
+  /** As from 0.11. */
+  readonly announcesRelease: boolean;
   release: 'supported' | 'outdated' | 'unknown';
   /** The boot ID of the supported process that it has displaced. */
   readonly displaced: string | null;
@@ -58,6 +60,9 @@ export class PeerReleases {
   /** Why the node is refused. Null if it is not, or if a supported process has its node ID. */
   readonly problemOf = (nodeId: string): string | null =>
     this.#isOutdated(nodeId) ? outdatedRelease(nodeId).reason : null;
+
+  /** Whether the latest process that was admitted under this node ID runs 0.10. */
+  readonly isPrevious = (nodeId: string): boolean => this.#admitted.get(nodeId)?.announcesRelease === false;
 
   /** Adds the check of the release to a policy, which then sees no process that is known to be outdated. */
   guard(policy: AdmissionPolicy): AdmissionPolicy {
@@ -99,7 +104,12 @@ export class PeerReleases {
     const displaced = last?.release === 'supported' ? last.bootId : (last?.displaced ?? null);
     // A transport without a manager announces no boot ID, and has no control messages.
     const needsProbe = !isReinstated && !announcesRelease(capabilities) && announcesBootId(peer);
-    const process: Process = { bootId, release: needsProbe ? 'unknown' : 'supported', displaced };
+    const process: Process = {
+      bootId,
+      announcesRelease: announcesRelease(capabilities),
+      release: needsProbe ? 'unknown' : 'supported',
+      displaced,
+    };
     remember(this.#admitted, nodeId, process);
     // The outdated namesake of a reinstated process may still run, and must not displace it again.
     if (!isReinstated) this.#refused.delete(nodeId);

@@ -6,7 +6,6 @@
  *
  * Each value ends with its CRC-32.
  */
-import { crc32 } from 'node:zlib';
 import type { MetadataChange } from '@cluster/raft/node';
 import {
   ChunkBuilder,
@@ -18,9 +17,10 @@ import {
   toggledTables,
   type WatchSettings,
 } from '@cluster/transactions/thread';
+import { isSealed, metadataTags, seal } from '../engine-metadata.ts';
 import { decodeChanges, encodeResets, type Entry } from './engine-changes.ts';
 
-const tag = 0x77;
+const tag = metadataTags.history;
 const kinds = { settings: 0, chunk: 1 } as const;
 const settingsKey = 'w';
 const unwatched: WatchSettings = { tables: [], historyBytes: 0 };
@@ -34,25 +34,14 @@ interface Chunk {
 
 const keyOf = ({ last }: Chunk): string => `w${last.sequence}`;
 
-function seal(kind: number, content: Uint8Array): Buffer {
-  const value = Buffer.alloc(content.length + 6);
-  value.set([tag, kind]);
-  value.set(content, 2);
-  value.writeUInt32BE(crc32(value.subarray(0, -4)), content.length + 2);
-  return value;
-}
+const sealKind = (kind: number, content: Uint8Array): Buffer => seal(tag, Uint8Array.of(kind), content);
 
 const contentOf = (value: Buffer): Buffer => value.subarray(2, -4);
 
-/** A corrupt value counts as other metadata, whose check then reports it. */
-export const isHistoryValue = (value: unknown): value is Uint8Array =>
-  value instanceof Uint8Array &&
-  value[0] === tag &&
-  value.length > 6 &&
-  Buffer.from(value.subarray(-4)).readUInt32BE() === crc32(value.subarray(0, -4));
+export const isHistoryValue = (value: unknown): value is Uint8Array => isSealed(tag, value);
 
 const encodeSettings = (settings: WatchSettings): Buffer =>
-  seal(kinds.settings, Buffer.from(JSON.stringify(settings)));
+  sealKind(kinds.settings, Buffer.from(JSON.stringify(settings)));
 
 function chunkOf(value: Buffer): Chunk {
   const { sequence, hash, offset } = [...transactionsIn([contentOf(value)], 0)].at(-1) as HistoryMark;
@@ -141,7 +130,7 @@ export class HistoryUpdate {
     const changes = new Map<string, Uint8Array | null>();
     if (this.#builder !== null) {
       const last = this.#builder.head;
-      this.#chunk = { value: seal(kinds.chunk, this.#builder.take()), last };
+      this.#chunk = { value: sealKind(kinds.chunk, this.#builder.take()), last };
       const isExpired = (chunk?: Chunk): boolean =>
         (chunk?.last.offset ?? Infinity) <= last.offset - settings.historyBytes;
       while (this.#deleted < trimmedMax && isExpired(chunks[this.#deleted])) this.#deleted++;

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { describeError, signalFor } from '@cluster/core/support';
-import type { EngineBatch, EngineIterable, MetadataChange, SnapshotRecord } from '@cluster/raft/node';
+import type { EngineBatch, EngineIterable, SnapshotRecord } from '@cluster/raft/node';
 import type { SqlValue, WatchPage, WatchRequest } from '@cluster/transactions';
 import {
   enableWatchSql,
@@ -16,6 +16,7 @@ import {
 } from '@cluster/transactions/thread';
 import { managerError } from '../../base/errors.ts';
 import { type EngineRequest, type EngineResult, invalidResult } from '../engine-codec.ts';
+import { inTransactions } from '../engine-metadata.ts';
 import type { QueryEngine } from '../query-engine.ts';
 import { encodeChanges, encodeResets, keyAt, toScannedRow } from './engine-changes.ts';
 import { EngineHistory, HistoryUpdate, isHistoryValue } from './engine-history.ts';
@@ -27,8 +28,6 @@ type Entry = Batch['entries'][number];
 const historyBytes = { default: 4 * 1024 * 1024, max: 256 * 1024 * 1024 } as const;
 /** The first field of a snapshot's first record, if that has the history. */
 const snapshotHeader = '\0@cluster/watch history';
-/** Some engines limit the size of a transaction. */
-const installedMax = { values: 256, bytes: 1024 * 1024 } as const;
 const noTables: ReadonlySet<string> = new Set();
 
 /** The parameters of the stored command: a random seed for the history, and then the caller's. */
@@ -221,15 +220,4 @@ function enable(update: HistoryUpdate, entry: Entry): EngineResult {
   if (settings instanceof Error) return settings;
   update.enable(settings, String(seed), entry);
   return undefined;
-}
-
-function* inTransactions(metadata: EngineHistory['metadata']): Generator<readonly MetadataChange[]> {
-  let [start, bytes] = [0, 0];
-  for (const [at, [, value]] of metadata.entries()) {
-    bytes += value.length;
-    const end = at + 1;
-    if (end < metadata.length && end - start < installedMax.values && bytes < installedMax.bytes) continue;
-    yield metadata.slice(start, end);
-    [start, bytes] = [end, 0];
-  }
 }
