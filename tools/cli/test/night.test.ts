@@ -112,7 +112,14 @@ describe('the nightly run', () => {
     expect([...new Set(commands.map(stageOf))]).toEqual(['property', 'nemesis', 'fuzz', 'sim', 'nodes']);
     const swept = commands.filter(({ command }) => command.includes('--seeds 7000..'));
     expect(swept.map(({ name }) => name.split(' ')[1] ?? '').toSorted()).toEqual(
-      ['archive', 'cluster', 'placement', 'sql-concurrent', ...worldKinds.map(({ name }) => name)].toSorted(),
+      [
+        'archive',
+        'cluster',
+        'engine',
+        'placement',
+        'sql-concurrent',
+        ...worldKinds.map(({ name }) => name),
+      ].toSorted(),
     );
     for (const { seconds } of commands.filter((one) => stageOf(one) === 'nodes'))
       expect(seconds / (minutes * 60)).toBeGreaterThan(0.4);

@@ -21,6 +21,7 @@ export {
 } from './groups/mutants.ts';
 export { clusterWorld } from './cluster/cluster-world.ts';
 export { archiveWorld } from './archive/archive-world.ts';
+export { engineWorld } from './engine/engine-world.ts';
 export { placementWorld } from './placement/placement-world.ts';
 export { showDatacenters } from './datacenters/show-datacenters.ts';
 export { groupsWorld, groupsWorldWith } from './groups/groups-world.ts';

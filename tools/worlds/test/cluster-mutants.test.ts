@@ -6,6 +6,8 @@ import { expect, test } from 'vitest';
 import { stresses } from '../src/archive/build.ts';
 import { archiveMutants } from '../src/archive/mutants.ts';
 import { clusterMutants } from '../src/cluster/mutants.ts';
+import { synchronousFiles } from '../src/engine/build.ts';
+import { engineMutants } from '../src/engine/mutants.ts';
 import { placementMutants } from '../src/placement/mutants.ts';
 
 const packages = fileURLToPath(new URL('../../../packages', import.meta.url));
@@ -20,6 +22,8 @@ test.each(
     ...clusterMutants,
     ...placementMutants,
     ...archiveMutants,
+    ...engineMutants,
+    synchronousFiles: { patches: synchronousFiles },
     stresses: { patches: stresses },
   }),
 )('each patch of %s changes exactly one file', (_name, { patches }) => {

@@ -37,6 +37,7 @@ export const simCommand: MakeCommand = ({ out, err }, done) =>
         archiveWorld,
         asTyped,
         clusterWorld,
+        engineWorld,
         isWorldFile,
         loadWorld,
         placementWorld,
@@ -48,7 +49,7 @@ export const simCommand: MakeCommand = ({ out, err }, done) =>
       const [file = ''] = worlds;
       if (isWorldFile(file))
         return done(await runOwnWorld(await loadWorld(asTyped(file)), { ...options, out, err }));
-      const kinds = [...worldKinds, clusterWorld, placementWorld, archiveWorld];
+      const kinds = [...worldKinds, clusterWorld, placementWorld, archiveWorld, engineWorld];
       const isOneSeed = !options.seeds.includes('..');
       if (options.workers === 1 || isOneSeed)
         return done(await runSim(kinds, worlds, { ...options, out, err }));

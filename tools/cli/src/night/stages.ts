@@ -211,7 +211,8 @@ async function mutation({ seed }: NightOptions): Promise<Stage[]> {
 const nodesRestSeconds = 45;
 
 async function sim({ seed, seeds, out }: NightOptions): Promise<Stage[]> {
-  const { archiveWorld, clusterWorld, placementWorld, worldKinds } = await import('@cluster/worlds');
+  const { archiveWorld, clusterWorld, engineWorld, placementWorld, worldKinds } =
+    await import('@cluster/worlds');
   const { fuzzTargets } = await import('@cluster/fuzz');
   const sweep = (name: string, count: number, { world = name, first = seed, rest = 8 } = {}): Task => ({
     name,
@@ -236,6 +237,7 @@ async function sim({ seed, seeds, out }: NightOptions): Promise<Stage[]> {
   const worlds = [
     sweep('sql-concurrent', seeds / 100, { world: './tools/fuzz/src/concurrent/world.ts' }),
     sweep(archiveWorld.name, seeds / 10, { rest: 20 }),
+    sweep(engineWorld.name, seeds / 20, { rest: 20 }),
     ...worldKinds.map(({ name }) => sweep(name, seeds)),
   ];
   const models = ['beats', 'slot'].map((name): Task => ({ name, seconds: 60, args: () => ['model', name] }));

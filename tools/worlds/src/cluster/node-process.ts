@@ -46,6 +46,8 @@ export interface ProcessOptions {
     readonly flushes: boolean;
     readonly spaceOf?: (group: number) => ListDatabaseOptions['space'];
   };
+  /** Creates the databases, in place of SQLite and lists. */
+  readonly open?: (name: DatabaseName) => Database;
   /** Asked before each batch of a shard. False: the batch never completes. */
   readonly survives?: (entries: readonly AppliedEntry[]) => boolean;
   /** Sees each batch before a database applies it. */
@@ -129,16 +131,18 @@ export class NodeProcess extends Process<Manager> {
   }
 
   #open({ group, name }: DatabaseName): Database {
-    const { counted, directory, lists } = this.options;
+    const { counted, directory, lists, open } = this.options;
     const { entropy: prng, name: node, world } = this;
     // `cluster recover` can read only SQLite files as the base of a log.
     const flushes = lists?.flushes === true && group !== 0;
     const database: Database =
-      lists === undefined
+      open?.({ group, name }) ??
+      (lists === undefined
         ? sqliteOn(this.#sqlPorts, { dir: join(directory, name) })
-        : new ListDatabase({ world, node, group, dir: name, prng, flushes, space: lists.spaceOf?.(group) });
+        : new ListDatabase({ world, node, group, dir: name, prng, flushes, space: lists.spaceOf?.(group) }));
     this.databases.set(group, database);
-    if (lists === undefined && counted !== undefined && group !== 0) this.#bindToDisk(database, group);
+    if ((open ?? lists) === undefined && counted !== undefined && group !== 0)
+      this.#bindToDisk(database, group);
     const { onApply, survives } = this.options;
     const apply = database.stateMachine.apply.bind(database.stateMachine);
     if (survives !== undefined || onApply !== undefined)

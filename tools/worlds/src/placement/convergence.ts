@@ -10,7 +10,7 @@ import type { Action } from './workload.ts';
 export const controlStoreGroup = 2;
 
 /** Why a group is not fully replicated on running hosts; null if it is. */
-function replicationProblem(fleet: Fleet, group: number): string | null {
+export function replicationProblem(fleet: Fleet, group: number): string | null {
   const { groups, mix, observer, replicas } = fleet;
   const [voters, running] = [observer.votersOf(group), observer.running(group)];
   const isPlaced = replicas !== 'all' && groups.includes(group);
