@@ -1,5 +1,5 @@
 /** The fields of an engine's error, on their way to each kind of caller. */
-import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { unpack } from 'msgpackr';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, it } from 'vitest';
 import { ClusterError } from '../../src/index.ts';
@@ -55,6 +55,18 @@ describe('in a cluster', () => {
     }
   });
 
+  it('a Query handler that lets the error pass keeps them', async () => {
+    const handled = await cluster.join('handled');
+    handled.onMessage('Query', ({ sql }) => handled.query(sql, wait).then(() => undefined));
+    const client = await cluster.connect('guest', {
+      nodes: [{ nodeId: 'handled', address: handled.transportAddress }],
+    });
+    expect(await errorOf(client.query('FAIL', wait))).toMatchObject({
+      remoteCode: 'CONFLICT',
+      details: fields,
+    });
+  });
+
   it('a deduplicated retry gets them too', async () => {
     const session = { clientId: await cluster.node('a').openSession(wait), sequence: 1 };
     await errorOf(cluster.node('a').query('FAIL', { ...wait, session }));
@@ -92,7 +104,7 @@ describe('the stored form', () => {
     expect([error.code, error.message, error.details]).toStrictEqual(['CONFLICT', 'stale', { revision: 1 }]);
   });
 
-  it('has no stack, cause, secret or field of a system error', () => {
+  it('has no stack, cause, secret or field of a system error', async () => {
     const hidden = {
       stack: 'hunter2',
       cause: 'hunter2',
@@ -101,12 +113,8 @@ describe('the stored form', () => {
     };
     const stored = Buffer.from(codec.encodeResult(conflict({ ...hidden, revision: 1 })));
     expect([stored.includes('hunter2'), stored.includes('revision')]).toEqual([false, true]);
-    expect.assertions(2);
-    try {
-      readFileSync('/no/such/file');
-    } catch (error) {
-      expect(arrived(error as Error).details).toEqual({});
-    }
+    const system = arrived((await errorOf(readFile('/no/such/file'))) as Error);
+    expect([system.code, system.details]).toEqual(['ENOENT', {}]);
   });
 
   it('takes the fields of a subclass, and a `details` object', () => {

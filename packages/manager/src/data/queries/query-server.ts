@@ -380,7 +380,8 @@ export class QueryServer implements RequestServer {
           thrownLengthMax,
         );
         const name = typeof code === 'string' && code !== '' ? code : 'HANDLER_FAILED';
-        return { thrown: { code: name, message, isFinal: isFinalInHandler(error) } };
+        const details = ClusterError.is(error) ? error.details : undefined;
+        return { thrown: { code: name, message, isFinal: isFinalInHandler(error), details } };
       }
       const result = queryResultOf(context.nodeId, response);
       calls.load = result.load;
