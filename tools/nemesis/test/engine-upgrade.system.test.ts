@@ -61,7 +61,7 @@ async function machines() {
       nodeId,
       clusterName,
       voters,
-      bind: addresses[at] as string,
+      bind: addresses[at],
       join: addresses,
       tls: await issueNodeCertificate(authority, { clusterName, nodeId }),
       gossipKeys: [Buffer.alloc(32, 7).toString('base64')],

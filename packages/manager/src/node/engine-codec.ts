@@ -187,7 +187,7 @@ export class EngineCodec {
   encodeResult(result: EngineResult): Uint8Array {
     if (result instanceof Error) {
       const { code, message } = databaseError(result);
-      const text = String(message).toWellFormed();
+      const text = message.toWellFormed();
       const details = detailsOf(result) ?? (text.includes(detailsSeparator) ? '{}' : null);
       return this.#packer.pack(
         [code.toWellFormed(), details === null ? text : text + detailsSeparator + details],

@@ -58,20 +58,23 @@ describe('the data directory', () => {
     await (await takeDataFolder(path, owner)).release();
   });
 
-  it('keeps the format of 0.7 until it is raised for placed shards', async () => {
+  it('keeps the format of 0.7 until it is raised for placed shards or idempotency keys', async () => {
     const formatAfterStart = async (): Promise<unknown> => {
       await (await takeDataFolder(folder, owner)).release();
       return JSON.parse(await readFile(join(folder, 'identity.json'), 'utf8')).format;
     };
     expect(await formatAfterStart()).toBe(1);
-    await raiseDataFormat(folder, owner);
+    await raiseDataFormat(folder, owner, 'placed');
     expect(await formatAfterStart()).toBe(2);
+    for (const feature of ['keyed', 'placed', 'keyed'] as const)
+      await raiseDataFormat(folder, owner, feature);
+    expect(await formatAfterStart()).toBe(4);
   });
 
   it('is not touched when a later release has written it, or its file is corrupt', async () => {
     const path = join(folder, 'later');
     await mkdir(path);
-    for (const text of ['{"format":3,"cluster":"c","node":"n"}', '{"form']) {
+    for (const text of ['{"format":5,"cluster":"c","node":"n"}', '{"form']) {
       await writeFile(join(path, 'identity.json'), text);
       await expect(takeDataFolder(path, owner)).rejects.toMatchObject({ code: 'MANAGER_DATA_UNREADABLE' });
       expect(await readFile(join(path, 'identity.json'), 'utf8')).toBe(text);

@@ -6,6 +6,7 @@ import type { Database } from '@cluster/transactions';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import {
   backupAt,
+  type ClusterClient,
   type ClusterNetworkManager,
   databaseAt,
   type EngineDatabaseOptions,
@@ -19,8 +20,11 @@ const dayMs = 86_400_000;
 const codec = new EngineCodec();
 
 describe('in a cluster', () => {
-  const write = async (at: Pick<ClusterNetworkManager, 'query'>, statement: string, idempotencyKey: string) =>
-    (await at.query(statement, { ...wait, params: ['n'], idempotencyKey })).rows[0]?.[0];
+  const write = async (
+    at: ClusterNetworkManager | ClusterClient,
+    statement: string,
+    idempotencyKey: string,
+  ) => (await at.query(statement, { ...wait, params: ['n'], idempotencyKey })).rows[0]?.[0];
   const withStores = (options?: Partial<EngineDatabaseOptions>) => {
     const stores = new Map<string, Store>();
     return (dir: string) => ({
@@ -66,7 +70,7 @@ describe('in a cluster', () => {
       ['c', backupAt(archive, 'latest'), 2],
     ] as const) {
       await restoreBackup(backup, { dataDir: cluster.path(nodeId), nodeId, voters: [nodeId] });
-      const restored = await cluster.startNode(nodeId, { voters: [nodeId] });
+      const restored = await cluster.startNode(nodeId, { voters: [nodeId], coordination: false });
       expect([await write(restored, 'ADD', 'first'), await write(restored, 'GET', 'any')]).toEqual([
         1,
         count,
@@ -117,7 +121,7 @@ describe('a replica', () => {
     const { stateMachine } = database;
     let { appliedIndex } = await toPromise<{ appliedIndex: number }>((done) => stateMachine.restore(done));
     const apply = async (...commands: Uint8Array[]) => {
-      const entries = commands.map((command) => ({ index: ++appliedIndex, command, session: null }));
+      const entries = commands.map((command) => ({ index: ++appliedIndex, term: 1, command, session: null }));
       const batch = { entries, sessions: [], lastIndex: appliedIndex };
       return (await toPromise<readonly Uint8Array[]>((done) => stateMachine.apply(batch, done))).map(
         outcomeOf,

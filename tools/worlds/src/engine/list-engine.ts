@@ -26,7 +26,7 @@ export function openListEngine(options: ListEngineOptions): QueryEngine<[string]
   const file = disk.names.get(path);
   let state =
     typeof file === 'object' ? (unpackPlain(file.current.read(0, file.current.length)) as ListState) : empty;
-  const flush = (): void => void disk.writeFile(path, packPlain(state));
+  const flush = (): void => disk.writeFile(path, packPlain(state));
   onState(state);
   flush();
   return {
