@@ -55,7 +55,7 @@ console.log(manager.nodeId, manager.state.startsWith('running')); // → n1 true
 //: query
 await manager.query('CREATE TABLE towns (name TEXT)');
 const written = await manager.query('INSERT INTO towns VALUES (?)', { params: ['Bern'] });
-const { rows } = await n2.query('SELECT name FROM towns', { minIndex: written.index ?? 0 });
+const { rows } = await n2.query('SELECT name FROM towns', { minIndex: written.index });
 console.log(rows); // → [ [ 'Bern' ] ]
 //: rows
 for await (const [name] of manager.rows('SELECT name FROM towns')) console.log(name); // → Bern

@@ -40,7 +40,7 @@ import { MessageCodec } from '../network/messaging/codec.ts';
 import { controlMessages } from '../network/messaging/control-messages.ts';
 import { messageTypeIds } from '../network/messaging/messages.ts';
 import { OwnWritesByGroup } from '../data/queries/own-writes.ts';
-import { consistencyOf, type QueryOptions } from '../data/queries/options.ts';
+import { type Consistency, consistencyOf, type QueryOptions, withIndex } from '../data/queries/options.ts';
 import { endingPromptly, type OnColumns, rowsAs } from '../data/queries/reads/row-iterator.ts';
 import { type RowsOptions, rowsOfNodes } from '../data/queries/reads/row-streams.ts';
 import { firstToServe } from '../replication/failover.ts';
@@ -62,9 +62,9 @@ import { clientWatches } from './client-watches.ts';
 const releaseOnStopMs = 1000;
 
 /** Options of a client's query. */
-export interface ClientQueryOptions extends QueryOptions {
+export interface ClientQueryOptions<Level extends Consistency = Consistency> extends QueryOptions<Level> {
   /** Executes the query on one of the configured nodes, without load balancing or forwarding. Default false. */
-  readonly local?: boolean;
+  readonly local?: boolean | undefined;
 }
 
 /** The parts of a client. */
@@ -173,10 +173,17 @@ export class PortableClient implements AsyncDisposable {
    */
   query<Row = Record<string, SqlValue>>(
     sql: string,
+    options: ClientQueryOptions<'linearizable'> & AsObjects,
+  ): Promise<RowObjects<Row, number>>;
+  /** With a weaker `consistency`, the `index` of a read may be null. */
+  query<Row = Record<string, SqlValue>>(
+    sql: string,
     options: ClientQueryOptions & AsObjects,
   ): Promise<RowObjects<Row>>;
   /* oxlint-disable no-unused-vars -- only with equal type parameters can a wrapper of the overloads infer its own parameters */
   /** The same signature as the manager's, so that `query` can be called on a union of both. */
+  query<_Row = unknown>(sql: string, options?: QueryOptions<'linearizable'>): Promise<QueryResult<number>>;
+  /** With a weaker `consistency`, the `index` of a read may be null. */
   query<_Row = unknown>(sql: string, options?: QueryOptions): Promise<QueryResult>;
   /** Without `rows: 'objects'`, each row is an array. */
   query<_Row = unknown>(sql: string, options?: ClientQueryOptions): Promise<QueryResult>;
@@ -228,7 +235,8 @@ export class PortableClient implements AsyncDisposable {
         // After a transaction, one linearizable read finds the index that later reads need.
         const result = await (consistency === level ? send() : database.own.read(required, send));
         const hidesIndex = level === 'read-your-writes' && required === 0;
-        if (result !== null) return withRowsAs(options, hidesIndex ? { ...result, index: null } : result);
+        if (result !== null)
+          return withRowsAs(options, hidesIndex ? { ...result, index: null } : withIndex(options, result));
       } catch (error) {
         throw level === 'linearizable' ? withWeakerLevels(error) : error;
       }
@@ -247,7 +255,7 @@ export class PortableClient implements AsyncDisposable {
     const written = await database.remote.write(write, session, priority, deadline);
     // `own` is read again, because the response may have shown that the group is the default database.
     database.own.written(written, before);
-    return withRowsAs(options, written);
+    return withRowsAs(options, withIndex(options, written));
   }
 
   /**
@@ -511,7 +519,10 @@ export class PortableClient implements AsyncDisposable {
   /** Loads the topology from the first node that has responded. @param options those of `connect()`. @internal */
   protected async connected(nodeId: string, options: object = {}): Promise<void> {
     await this.#reads.view.connected(nodeId);
-    const { group, participant: name }: { readonly group?: number; readonly participant?: string } = options;
+    const {
+      group,
+      participant: name,
+    }: { readonly group?: number | undefined; readonly participant?: string | undefined } = options;
     const isDefault = (shard: { readonly group: number }): Promise<boolean> =>
       this.#database(shard.group).isDefault(nodeId);
     if (Number(group) > 0) {

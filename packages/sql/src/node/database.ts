@@ -79,34 +79,34 @@ export interface SqliteOptions {
   /** The data directory, which is created if it is missing. Each database of each node needs its own. */
   readonly dir: string;
   /** Maximum size of a result of `query` and `read`, in bytes. Default 8 MiB. `rows()` has no limit. */
-  readonly resultBytesMax?: number;
+  readonly resultBytesMax?: number | undefined;
   /**
    * Memory limit of a query or a dry run in a child process, in bytes. Default 512 MiB, and at most a third of the container's memory. All
    * such statements together get that third, or this limit if it is higher.
    */
-  readonly memoryBytesMax?: number;
+  readonly memoryBytesMax?: number | undefined;
   /**
    * Time limit of the dry run for a write that may never end, such as a recursive CTE or a join without a condition, in milliseconds. A
    * database larger than 50 MB gets proportionally more, a transaction that changes the schema 12 times as much, and `migrate()` has no
    * limit. Default 5000.
    */
-  readonly writeTimeMaxMs?: number;
+  readonly writeTimeMaxMs?: number | undefined;
   /**
    * Reserves a child process for light queries. A query is heavy if it takes more than four times the average of the long-running ones.
    * Light queries then rarely wait, and the slowest heavy ones take about a sixth longer. Default false.
    */
-  readonly lightFirst?: boolean;
+  readonly lightFirst?: boolean | undefined;
   /**
    * Rate at which the background scrub verifies the page checksums of the database, in bytes per second. 0 turns it off; pages are then
    * still verified at startup, at checkpoints and for snapshots. Default 4 MiB for all databases of a node together. A rate that is set
    * applies to this database alone.
    */
-  readonly scrubBytesPerSecond?: number;
+  readonly scrubBytesPerSecond?: number | undefined;
   /**
    * The script of the database's worker threads. A bundled program must pass the URL of its build of `@cluster/sql/worker`. Without it, as
    * with `null`, statements run on the main thread, and a long one blocks the event loop.
    */
-  readonly worker?: URL | null;
+  readonly worker?: URL | null | undefined;
 }
 
 const fileName = 'data.db';

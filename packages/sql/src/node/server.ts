@@ -45,7 +45,7 @@ export interface ServeSqlOptions extends ConnectionOptions {
    * Names from `tokens`, for migration tools. All streams of such a token share `foreign_keys` and `legacy_alter_table` as one SQLite
    * connection does: per database, on every node, and without expiry. Give all servers the same value. Default: none.
    */
-  readonly sharedPragmas?: readonly string[];
+  readonly sharedPragmas?: readonly string[] | undefined;
   /** A certificate that the clients trust, and its key: PEM strings, or paths of PEM files, which are reloaded when they change. */
   readonly tls?: { readonly cert: string; readonly key: string } | undefined;
   /** Maximum number of connections. Default: 4096, or three quarters of the process's file descriptors if that is less. */

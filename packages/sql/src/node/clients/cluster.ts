@@ -33,10 +33,12 @@ export type ReadConsistency = 'linearizable' | 'read-your-writes' | 'stale';
 /** What the SQL clients need of a `ClusterNetworkManager`. */
 export interface SqlCluster extends DatabaseManager {
   /** Carries requests between the SQL servers of different nodes. Without it, a transaction continues only at its own node. */
-  readonly sqlStreams?: {
-    serve(handler: (request: Uint8Array) => Promise<Uint8Array>): void;
-    forward(nodeId: string, request: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
-  };
+  readonly sqlStreams?:
+    | {
+        serve(handler: (request: Uint8Array) => Promise<Uint8Array>): void;
+        forward(nodeId: string, request: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
+      }
+    | undefined;
 }
 
 const lockWaitMaxMs = 30_000;

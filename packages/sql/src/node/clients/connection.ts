@@ -75,7 +75,7 @@ export interface ConnectionOptions {
 /** What a server adds for its streams. */
 interface StreamOptions {
   readonly isStream?: boolean;
-  readonly sharedPragmas?: readonly string[];
+  readonly sharedPragmas?: readonly string[] | undefined;
 }
 
 /** What a connection remembers between transactions. */
