@@ -131,7 +131,7 @@ const report = await clientCertificate('report');
     manager.onMessage('Query', async ({ sql, params, session, consistency, minIndex, actor }, from) => {
       const asked = { nodeId: manager.nodeId, kind: 'QueryResult' } as const;
       if ((actor ?? from) === 'client/report' && !reports.has(sql)) return { ...asked, failure: forbidden };
-      const options = { params, consistency, minIndex, session };
+      const options = { params, consistency, minIndex, session: session ?? undefined };
       const { columns, rows, rowsAffected, index } = await manager.query(sql, options);
       return { ...asked, columns: [...columns], rows: rows.map((row) => [...row]), rowsAffected, index };
     });

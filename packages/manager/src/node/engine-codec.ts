@@ -7,7 +7,7 @@
  * The `details` of an error follow its message, after a separator: 0.10 would take a third element for a result.
  */
 import { ClusterError, type ClusterErrorDetails } from '@cluster/core';
-import { describeError } from '@cluster/core/support';
+import { describeError, type Optional } from '@cluster/core/support';
 import type { SqlValue, StatementResult } from '@cluster/transactions';
 import { isSqlValue } from '@cluster/transactions/database';
 import * as z from 'zod';
@@ -30,7 +30,7 @@ export interface EngineRequest {
  * the rows that it has changed, in order, for `watch()`.
  */
 export type EngineResult =
-  | (Partial<StatementResult> & { readonly changes?: readonly EngineChange[] | undefined })
+  | (Optional<StatementResult> & { readonly changes?: readonly EngineChange[] | undefined })
   | Error
   | undefined;
 

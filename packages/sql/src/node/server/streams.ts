@@ -100,7 +100,8 @@ export const shuttingDown = (): HttpError =>
     'The node is shutting down, and has not executed the request. Retry it at another node.',
   );
 
-type StreamOptions = ConnectionOptions & HranaOptions & { readonly sharedPragmas?: readonly string[] };
+type StreamOptions = ConnectionOptions &
+  HranaOptions & { readonly sharedPragmas?: readonly string[] | undefined };
 
 /** The streams of one server. */
 export class Streams {
