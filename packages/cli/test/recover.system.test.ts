@@ -30,7 +30,7 @@ it('recovers the compacted writes from the database, wherever that is', { timeou
     await entries.return?.();
     return outcome.code === 'MANAGER_LOG_ENTRIES_GONE';
   };
-  while (rows < 25 || !(await isCompacted())) await insert();
+  while (!(await isCompacted())) await insert();
   // The record of the compaction is durable with the next write.
   await insert();
   expect(readdirSync(join(old, 'snapshots')).filter((name) => !name.includes('meta'))).toEqual([]);
