@@ -5,9 +5,9 @@
 import { signal } from '@preact/signals';
 import type { LabSpec } from '@cluster/worlds/lab';
 import { type Attempt, attempt } from './attempts.ts';
-import { withChoice } from './passing-run.ts';
 import type { OpenRun } from './run/open-run.ts';
 import { grouped, milliseconds } from './run/labels.ts';
+import { withChoice } from './run/variations.ts';
 import { openRun } from './simulator.ts';
 import { notice, refuse, run } from './state.ts';
 

@@ -6,10 +6,10 @@ import { isByStep, zoomBy } from './views/space-time.tsx';
 import { crashNode, restartNode } from './views/node-actions.tsx';
 import { switchTheme } from './views/toolbar.tsx';
 import {
+  follow,
   index,
   isFocused,
   isHelpOpen,
-  reveal,
   run,
   seek,
   seekBreak,
@@ -63,24 +63,8 @@ export const keys: readonly Key[] = [
   { keys: ['<', ','], shown: '<', does: 'run back to a breakpoint', act: () => runToBreakpoint(-1) },
   { keys: ['Home'], shown: 'Home', does: 'first step', act: () => seek(-1) },
   { keys: ['End'], shown: 'End', does: 'last step', act: () => seek(Infinity) },
-  {
-    keys: ['c'],
-    shown: 'c',
-    does: 'go to the cause',
-    act: () => {
-      const cause = log()?.causeOf(index.value) ?? -1;
-      if (cause !== -1) reveal(cause);
-    },
-  },
-  {
-    keys: ['e'],
-    shown: 'e',
-    does: 'go to the first effect',
-    act: () => {
-      const [effect] = log()?.ledTo(index.value) ?? [];
-      if (effect !== undefined) reveal(effect);
-    },
-  },
+  { keys: ['c'], shown: 'c', does: 'go to the cause', act: () => follow('cause') },
+  { keys: ['e'], shown: 'e', does: 'go to the first effect', act: () => follow('effect') },
   { keys: ['b'], shown: 'b', does: 'go to the invariant violation', act: seekBreak },
   {
     keys: ['h'],

@@ -3,34 +3,25 @@
  *
  * Runs differ in which messages arrive. So the search replays the run without each message that the affected nodes received, latest
  * first. The first one without which the invariant holds is the turning point: no later message made a difference, and both runs are
- * identical up to it. If no single message is the cause, a fault is.
+ * identical up to it. If no single message is the cause, a fault is: one of the script, or of the seed.
  */
 import { batch, signal } from '@preact/signals';
-import type { TraceBreak } from '@cluster/core/support';
-import type { Choice, LabSpec } from '@cluster/worlds/lab';
-import { type Attempt, attempt } from './attempts.ts';
+import { attempt } from './attempts.ts';
 import { OpenRun } from './run/open-run.ts';
 import type { RunLog, Sent } from './run/run-log.ts';
 import { milliseconds, spaced } from './run/labels.ts';
+import { titleOf } from './run/titles.ts';
+import { isSame, missingFault, type Variation, variationsOf } from './run/variations.ts';
 import { openWhole } from './simulator.ts';
 import { beside, notice, refuse, run, runs, seek } from './state.ts';
 
 /** How many other runs the search has tried; null while there is no search. */
 export const search = signal<number | null>(null);
 
-/** How long a replayed run must continue without a failure past the time at which the original run failed. */
-const graceMs = 300;
-const triedMax = 300;
-
 let isStopped = false;
 
 export function stopSearch(): void {
   isStopped = true;
-}
-
-interface Other extends Attempt {
-  /** What the run omits. */
-  readonly without: Sent | number;
 }
 
 export async function searchPassingRun(): Promise<void> {
@@ -46,7 +37,7 @@ export async function searchPassingRun(): Promise<void> {
       again.advance({ untilMs: broke.t });
       value.assertRepeated(again.records);
     }
-    for await (const [other, end] of attempt(others(value.log, spec, broke.t + graceMs))) {
+    for await (const [other, end] of attempt(variationsOf(value.log, spec, broke))) {
       if (isStopped || run.value !== value) return;
       if (end.error !== null) throw new Error(end.error);
       search.value++;
@@ -61,54 +52,20 @@ export async function searchPassingRun(): Promise<void> {
   }
 }
 
-/**
- * Whether the same invariant is violated at the same nodes. Other nodes do not count: otherwise a bug that shows in every run would
- * have no turning point. The message is ignored too: it may name a time or a transaction that a changed run numbers differently.
- */
-const isSame = (now: TraceBreak | null, before: TraceBreak): boolean =>
-  now?.invariant === before.invariant && String(now.nodes) === String(before.nodes);
-
-function* others(log: RunLog, spec: LabSpec, untilMs: number): Generator<Other> {
-  let tried = 0;
-  for (const sent of concerned(log)) {
-    if (++tried > triedMax) break;
-    const after = log.steps[log.indexAt(sent.sentAt)]?.seq ?? 0;
-    yield {
-      spec: withChoice(spec, { type: 'message', id: sent.id, do: 'drop', after }),
-      untilMs,
-      without: sent,
-    };
-  }
-  const faults = Array.isArray(spec.faults) ? (spec.faults as readonly number[]) : [];
-  for (const fault of faults.toReversed())
-    yield { spec: { ...spec, faults: faults.filter((one) => one !== fault) }, untilMs, without: fault };
-}
-
-/** The same run with one choice more, which comes in its place among the others. */
-export function withChoice(spec: LabSpec, choice: Choice): LabSpec {
-  const { script = [] } = spec;
-  const later = script.findIndex(({ after }) => after > choice.after);
-  return { ...spec, script: script.toSpliced(later === -1 ? script.length : later, 0, choice) };
-}
-
-/** Delivered messages of the nodes that the broken invariant names, the latest first. */
-function* concerned(log: RunLog): Generator<Sent> {
-  const { broke } = log;
-  if (broke === undefined) return;
-  for (const sent of log.messages.toReversed()) {
-    const isTheirs = broke.nodes.length === 0 || broke.nodes.includes(sent.to);
-    const isDelivered = sent.fates.some(({ fate, at }) => fate === 'delivered' && at <= broke.t);
-    // Messages of streams are left out: a stream would send a dropped one again.
-    if (isTheirs && isDelivered && sent.id > 0 && sent.via !== 'stream') yield sent;
-  }
-}
-
 /** Shows both runs side by side, and says what they differ in. */
-async function show(broken: OpenRun, { spec, untilMs, without }: Other, before: number): Promise<void> {
-  const isMessage = typeof without === 'object';
-  const name = isMessage ? `${spaced(without.about)} from ${without.from} to ${without.to}` : 'one fault';
-  const passing = new OpenRun(`without ${name}`, await openWhole(spec), { from: broken, after: -1 });
-  passing.advance(untilMs);
+async function show(broken: OpenRun, { spec, untilMs, dropped }: Variation, before: number): Promise<void> {
+  const live = await openWhole(spec);
+  const trial = new OpenRun('', live);
+  trial.advance(untilMs);
+  const { log } = broken;
+  const fault = dropped === null ? missingFault(log, trial.log) : -1;
+  const name =
+    dropped === null
+      ? fault === -1
+        ? 'one fault'
+        : titleOf(log, fault)
+      : `${spaced(dropped.about)} from ${dropped.from} to ${dropped.to}`;
+  const passing = new OpenRun(`without ${name}`, live, { from: broken, after: -1 });
   batch(() => {
     runs.value = [...runs.value, passing];
     beside.value = { broken, passing };
@@ -118,9 +75,15 @@ async function show(broken: OpenRun, { spec, untilMs, without }: Other, before: 
       broke === undefined
         ? 'the run would have passed'
         : `the run would have failed later, at ${milliseconds(broke.t)}`;
-    const text = isMessage
-      ? `Without this message, ${name} at ${milliseconds(arrive(broken.log, without))}, ${result}.${later}`
-      : `No single message is the cause. With one fault fewer, ${result}.`;
+    if (fault !== -1) seek(fault);
+    const which =
+      fault === -1
+        ? 'With one fault fewer'
+        : `Without this fault, ${name} at ${milliseconds(log.timeAt(fault))}`;
+    const text =
+      dropped === null
+        ? `No single message is the cause. ${which}, ${result}.`
+        : `Without this message, ${name} at ${milliseconds(arrive(log, dropped))}, ${result}.${later}`;
     notice.value = { text, isBad: false };
   });
 }

@@ -6,6 +6,7 @@ import { dependOn } from './depend-on.ts';
 import { openRun, openWhole, ownRuns, simulatorLoaded } from './simulator.ts';
 import { ClusterError } from '@cluster/core';
 import { describeError } from '@cluster/core/support';
+import { causesOf, type Place } from './run/causes/causes.ts';
 import { groupOf } from './run/groups.ts';
 import { inSelectedGroup, type Moment } from './run/moments.ts';
 import { whyNotForkable } from './forking.ts';
@@ -67,7 +68,9 @@ export const step = computed(() => run.value?.log.steps[index.value]);
 const nothing: ReadonlySet<number> = new Set();
 export const related = computed(() => {
   dependOn(growth);
-  return run.value?.log.related(index.value) ?? { past: nothing, future: nothing };
+  return run.value === null
+    ? { past: nothing, future: nothing }
+    : causesOf(run.value.log).related(index.value);
 });
 
 /** The node whose statechart and values are shown: the selected one, else the node of the current step. */
@@ -230,6 +233,25 @@ export function reveal(to: number): void {
     if (log?.groups.hides(core) === true) selectGroup(groupOf(core) ?? core);
     seek(to);
   });
+}
+
+/** Goes to a step, or selects a message at the moment when it left. */
+export function revealPlace(place: Place): void {
+  const log = run.value?.log;
+  if (log === undefined) return;
+  batch(() => {
+    reveal(causesOf(log).stepOf(place));
+    if (typeof place !== 'number') selectedMessage.value = place.id;
+  });
+}
+
+/** Goes to the cause or the first effect of the selected message, or else of the current step. */
+export function follow(direction: 'cause' | 'effect'): void {
+  const log = run.value?.log;
+  if (log === undefined) return;
+  const from = log.message(selectedMessage.value ?? 0) ?? index.value;
+  const [next = -1] = direction === 'cause' ? [causesOf(log).causeOf(from)] : causesOf(log).effectsOf(from);
+  if (next !== -1) revealPlace(next);
 }
 
 /** Goes to the step with this number, and simulates the run until there if necessary. */

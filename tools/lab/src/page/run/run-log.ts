@@ -160,7 +160,7 @@ export class RunLog {
     return lastNotAfter(this.#times, ms, (time) => time);
   }
 
-  /** The step that caused this one; -1 when the cause came from outside, or is not in the trace. */
+  /** The step that produced the input of this one; -1 when the cause came from outside, or is not in the trace. */
   causeOf(index: number): number {
     const cause = this.steps[index]?.cause ?? null;
     return cause === null ? (this.#senders.get(index) ?? -1) : (this.#bySeq.get(cause) ?? -1);
@@ -178,25 +178,6 @@ export class RunLog {
 
   message(id: number): Sent | undefined {
     return this.#byId.get(id) ?? this.#inferredById.get(id);
-  }
-
-  /**
-   * The causes and the consequences of a step. A fired timer does not count as a consequence of the step that set it:
-   * otherwise, all heartbeats of a leader would be consequences of the first one.
-   */
-  related(index: number): { readonly past: ReadonlySet<number>; readonly future: ReadonlySet<number> } {
-    const past = new Set<number>();
-    for (let at = this.causeOf(index); at !== -1 && !past.has(at); at = this.causeOf(at)) past.add(at);
-    const future = new Set<number>();
-    const waiting = [index];
-    for (let at = waiting.pop(); at !== undefined; at = waiting.pop()) {
-      for (const next of this.ledTo(at)) {
-        if (future.has(next) || this.steps[next]?.input.type === 'TIMER') continue;
-        future.add(next);
-        waiting.push(next);
-      }
-    }
-    return { past, future };
   }
 
   /** Messages that may be in flight at a time, the latest first. */

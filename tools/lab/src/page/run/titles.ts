@@ -137,8 +137,13 @@ export function happeningOf(input: TraceStep['input']): string {
     from?: string;
     to?: string;
     sides?: string[][];
+    meanMs?: number;
   };
   const name = spaced(type.replace(/^FAULT_/, ''));
+  if (details.meanMs !== undefined) {
+    const node = printable(details.node ?? '');
+    return details.meanMs === 0 ? `end of the slowdown of ${node}` : `slowdown of ${node}`;
+  }
   if (details.sides !== undefined)
     return `${name}: ${details.sides.map((side) => side.map(printable).join(' ')).join(' | ')}`;
   if (details.from !== undefined)

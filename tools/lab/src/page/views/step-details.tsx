@@ -7,6 +7,7 @@ import { notableOf } from '@cluster/core/internal';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { dependOn } from '../depend-on.ts';
+import { causesOf, type Place } from '../run/causes/causes.ts';
 import type { RunLog, Sent } from '../run/run-log.ts';
 import { isSummary } from '../run/gaps.ts';
 import { brief, milliseconds, spaced } from '../run/labels.ts';
@@ -20,7 +21,7 @@ import {
   growth,
   index,
   isPlaying,
-  reveal,
+  revealPlace,
   run,
   selectedMessage,
   textMs,
@@ -64,8 +65,7 @@ export function StepDetails(): JSX.Element | null {
         <p class="empty">No step yet. Press → for the first step, or space to play.</p>
       </div>
     );
-  const cause = log.causeOf(index.value);
-  const led = log.ledTo(index.value);
+  const led = causesOf(log).effectsOf(index.value);
   const sent = log.messageOf(index.value);
   const group = log.groups.labelOf(step.core);
   const isOld = log.gaps.some(({ node, index: at }) => node === step.node && at > index.value);
@@ -87,7 +87,7 @@ export function StepDetails(): JSX.Element | null {
       {isOld ? (
         <p class="place">From before the buffer: only rare transitions and their nearest causes were kept.</p>
       ) : null}
-      {cause === -1 ? null : <Links title="caused by" log={log} steps={[cause]} arrow="←" />}
+      <Cause log={log} at={index.value} />
       {led.length === 0 ? null : <Links title="caused" log={log} steps={led} arrow="→" />}
       <Changes values={step.view ?? {}} />
       {step.machines
@@ -104,6 +104,28 @@ export function StepDetails(): JSX.Element | null {
       <Fields title="input" value={input} />
       {step.effects.length === 0 ? null : <Effects effects={step.effects} />}
     </div>
+  );
+}
+
+/** The cause that `c` goes to. For a timeout or a late message, also the step that set the timer or sent the message. */
+function Cause({ log, at }: { log: RunLog; at: number }): JSX.Element {
+  const causes = causesOf(log);
+  const [cause, recorded, why] = [causes.causeOf(at), log.causeOf(at), causes.explain(at)?.why];
+  const isTimer = log.steps[at]?.input.type === 'TIMER';
+  const origin = isTimer ? 'set by' : log.messageOf(at) === undefined ? 'begun by' : 'sent by';
+  return (
+    <>
+      {why === undefined ? null : (
+        <p class="place missed">
+          {why}
+          {cause === -1 ? ' The trace does not show why.' : ''}
+        </p>
+      )}
+      {cause === -1 ? null : <Links title="caused by" log={log} steps={[cause]} arrow="←" />}
+      {recorded === -1 || recorded === cause ? null : (
+        <Links title={origin} log={log} steps={[recorded]} arrow="←" />
+      )}
+    </>
   );
 }
 
@@ -125,7 +147,14 @@ interface LinksProps {
   readonly title: string;
   readonly arrow: string;
   readonly log: RunLog;
-  readonly steps: readonly number[];
+  readonly steps: readonly Place[];
+}
+
+function labelOf(log: RunLog, place: Place): string {
+  if (typeof place === 'number') return `${log.steps[place]?.node} ${titleOf(log, place)}`;
+  const ends = place.fates.filter(({ fate }) => fate !== 'duplicated');
+  const isLost = ends.length > 0 && ends.every(({ fate }) => fate !== 'delivered');
+  return `${isLost ? 'lost' : 'delayed'} ${spaced(place.about)} from ${place.from} to ${place.to}`;
 }
 
 function Links({ title, arrow, log, steps }: LinksProps): JSX.Element {
@@ -133,9 +162,9 @@ function Links({ title, arrow, log, steps }: LinksProps): JSX.Element {
     <div class="links">
       <span>{title}</span>
       <div>
-        {steps.slice(0, listedMax).map((at) => (
-          <button key={at} class="link" onClick={() => reveal(at)}>
-            {arrow} {log.steps[at]?.node} {titleOf(log, at)}
+        {steps.slice(0, listedMax).map((place, row) => (
+          <button key={row} class="link" onClick={() => revealPlace(place)}>
+            {arrow} {labelOf(log, place)}
           </button>
         ))}
         {steps.length > listedMax ? <em>and {steps.length - listedMax} more</em> : null}
@@ -204,6 +233,10 @@ function MessageDetails({ log, message }: { log: RunLog; message: Sent }): JSX.E
     sentAt <= textMs.value &&
     !message.fates.some(({ at, fate }) => at <= textMs.value && fate !== 'duplicated');
   const name = `${spaced(about)} ${from} → ${to}`;
+  const fault = causesOf(log).faultOf(message);
+  const timeouts = causesOf(log)
+    .effectsOf(message)
+    .filter((place) => !message.fates.some(({ step }) => step === place));
   type Act =
     | { readonly do: 'deliver' | 'drop' | 'double' }
     | { readonly do: 'delay'; readonly delayMs: number };
@@ -225,9 +258,11 @@ function MessageDetails({ log, message }: { log: RunLog; message: Sent }): JSX.E
           <button onClick={() => act({ do: 'delay', delayMs: 100 }, 'delayed')}>Delay 100 ms</button>
         </div>
       ) : null}
+      {fault === -1 ? null : <Links title="hit by" log={log} steps={[fault]} arrow="←" />}
+      {timeouts.length === 0 ? null : <Links title="missed by" log={log} steps={timeouts} arrow="→" />}
       {by === -1 ? null : <Links title="sent by" log={log} steps={[by]} arrow="←" />}
       {message.fates
-        .filter(({ at }) => at <= textMs.value || !isOnItsWay)
+        .filter(({ at }) => at <= textMs.value || !isOnItsWay || fault !== -1 || timeouts.length > 0)
         .map(({ fate, at, why, step }, row) => (
           <div key={row}>
             <p class="place">
