@@ -9,6 +9,7 @@ import * as lab from '@cluster/worlds/lab';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { buildPage } from '../src/index.ts';
+import { OpenRun } from '../src/page/run/open-run.ts';
 import { direct, scenarios } from '../src/page/scenarios.ts';
 import { useSimulator } from '../src/page/simulator.ts';
 import { recordCluster } from './live-cluster.ts';
@@ -41,7 +42,7 @@ describe.skipIf(executablePath === undefined)(
 
     async function visit(address: string): Promise<void> {
       page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
-      page.setDefaultTimeout(200_000);
+      page.setDefaultTimeout(30_000);
       page.on('pageerror', (error) => errors.push(String(error)));
       await page.goto(pathToFileURL(file).href + address);
       await page.waitForFunction(() => globalThis.clusterLabSimulator !== undefined);
@@ -78,8 +79,9 @@ describe.skipIf(executablePath === undefined)(
 
     async function injectIntoLeader(button: string): Promise<string> {
       await visit('#seed=1&world=raft&nodes=5&at=500');
-      const [leader = ''] =
-        /n\d/.exec(await page.locator('.nodes tbody tr', { hasText: 'leader' }).innerText()) ?? [];
+      const run = new OpenRun('', lab.openRun({ world: 'raft', seed: 1, nodes: 5 }));
+      run.advanceToSeq(500);
+      const leader = run.log.nodes.find((node) => run.log.statusAt(node, Infinity).status === 'leader') ?? '';
       await page.press('body', leader.slice(1));
       await page.getByRole('button', { name: button, exact: true }).click();
       await page.press('body', 'Escape');
@@ -157,7 +159,7 @@ describe.skipIf(executablePath === undefined)(
       await page.getByRole('button', { name: 'Find the turning point' }).click();
       await page
         .getByText(/Without this fault, slowdown of n3 at [\d.]+ ms, the run would have passed/)
-        .waitFor();
+        .waitFor({ timeout: 200_000 });
       expect(await heading()).toBe('slowdown of n3');
       await screenshot('turning-point');
     });

@@ -13,7 +13,7 @@ import { milliseconds, spaced } from './run/labels.ts';
 import { titleOf } from './run/titles.ts';
 import { isSame, missingFault, type Variation, variationsOf } from './run/variations.ts';
 import { openWhole } from './simulator.ts';
-import { beside, notice, refuse, run, runs, seek } from './state.ts';
+import { beside, isPlaying, notice, refuse, run, runs, seek } from './state.ts';
 
 /** How many other runs the search has tried; null while there is no search. */
 export const search = signal<number | null>(null);
@@ -69,6 +69,7 @@ async function show(broken: OpenRun, { spec, untilMs, dropped }: Variation, befo
   batch(() => {
     runs.value = [...runs.value, passing];
     beside.value = { broken, passing };
+    isPlaying.value = false;
     const later = before === 0 ? '' : ` The ${before} messages after it made no difference.`;
     const { broke } = passing.log;
     const result =

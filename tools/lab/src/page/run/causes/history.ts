@@ -28,7 +28,7 @@ export class History {
   readonly #beliefs = new Map<string, Map<string, Belief[]>>();
   /** By member: the steps in which a node suspected it or declared it dead. */
   readonly #suspicions = new Map<string, number[]>();
-  readonly #members = new MemberNames();
+  readonly #simulatedMembers = new MemberNames();
   #steps = 0;
   #messages = 0;
 
@@ -52,6 +52,11 @@ export class History {
   /** Whether the trace says what became of each message. Otherwise it only shows those that arrived. */
   get hasFates(): boolean {
     return (this.log.messages[0]?.id ?? 0) > 0;
+  }
+
+  /** The log knows the addresses of real nodes only. */
+  get #members(): MemberNames {
+    return this.log.isReal ? this.log.members : this.#simulatedMembers;
   }
 
   isNode(name: string): boolean {
@@ -157,7 +162,7 @@ export class History {
         ? (step.effects.findLast(({ type }) => type === 'leaderChanged') as Fields | undefined)?.['leaderId']
         : view['leader'];
     if (leader !== undefined) this.#believe(step, index, leader);
-    this.#members.add(step);
+    if (!log.isReal) this.#simulatedMembers.add(step);
     const suspect = suspectOf(step);
     if (suspect !== undefined) entryOf(this.#suspicions, suspect, newList).push(index);
     const sender = this.senderOf(index);
