@@ -13,7 +13,7 @@ import { OpenRun } from '../src/page/run/open-run.ts';
 import { direct, scenarios } from '../src/page/scenarios.ts';
 import { useSimulator } from '../src/page/simulator.ts';
 import { recordCluster } from './live-cluster.ts';
-import { failuresOfScenarios } from './scenario-failures.ts';
+import { failureOf } from './scenario-failures.ts';
 
 useSimulator(lab);
 
@@ -33,7 +33,7 @@ describe.skipIf(executablePath === undefined)(
     }, 240_000);
     afterEach(async () => {
       await page.close();
-      expect(errors.splice(0)).toEqual([]);
+      if (errors.length > 0) throw new Error(errors.splice(0).join('\n'));
     });
     afterAll(async () => {
       await browser.close();
@@ -125,8 +125,8 @@ describe.skipIf(executablePath === undefined)(
     test.each(scenarios)('c leads from the failure of "$name" to its fault', async (scenario) => {
       const run = direct(scenario);
       run.advance(run.playsUntilMs + 1500);
-      const { failure, root } = failuresOfScenarios[scenario.name] ?? expect.unreachable();
-      const { world, seed, ...others } = run.spec ?? expect.unreachable();
+      const { failure, root } = failureOf(scenario.name);
+      const { world, seed, ...others } = run.spec as lab.LabSpec;
       const fields = Object.entries({ ...others, seed, at: run.log.steps[failure(run.log)]?.seq });
       const address = new URLSearchParams([
         ['world', world],

@@ -1,5 +1,5 @@
 /** From a failure to the fault that caused it, and back. */
-import type { TraceRecord, TraceStep } from '@cluster/core';
+import type { TraceHeader, TraceRecord, TraceStep } from '@cluster/core';
 import { notableOf } from '@cluster/core/internal';
 import type { Fault } from '@cluster/sim';
 import * as lab from '@cluster/worlds/lab';
@@ -13,7 +13,7 @@ import { direct, scenarios } from '../src/page/scenarios.ts';
 import { useSimulator } from '../src/page/simulator.ts';
 import { type Draft, logOf, stall } from './drafts.ts';
 import { recordCluster } from './live-cluster.ts';
-import { failuresOfScenarios } from './scenario-failures.ts';
+import { failureOf } from './scenario-failures.ts';
 
 useSimulator(lab);
 
@@ -197,14 +197,14 @@ describe.each(['crash', 'isolate'] as const)('%s', (type) => {
 test.each(scenarios)('in "$name", the chain from the failure reaches the injected fault', (scenario) => {
   const run = direct(scenario);
   run.advance(run.playsUntilMs + 1500);
-  const { failure, root } = failuresOfScenarios[scenario.name] ?? expect.unreachable();
+  const { failure, root } = failureOf(scenario.name);
   expect(nameOf(run.log, rootOf(run.log, failure(run.log)))).toMatch(root);
 });
 
 describe('real nodes', () => {
   function merged(traces: Iterable<readonly TraceRecord[]>): RunLog {
     const logs = Array.from(traces, ([header, ...records]) => {
-      const log = new RunLog(header?.kind === 'header' ? header : expect.unreachable());
+      const log = new RunLog(header as TraceHeader);
       log.append(records.filter((record) => record.kind !== 'header'));
       return log;
     });

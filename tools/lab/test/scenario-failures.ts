@@ -19,7 +19,7 @@ const enters = (state: string): ScenarioFailure['failure'] =>
   first(({ machines }) => machines.some(({ from, to }) => !from.startsWith(state) && to.startsWith(state)));
 const notes = (what: string): ScenarioFailure['failure'] => first((step) => notableOf(step)?.what === what);
 
-export const failuresOfScenarios: Readonly<Record<string, ScenarioFailure>> = {
+const failures: Readonly<Record<string, ScenarioFailure>> = {
   'An election': { failure: enters('leader'), root: /^n\d start$/ },
   'A split vote': { failure: enters('candidate'), root: /^crash n\d$/ },
   'A stale leader': { failure: enters('leader'), root: /^partition: / },
@@ -33,3 +33,9 @@ export const failuresOfScenarios: Readonly<Record<string, ScenarioFailure>> = {
   },
   'A coordinator dies': { failure: notes('transaction in doubt'), root: /^crash n\d$/ },
 };
+
+export function failureOf(scenario: string): ScenarioFailure {
+  const found = failures[scenario];
+  if (found === undefined) throw new Error(`List the failure of the scenario "${scenario}" here.`);
+  return found;
+}

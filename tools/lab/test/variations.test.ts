@@ -1,4 +1,5 @@
 /** Which runs the search for the turning point tries. */
+import type { TraceBreak } from '@cluster/core/support';
 import * as lab from '@cluster/worlds/lab';
 import { expect, test } from 'vitest';
 import { Director } from '../src/page/run/director.ts';
@@ -12,8 +13,8 @@ useSimulator(lab);
 
 /** The faults without which the run passes, in the order in which they are tried. */
 function decidingFaults({ log, spec }: OpenRun): readonly string[] {
-  const broke = log.broke ?? expect.unreachable();
-  return [...variationsOf(log, spec ?? expect.unreachable(), broke)].flatMap((variation) => {
+  const broke = log.broke as TraceBreak;
+  return [...variationsOf(log, spec as lab.LabSpec, broke)].flatMap((variation) => {
     if (variation.dropped !== null) return [];
     const other = new OpenRun('', lab.openRun(variation.spec));
     other.advance(variation.untilMs);

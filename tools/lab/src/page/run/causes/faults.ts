@@ -103,7 +103,9 @@ export class Faults {
         return (
           first(endMs, isStream ? ['partition', 'cut', 'down'] : ['loss']) ?? first(endMs, ['held']) ?? -1
         );
-      default:
+      case 'delivered':
+      case 'duplicated':
+      case undefined:
         return (
           first(sentAt, ['held'], to) ??
           (isStream ? first(sentAt, ['partition', 'cut']) : undefined) ??

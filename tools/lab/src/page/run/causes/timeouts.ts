@@ -58,9 +58,12 @@ export function explainTimeout(history: History, index: number): Explanation | u
   const step = history.log.steps[index] as TraceStep;
   const timer = timerOf(step);
   if (timer === undefined) {
-    const { type, event } = step.input as { readonly type: string; readonly event?: Fields | null };
+    const { type, event } = step.input as {
+      readonly type: string;
+      readonly event?: { readonly type?: string } | null;
+    };
     if (reportName.test(type)) return ofReport(history, step, index);
-    if (!expiryName.test(String(event?.['type'] ?? type))) return undefined;
+    if (!expiryName.test(event?.type ?? type)) return undefined;
     const [peer = history.lastSender(step.node, step.core, index)] = peersNamed(history, step, index);
     return peer === undefined ? undefined : ofPeers(history, step, index, [peer]);
   }
@@ -194,7 +197,10 @@ function peersNamed(history: History, step: TraceStep, index: number): readonly 
   const inputs = log.ledTo(index).map((at) => log.steps[at]?.input as Fields);
   const texts = [
     inputs.find(({ type }) => type === 'FAILURE')?.['nodeId'],
-    ...[peer, node, life, kind === 'suspicion' || kind === 'failure' ? subject : undefined],
+    peer,
+    node,
+    life,
+    kind === 'suspicion' || kind === 'failure' ? subject : undefined,
     typeof timer === 'string' ? timer.split('xstate.after.')[0] : undefined,
     ...step.machines.filter(({ from, to }) => from !== to).map(({ instance }) => instance),
   ];
