@@ -150,6 +150,9 @@ catalogs:
     tsx:
       specifier: ^4.23.18
       version: 4.23.18
+    typescript:
+      specifier: 7.1.2
+      version: 7.1.2
     undici:
       specifier: ^8.14.1
       version: 8.14.1
@@ -700,6 +703,9 @@ importers:
       oxc-parser:
         specifier: 'catalog:'
         version: 0.166.0
+      typescript:
+        specifier: 'catalog:'
+        version: 7.1.2
       vitest:
         specifier: 'catalog:'
         version: 5.1.2(@opentelemetry/api@1.9.1)(@types/node@26.6.13)(vite@8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(tsx@4.23.18))

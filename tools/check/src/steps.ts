@@ -118,8 +118,13 @@ export const checkSteps: readonly CheckStep[] = [
   {
     name: 'api',
     isSlow: true,
-    what: `the public API matches the reports in ${apiReport.folder}/`,
-    fix: 'pnpm diagrams, then review the changed reports: a removed or changed line can break programs that follow the manual',
-    run: (root) => compareAll(root, apiReport),
+    what: `the public API matches the reports in ${apiReport.folder}/, and an undefined option equals an absent one`,
+    fix: 'add `| undefined` to the option, or spread withoutUndefined(options); pnpm diagrams, then review the changed reports: a removed or changed line can break programs that follow the manual',
+    async run(root) {
+      // The compiler's API is slow to load, and only this step needs it.
+      const { checkUndefinedOptions } = await import('./undefined-options.ts');
+      const { ok, output } = await compareAll(root, apiReport);
+      return lines([...(ok ? [] : [output]), ...checkUndefinedOptions(root)]);
+    },
   },
 ];
