@@ -169,6 +169,15 @@ const scenarios = {
       return { headline };
     },
   },
+  'a trace right after a slow restart': {
+    async stage(cluster) {
+      const { dead } = await loseMajority(cluster, 10_000);
+      cluster.openMs = 6000;
+      await cluster.world.settle(Promise.all(dead.map((name) => cluster.launch(name))));
+      await cluster.work(3000);
+      return { headline: pattern(`^(?!.*trace ends).*no quorum in ${groupsOf(cluster)} without`) };
+    },
+  },
   'a trace during a slow restart': {
     async stage(cluster) {
       const { dead } = await loseMajority(cluster, 2000);

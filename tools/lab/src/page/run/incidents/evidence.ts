@@ -296,8 +296,8 @@ export class Evidence {
       .toSorted((a, b) => Number(b.observer === observer) - Number(a.observer === observer))
       // A dial that timed out had another cause.
       .filter(({ dials, refusals }) => {
-        const nearest = dials.findLast((dial) => dial <= index) ?? (dials[0] as number);
-        return refusals.includes(nearest) || refusals.some(isNear);
+        const nearest = dials.findLast((dial) => dial <= index) ?? dials[0];
+        return refusals.some((dial) => dial === nearest || isNear(dial));
       })
       .map((one) => one.refusals[0] as number);
     // A node that was heard in between was not yet down.

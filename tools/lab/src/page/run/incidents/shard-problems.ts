@@ -36,6 +36,8 @@ interface Claim extends Period {
   readonly reports: readonly Report[];
   /** Whether it holds for the cluster, and not only for the nodes that have reported it. */
   readonly isConfirmed: boolean;
+  /** Set when claims are joined. */
+  readonly isOngoing?: boolean;
   /** Of joined claims: when the last one ended. */
   readonly lastMs?: number;
 }
@@ -145,19 +147,18 @@ function claimsOf(evidence: Evidence, reported: ReportedProblem): readonly Claim
 }
 
 /** Joins the claims that say the same about the same time. The result has only the time that they share. */
-function joined(claims: readonly Claim[], endMs: number): readonly Claim[] {
-  const endTogether = (a: Claim, b: Claim): boolean =>
-    Math.abs(a.toMs - b.toMs) <= slackMs ||
-    (Math.max(a.toMs, b.toMs) + slackMs < endMs && Math.abs(a.toMs - b.toMs) <= recoveryMs);
+function joined(evidence: Evidence, claims: readonly Claim[]): readonly Claim[] {
   const all: Claim[] = [];
-  for (const claim of claims) {
+  for (const given of claims) {
+    const claim = { ...given, isOngoing: lastsUntilEnd(evidence, given) };
     const at = all.findIndex(
       (one) =>
         one.kind === claim.kind &&
         one.isConfirmed === claim.isConfirmed &&
         overlap(one, claim, -Math.min(partMsMin, lengthOf(one) / 2, lengthOf(claim) / 2)) &&
         Math.abs(one.fromMs - claim.fromMs) <= slackMs &&
-        endTogether(one, claim) &&
+        one.isOngoing === claim.isOngoing &&
+        Math.abs(one.toMs - claim.toMs) <= (claim.kind === 'noQuorum' ? recoveryMs : slackMs) &&
         ((claim.isConfirmed && claim.kind !== 'cutOff') ||
           reportersOf(one).join() === reportersOf(claim).join()),
     );
@@ -225,8 +226,10 @@ function describe(evidence: Evidence, claim: Claim, isOngoing: boolean, max: num
 function severityOf({ slow }: Evidence, claim: Claim, isOngoing: boolean): Severity {
   if (claim.kind === 'founding')
     return isOngoing && claim.toMs - claim.fromMs > foundingMs ? severities.warning : severities.minor;
-  const isHarmless = claim.kind === 'hot' && !isOngoing && !slow.some((one) => overlap(one, claim));
-  return isHarmless ? severities.warning : severities.serious;
+  // Moves also wait during any outage, and resume after it.
+  const isHarmless =
+    claim.kind === 'stuckMove' || (claim.kind === 'hot' && !slow.some((one) => overlap(one, claim)));
+  return isHarmless && !isOngoing ? severities.warning : severities.serious;
 }
 
 function causeOf(evidence: Evidence, claim: Claim): Cause | undefined {
@@ -239,20 +242,24 @@ function causeOf(evidence: Evidence, claim: Claim): Cause | undefined {
   return cause?.kind === 'unknown' && kind === 'missingReplica' ? undefined : cause;
 }
 
-/** The last sample may be from before a host came back. */
+/** The last sample may be from before a host came back, or a leader was elected. */
 function lastsUntilEnd(evidence: Evidence, claim: Claim): boolean {
   const { kind, toMs, reports } = claim;
   // The report of a move does not name the host that it waits for.
   const hosts = kind === 'stuckMove' ? evidence.log.nodes : claim.hosts;
   const isBack = (host: string): boolean =>
     reportersOf(claim).some((node) => evidence.hasReconnected(node, host, toMs - sampledEveryMs));
-  return isOpen(claim, reports) || (toMs + slackMs >= evidence.log.endMs && !hosts.some(isBack));
+  const rest = { fromMs: toMs, toMs: evidence.log.endMs + 1 };
+  const hasLeader = (shard: string): boolean =>
+    evidence.leaders.leaderless(coreOf(shard), rest).every((part) => lengthOf(part) < lengthOf(rest));
+  const isOver = hosts.some(isBack) || (kind === 'noQuorum' && claim.shards.some(hasLeader));
+  return isOpen(claim, reports) || (lengthOf(rest) <= slackMs && !isOver);
 }
 
 export function shardIncidents(evidence: Evidence): readonly Incident[] {
   const claims = joined(
+    evidence,
     reportedProblems(evidence).flatMap((reported) => claimsOf(evidence, reported)),
-    evidence.log.endMs,
   );
   return claims.flatMap((claim) => {
     const { kind, fromMs, toMs, hosts, reports, shards } = claim;
@@ -260,7 +267,7 @@ export function shardIncidents(evidence: Evidence): readonly Incident[] {
     const cause = causeOf(evidence, claim);
     // A node also misses peers that are starting or overloaded, and may be the leader that it does not count on.
     if (kind === 'cutOff' && cause?.kind !== 'partition') return [];
-    const isOngoing = lastsUntilEnd(evidence, claim);
+    const { isOngoing = false } = claim;
     const [text, summary] = [Infinity, groupsMax].map((max) => describe(evidence, claim, isOngoing, max)) as [
       string,
       string,
