@@ -303,11 +303,11 @@ function causeOf(evidence: Evidence, rare: Rare): Cause | undefined {
   const absence = { observer: step.node, core: step.core, index, silentMs: leaseMsMin };
   if (isolationFailures.has(what)) return evidence.explainIsolation(absence);
   if (what === 'call rejected') return isOutOfTime(rare) ? whyOutOfTime(evidence, rare) : undefined;
-  if (subject === undefined) return undefined;
+  const staleLease = staleLeaseCause(evidence, rare);
+  if (staleLease !== undefined || subject === undefined) return staleLease;
   if (step.core === 'balancer') return whyFailing(evidence, index, subject);
   if (what === 'one-way partition') return evidence.oneWayBetween(step.node, subject, index);
-  if (what === 'node lease revoked')
-    return staleLeaseCause(evidence, rare) ?? evidence.explain({ ...absence, node: subject });
+  if (what === 'node lease revoked') return evidence.explain({ ...absence, node: subject });
   if (what !== 'rolling restart halted') return rivalsIn(rare);
   // A shutdown is part of the restart.
   const end = evidence.lifetimes.endOf({ ...absence, node: subject });
@@ -315,11 +315,9 @@ function causeOf(evidence: Evidence, rare: Rare): Cause | undefined {
 }
 
 /** The lease of a process outlasts it, the longer if the control store had no quorum. Its revocation is then no new fault. */
-function staleLeaseCause(
-  { lifetimes, rare: all }: Evidence,
-  { what, subject: node, index }: Rare,
-): Cause | undefined {
-  if (what !== 'node lease revoked' || node === undefined) return undefined;
+function staleLeaseCause({ lifetimes, rare: all }: Evidence, rare: Rare): Cause | undefined {
+  if (rare.what !== 'node lease revoked' || !isRecord(rare)) return undefined;
+  const { index, subject: node = rare.step.node } = rare;
   const started = lifetimes.lastStartup(node, index)?.first;
   const acquires = ({ step, index: at }: Rare): boolean =>
     step.node === node &&

@@ -256,6 +256,13 @@ function lastsUntilEnd(evidence: Evidence, claim: Claim): boolean {
   return isOpen(claim, reports) || (lengthOf(rest) <= slackMs && !isOver);
 }
 
+/** Whether a move has only waited for its shard to regain a quorum. */
+const waitedFor = (move: Claim, { kind, shards, fromMs, toMs, lastMs = toMs }: Claim): boolean =>
+  kind === 'noQuorum' &&
+  move.shards.every((shard) => shards.includes(shard)) &&
+  move.fromMs + slackMs >= fromMs &&
+  move.toMs <= lastMs + 2 * slackMs;
+
 export function shardIncidents(evidence: Evidence): readonly Incident[] {
   const claims = joined(
     evidence,
@@ -267,6 +274,7 @@ export function shardIncidents(evidence: Evidence): readonly Incident[] {
     const cause = causeOf(evidence, claim);
     // A node also misses peers that are starting or overloaded, and may be the leader that it does not count on.
     if (kind === 'cutOff' && cause?.kind !== 'partition') return [];
+    if (kind === 'stuckMove' && claims.some((one) => waitedFor(claim, one))) return [];
     const { isOngoing = false } = claim;
     const [text, summary] = [Infinity, groupsMax].map((max) => describe(evidence, claim, isOngoing, max)) as [
       string,
