@@ -35,7 +35,7 @@ it.each([
   { voters: ['a'], quorum: { lease: 1 } },
   { coordination: { etcd: { endpoint: 'a' } } },
   { transport: { bnid: '127.0.0.1:1' } },
-  { bind: '192.0.2.1:7946' },
+  { bind: '192.0.2.1:7946', raft: { heartbeatMsec: 100 } },
   { gossipKeys: ['c2hvcnQ='] },
   { inMemory: true, dataDir: join(folder, 'data') },
   { backups: { to: 'gs://bucket' } },
@@ -57,3 +57,11 @@ it.each([
 ])('accepts %j without its files and credentials', async (settings) => {
   expect(await config(settings)).toEqual({ code: 0, err: '' });
 });
+
+it.each([{ bind: '192.0.2.1:7946' }, { tls: { ca: 'absent.crt', cert: 'absent.crt', key: 'absent.key' } }])(
+  'only warns that %j lacks credentials, which flags of the node may add',
+  async (settings) => {
+    const err = expect.stringMatching(/^Warning: .* a certificate and a gossip key/) as string;
+    expect(await config(settings)).toEqual({ code: 0, err });
+  },
+);

@@ -32,9 +32,15 @@ export function checkedSettings(
   return config;
 }
 
-/** @throws ClusterError as `create()` does, except for what only the files and the databases can show. */
-export function checkSettings(input: Settings): void {
-  const problems = new ConfigProblems();
+/**
+ * @returns a warning if the settings lack only a certificate or a gossip key, which a deployment may add with flags; null otherwise.
+ * @throws ClusterError as `create()` does, except for what only the files and the databases can show.
+ */
+export function checkSettings(input: Settings): string | null {
+  const [problems, withCredentials] = [new ConfigProblems(), new ConfigProblems()];
   checkedSettings(input, problems);
-  problems.throwIfAny();
+  if (problems.count === 0) return null;
+  checkedSettings({ secrets: 'secrets', ...input }, withCredentials);
+  if (withCredentials.count > 0) problems.throwIfAny();
+  return 'A node with these settings starts only with a certificate and a gossip key: pass --secrets, or --ca, --cert, --key and --gossip-key.';
 }

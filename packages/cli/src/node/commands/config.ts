@@ -47,9 +47,8 @@ export const configCommand: MakeCommand = ({ err, out }, done) =>
         ...sources,
         logger: silentLogger,
       });
-      checkSettings(splitShards(given, true).others);
-      const warning = await checkSqlSettings(sql);
-      if (warning !== null) err(`Warning: ${warning}\n`);
+      const warnings = [checkSettings(splitShards(given, true).others), await checkSqlSettings(sql)];
+      for (const warning of warnings) if (warning !== null) err(`Warning: ${warning}\n`);
       const rows = (await givenSettings(sources)).map(({ key, value, from }) => ({
         key,
         value: key === 'backups.to' ? describeStore(String(value)) : redacted(key, value),
