@@ -246,8 +246,8 @@ describe('a manager', () => {
       });
       const before = now();
       // `ready()` waits for a start in progress.
-      const { ready: _, ...others } = needsRunning;
-      const refused = state === 'starting' ? others : needsRunning;
+      const refused = { ...needsRunning };
+      if (state === 'starting') delete refused['ready'];
       expect(await endsOf(refused, manager, { signal })).toEqual(each(Object.keys(refused), code));
       expect(now()).toEqual(before);
       expect(await endsOf(always, manager, { signal })).toEqual(each(Object.keys(always), 'ends well'));

@@ -30,7 +30,7 @@ async function startGateway(cluster: PlacedCluster, name: string, seeds: readonl
 }
 
 /** Each node makes its first calls as soon as it is ready. None has time for an election. */
-async function serveWhenReady(
+async function expectServedWhenReady(
   cluster: SimulatedCluster,
   names: readonly string[],
   groups: readonly number[],
@@ -49,21 +49,21 @@ describe('after ready(), the first calls work', () => {
   test('on listed voters and a gateway, with a shard', async () => {
     const cluster = newCluster();
     await cluster.startAll([...voters, 'n4'], { voters });
-    await serveWhenReady(cluster, [...voters, 'n4'], [0, 3]);
+    await expectServedWhenReady(cluster, [...voters, 'n4'], [0, 3]);
   });
 
   test('on automatic voters, a spare and a gateway', async () => {
     const cluster = newCluster();
     await cluster.start('n5', { voters: [], join: cluster.seeds(...voters) });
     await cluster.startAll([...voters, 'n4'], automatic);
-    await serveWhenReady(cluster, [...voters, 'n4', 'n5'], [0, 3]);
+    await expectServedWhenReady(cluster, [...voters, 'n4', 'n5'], [0, 3]);
   });
 
   test('with placed shards, on hosts and a gateway', async () => {
     const cluster = new PlacedCluster({ count: 6, replicas: 3 });
     await startGateway(cluster, 'n5', voters);
     await cluster.startAll([...voters, 'n4'], automatic);
-    await serveWhenReady(cluster, [...voters, 'n4', 'n5'], [0, ...cluster.groups]);
+    await expectServedWhenReady(cluster, [...voters, 'n4', 'n5'], [0, ...cluster.groups]);
   });
 
   test('on a gateway that only uses locks, which passes the probe before its cluster exists', async () => {
@@ -74,7 +74,7 @@ describe('after ready(), the first calls work', () => {
     expect((await errorOf(cluster, 'n4', { timeoutMs: 5000 }))?.message).toContain('no voters are known');
     expect(await cluster.isReady('n4')).toBe(true);
     await cluster.startAll(['n2', 'n3'], automatic);
-    await serveWhenReady(cluster, [...voters, 'n4'], []);
+    await expectServedWhenReady(cluster, [...voters, 'n4'], []);
   });
 
   test('in a cluster that has no voters and expects none, there is nothing to wait for', async () => {
@@ -127,7 +127,7 @@ describe('the error says what is missing', () => {
   test('a quorum that was lost a moment ago, on the last voter and on a gateway', async () => {
     const cluster = newCluster();
     await cluster.startAll([...voters, 'n4'], { voters });
-    await serveWhenReady(cluster, [...voters, 'n4'], [0]);
+    await expectServedWhenReady(cluster, [...voters, 'n4'], [0]);
     for (const name of ['n1', 'n2']) cluster.world.crash(name);
     await cluster.world.pass(5000);
     for (const name of ['n3', 'n4'])
