@@ -235,8 +235,8 @@ describe.skipIf(executablePath === undefined)('the page in Chromium (skipped wit
     await page.selectOption('[aria-label=Scenario]', 'An election');
     await page.getByRole('button', { name: 'Pause' }).click();
     await page.fill('[aria-label=Time]', '900');
-    // The one that has become the leader.
-    await page.selectOption('[aria-label=Node]', 'n3');
+    // The one that has become the leader: it has the vote of the first node.
+    await page.selectOption('[aria-label=Node]', await page.innerText('.nodes tbody td:nth-child(3)'));
     await page.selectOption('[aria-label=Machine]', { label: 'raft.role' });
     await page.locator('.words', { hasText: 'ELECTION_DUE [heardFromLeaderRecently]' }).first().click();
     const why = await page.innerText('.why');

@@ -232,12 +232,12 @@ describe.skipIf(executablePath === undefined)(
 
     test('a reload returns to a step after the first minute, and to a comparison with a passing run', async () => {
       await visit('#seed=1&world=swim&nodes=2&ms=70000');
-      await shows('output b', /^(70,000|70\.0|1:10)/);
+      await shows('output b', '70,000.0 ms');
       await page.fill('[aria-label=Time]', '69000');
       await page.press('body', 'ArrowRight');
       await reloadsToSamePlace();
       await page.goto('about:blank');
-      await visit('#seed=1&world=swim&faults=true&mutant="refutationsIgnored"');
+      await visit('#seed=1&world=swim&faults=true&mutant="refutationsIgnored"&ms=60000');
       await page.getByRole('button', { name: 'Find the turning point' }).click();
       const comparison = page.getByLabel('Comparison with a passing run');
       const before = await comparison.innerText();

@@ -17,6 +17,7 @@ import {
   run,
   runs,
   seek,
+  seekTime,
   selectedMachine,
   selectedNode,
   show,
@@ -124,7 +125,8 @@ export async function goTo(
     while (one?.advance(untilMs, 50) === false && !isCancelled())
       await new Promise((resolve) => setTimeout(resolve));
   };
-  await simulate(shown, view.ms ?? 0);
+  // The time is rounded, and may be just before the step.
+  if (view.ms !== undefined) await simulate(shown, view.ms + 1);
   shown.advanceToSeq(view.at ?? 0);
   broken?.advanceToBreak();
   await simulate(passing, (broken?.log.broke?.t ?? 0) + comparedMs);
@@ -140,7 +142,11 @@ export async function goTo(
     if (view.group !== undefined && log.groups.all.includes(view.group)) log.groups.chosen.value = view.group;
     show(shown);
     if (view.at !== undefined) (view.group === undefined ? reveal : seek)(found + (view.skip ?? 0));
-    if (view.ms !== undefined) timeMs.value = textMs.value = view.ms;
+    if (view.ms !== undefined) {
+      const ms = Math.min(view.ms, shown.isOver ? log.endMs : Infinity);
+      if (view.at === undefined) seekTime(ms);
+      else timeMs.value = textMs.value = ms;
+    }
     selectedNode.value = log.nodes.find((node) => node === view.node) ?? null;
     selectedMachine.value = view.machine ?? null;
     if (view.incident !== undefined) {
