@@ -27,10 +27,10 @@ export class AddressBar {
     else this.#write();
   }
 
-  /** Passes a change that is not written yet to the page that a reload loads. */
+  /** A reload loads the address from when it began. This passes any later or unwritten change to the new page. */
   keepForReload(): void {
     try {
-      sessionStorage.setItem(storageKey, JSON.stringify([location.href, this.#current() ?? location.hash]));
+      sessionStorage.setItem(storageKey, this.#current() ?? location.hash);
     } catch {
       // A browser may deny storage to a page that was opened from a file.
     }
@@ -47,10 +47,10 @@ export class AddressBar {
 /** The address with which the page starts, from `#` on. */
 export function firstAddress(): string {
   try {
-    const [href, hash] = JSON.parse(sessionStorage.getItem(storageKey) ?? '[]') as readonly string[];
+    const hash = sessionStorage.getItem(storageKey);
+    sessionStorage.removeItem(storageKey);
     const [navigation] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[];
-    if (navigation?.type === 'reload' && href === location.href && hash !== undefined)
-      history.replaceState(null, '', hash === '' ? href : hash);
+    if (navigation?.type === 'reload' && hash) history.replaceState(null, '', hash);
   } catch {
     // As above.
   }

@@ -254,15 +254,6 @@ export function follow(direction: 'cause' | 'effect'): void {
   if (next !== -1) revealPlace(next);
 }
 
-/** Goes to the step with this number, and simulates the run until there if necessary. */
-export function seekSeq(seq: number): void {
-  const { value } = run;
-  if (value === null) return;
-  value.advanceToSeq(seq);
-  growth.value++;
-  reveal(value.log.indexOf(seq));
-}
-
 /** Goes to a time, and to the last step before it. */
 export function seekTime(ms: number): void {
   const { value } = run;
