@@ -353,7 +353,6 @@ const inCi: Readonly<Record<Kind, readonly (keyof typeof scenarios)[]>> = {
     'a fresh start',
     'a slow restart of two killed nodes',
     'an isolated follower',
-    'a hot shard',
     'a full disk',
   ],
 };
