@@ -54,6 +54,8 @@ export const limits: readonly Limit[] = [
   limit('engine/path-pings.ts', 'membersMax =', 4096, 4),
   limit('core/storage-identity.ts', 'heardMax =', 256, 6),
   limit('participant/participation-engine.ts', 'rolledBackMax =', 10_000, 2),
+  limit('membership/peer-releases-adapter.ts', 'nodesMax =', 4096, 6),
+  limit('queries/reads/read-batch.ts', 'shortStatementsMax =', 1000, 4),
 ];
 
 /** The limits that are settings. */
