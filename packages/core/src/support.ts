@@ -91,6 +91,7 @@ export { splitTelemetry, toAddress } from './start-options.ts';
 export { type StartSignal, startWithSignal } from './start-signal.ts';
 export { StatementTimes } from './statement-times.ts';
 export type { MachineStep } from './stepper.ts';
+export type { StateDefinition } from './machine-definition.ts';
 export { closestName } from './suggestion.ts';
 export { runTask, type Task, toPromise, wait } from './task.ts';
 export { Ticket, ticketOf, withTicket } from './ticket.ts';

@@ -1,7 +1,6 @@
 /** Finds out whether any step hits a breakpoint, and otherwise which of its names is misspelled. */
 import type { TraceStep } from '@cluster/core';
-import type { StateDefinition } from '@cluster/core/internal';
-import { closestName } from '@cluster/core/support';
+import { closestName, type StateDefinition } from '@cluster/core/support';
 import { type Breakpoint, formatBreakpoint, hitsBreakpoint } from './breakpoint.ts';
 
 type Kind = 'node' | 'machine' | 'state' | 'event' | 'guard';

@@ -158,7 +158,7 @@ it('leaves a frozen gateway for another node', async () => {
 });
 
 const lastIndex = async ({ callers, cluster }: Scene): Promise<number> =>
-  Number((await cluster.world.settle((callers['client'] as Caller).query('ADD k 1'))).index);
+  (await cluster.world.settle((callers['client'] as Caller).query('ADD k 1'))).index;
 
 it('appends one entry for each slow write on a healthy leader', async () => {
   const scene = await start();

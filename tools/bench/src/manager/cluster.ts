@@ -28,7 +28,7 @@ export async function startManagers(
         voters: ids,
         dataDir: join(own, nodeId),
         logger: silentLogger,
-        metrics: registries[i] as MetricsRegistry,
+        metrics: registries[i],
         ...options(),
       }),
     ),

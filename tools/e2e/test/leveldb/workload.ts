@@ -47,7 +47,7 @@ export class Workload {
       expect(rows).toEqual([[before.length + suffix.length]]);
       this.#lists.set(key, before + suffix);
       this.#hashes.set(key, hash('sha1', before + suffix));
-      return index as number;
+      return index;
     };
     return Math.max(...(await Promise.all(Array.from({ length: keys }, (_, at) => appendTo(`list/${at}`)))));
   }

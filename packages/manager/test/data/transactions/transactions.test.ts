@@ -396,7 +396,7 @@ describe('statement options', () => {
     await transaction.query('take :n', { params: { n: 2 }, participant });
     await transaction.query('take :params', { params: { params: 3 }, participant });
     await transaction.query('read', { participant });
-    await transaction.query('read', { params: undefined, participant } as never);
+    await transaction.query('read', { params: undefined, participant });
     expect(seen).toEqual([['take ?', 1], ['take ?1', 2], ['take ?1', 3], ['read'], ['read']]);
     const misspelt = transaction.query('read', { params: [], participent: 'echo' });
     await expect(misspelt).rejects.toMatchObject({ code: 'MANAGER_ARGUMENT_INVALID' });
