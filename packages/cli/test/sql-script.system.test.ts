@@ -8,7 +8,7 @@ import type { ClusterNetworkManager } from '@cluster/manager/node';
 import { TestCluster } from '@cluster/manager/testing/cluster';
 import { importCsv, importSql, sqlite } from '@cluster/sql';
 import * as fc from 'fast-check';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { Context } from '../src/node/context.ts';
 import { runCli } from '../src/node/program.ts';
 
@@ -145,6 +145,22 @@ it('a connection has the permissions of its client', async () => {
       code: 2,
       err: expect.stringMatching(/^MANAGER_RIGHT_MISSING/) as string,
     });
+});
+
+it("a Query handler gets a client's statement as it was typed, and once", async () => {
+  await node.query(
+    "CREATE TABLE t (a); CREATE TABLE u (a); INSERT INTO t VALUES ('all'); INSERT INTO u VALUES ('public')",
+  );
+  const seen: unknown[] = [];
+  onTestFinished(
+    node.onMessage('Query', async ({ sql, params }) => {
+      seen.push([sql, params]);
+      const { columns, rows } = await node.query(sql.replace('FROM t', 'FROM u'), { params });
+      return { kind: 'QueryResult', nodeId: 'n1', columns: [...columns], rows: rows.map((row) => [...row]) };
+    }),
+  );
+  expect((await cluster(['sql', '--csv', ...remote('web'), 'SELECT a FROM t'])).out).toBe('a\npublic\n');
+  expect(seen).toEqual([['SELECT a FROM t', []]]);
 });
 
 describe.each([

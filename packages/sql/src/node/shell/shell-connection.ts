@@ -52,6 +52,7 @@ const requestMax = { statements: 500, length: 256 * 1024 };
 export class ShellConnection {
   readonly #cluster: ShellCluster;
   #state: ShellState = { counters: initialCounters, flags: defaultFlags, transaction: null };
+  #hasConnected = false;
 
   constructor(cluster: ShellCluster) {
     this.#cluster = cluster;
@@ -177,10 +178,9 @@ export class ShellConnection {
   /** Only the result of a script has the types of its values. Null: nothing has changed, and an ordinary query has to do. */
   async #typedQuery(sql: string): Promise<WithRowid<ShellResult> | null> {
     const statements = statementsWithRows(sql);
-    if (statements === null) return null;
+    // A custom database knows no scripts, and a `Query` handler could neither rewrite the statement nor filter its rows.
+    if (statements === null || !(await this.#hasConnections())) return null;
     const isRead = statements.every(({ readOnly }) => readOnly);
-    // A custom database or `Query` handler knows no scripts. It may fail a read, but must not get such a write.
-    if (!isRead && !(await this.#hasConnections())) return null;
     const steps = [{ kind: 'sql', sql, params: [] } as const];
     const params = [packScript({ steps, counters: this.#state.counters, foreignKeys: 'on' })];
     let outcome: SqlResult | undefined;
@@ -197,7 +197,8 @@ export class ShellConnection {
 
   async #hasConnections(): Promise<boolean> {
     const request = packRequest({ state: this.#state, statements: [] });
-    return (await this.#cluster.connection(request, false, true).catch(() => null)) !== null;
+    return (this.#hasConnected ||=
+      (await this.#cluster.connection(request, false, true).catch(() => null)) !== null);
   }
 
   /** A PRAGMA that only reads is also a table-valued function. */
