@@ -253,8 +253,10 @@ export class PortableClient implements AsyncDisposable {
     };
     const before = database.own.index;
     const written = await database.remote.write(write, session, priority, deadline);
+    // A read that the client cannot classify comes here too. With a weaker level, it has no index.
+    const isWeakRead = !written.index && level !== 'linearizable' && written.rowsAffected === 0;
     // `own` is read again, because the response may have shown that the group is the default database.
-    database.own.written(written, before);
+    if (!isWeakRead) database.own.written(written, before);
     return withRowsAs(options, withIndex(options, written));
   }
 

@@ -3,7 +3,7 @@
  *
  * The response to a write carries its log index, and later reads require a replica that has applied it. Most replicas
  * have within a few milliseconds; one that has not waits. A transaction returns no index, so the first read after it is
- * linearizable, and returns one.
+ * linearizable, and returns one. The same holds for a write whose index a `Query` handler has omitted.
  */
 import { mainGroup } from '../../replication/durable-state.ts';
 
@@ -14,7 +14,7 @@ export interface ReadNeeds {
 }
 
 interface WithIndex {
-  /** Index in the log; null: unknown. */
+  /** Index in the log; null or 0: unknown. */
   readonly index: number | null;
 }
 
@@ -39,8 +39,9 @@ export class OwnWrites {
 
   /** Remembers the index of a write. @param before what `index` was when the write began. */
   written({ index }: WithIndex, before: number): void {
+    if (!index) return this.transactionEnded();
     // A later write with a lower index is in another Raft log: the cluster was restored from a backup.
-    if (index !== null) this.#index = index > before ? Math.max(this.#index, index) : index;
+    this.#index = index > before ? Math.max(this.#index, index) : index;
   }
 
   /** A linearizable read has covered all writes up to `required`. If its index is lower, the cluster has a new history. */
@@ -73,7 +74,7 @@ export class OwnWrites {
   ): Promise<T> {
     const transactions = this.#transactions;
     const result = await ask(this.needs(minIndex));
-    if (transactions !== this.#covered && result !== null && result.index !== null) {
+    if (transactions !== this.#covered && result?.index) {
       this.#covered = Math.max(this.#covered, transactions);
       this.#index = Math.max(this.#index, result.index);
     }

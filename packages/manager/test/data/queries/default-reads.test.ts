@@ -65,6 +65,39 @@ test.each([
     }
 });
 
+test.each([undefined, 0])(
+  'read-your-writes holds after a write to which a Query handler gives the index %s',
+  async (index) => {
+    const { cluster, world, follower } = await setUp();
+    const node = cluster.at(follower);
+    const levels: unknown[] = [];
+    node.onMessage('Query', async ({ sql, consistency, minIndex }) => {
+      if (sql.startsWith('GET')) levels.push(consistency);
+      const { rows } = await node.query(sql, { consistency, minIndex });
+      return { kind: 'QueryResult', nodeId: follower, rows: rows.map((row) => [...row]), index };
+    });
+    const client = await simulatedClient(cluster, 'report', [follower]);
+    const senders = [
+      (sql: string, level: Level) => client.query(sql, { ...level, local: true }),
+      (sql: string, level: Level) =>
+        cluster
+          .at('gateway')
+          .sendMessage(follower, { kind: 'Query', sql, ...level })
+          .then(resultOf),
+    ];
+    for (const send of senders) {
+      levels.length = 0;
+      const read = (consistency: Consistency) => world.settle(send('GET a', { consistency }));
+      await read('stale');
+      await read('read-your-writes');
+      await world.settle(send('ADD a 1', {}));
+      await read('read-your-writes');
+      await read('read-your-writes');
+      expect(levels).toEqual(['stale', 'stale', 'linearizable', 'linearizable']);
+    }
+  },
+);
+
 test('without a quorum, a default read names the weaker levels, and those are served', async () => {
   const { cluster, world, leader, follower, other, readers } = await setUp();
   const index = (await world.settle(cluster.at(leader).query('SET a 1'))).index ?? 0;
