@@ -138,6 +138,10 @@ it('a node whose balancer has stopped after a bug keeps running, and reports tha
   await clock.advance(5000);
   expect(manager.state).toBe('running.member');
   expect((await manager.healthCheck()).reasons.join()).toMatch('the balancer has stopped: BALANCER_BROKEN');
+  await expect(manager.ready({ timeoutMs: 1 })).rejects.toMatchObject({
+    code: 'MANAGER_FAILED',
+    cause: broken,
+  });
   await manager.stop();
 });
 

@@ -574,3 +574,11 @@ describe('transactions.force', () => {
     });
   });
 });
+
+test('an undefined `participant` does not override the one that a statement names', async () => {
+  const add = (transaction: Transaction) =>
+    transaction.query('add', { params: [5], participant: undefined }, { participant: 'right' });
+  await a.transactions.run(add);
+  await network.clock.advance(200);
+  expect(balances()).toEqual([100, 105]);
+});

@@ -189,6 +189,24 @@ describe('it does not hang', () => {
     expect((await errorOf(cluster, 'n1'))?.code).toBe(code);
   });
 
+  test('when the seeds have refused the node', async () => {
+    const cluster = newCluster();
+    await cluster.start('n2', { voters: ['n2'], clusterName: 'other' });
+    await cluster.start('n1', { ...automatic, join: cluster.seeds('n2') });
+    expect((await errorOf(cluster, 'n1', { timeoutMs: 60_000 }))?.code).toBe('SWIM_LABEL_MISMATCH');
+  });
+
+  test('on the loser of a split brain', async () => {
+    const cluster = newCluster();
+    for (const name of ['n1', 'n2']) {
+      await cluster.start(name, {});
+      expect(await cluster.query(name, `SET ${name} 1`)).toBe('ok');
+    }
+    await expect(cluster.join('n2', 'n1')).rejects.toMatchObject({ code: 'MANAGER_VOTERS_REQUIRED' });
+    expect((await errorOf(cluster, 'n2', { timeoutMs: 60_000 }))?.code).toBe('MANAGER_SPLIT_BRAIN');
+    expect(await errorOf(cluster, 'n1', { timeoutMs: 60_000 })).toBeNull();
+  });
+
   test('when the state machine has failed', async () => {
     const cluster = new PlacedCluster({ count: 1 });
     await cluster.start('n1');
