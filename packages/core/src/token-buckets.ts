@@ -44,6 +44,13 @@ export class TokenBuckets {
     return isTaken;
   }
 
+  /** Returns the token of an attempt that had no effect. */
+  refund(name: string): void {
+    const known = this.#buckets.get(name);
+    if (known !== undefined)
+      this.#buckets.set(name, { ...known, tokens: Math.min(this.#burst, known.tokens + 1) });
+  }
+
   #tokensOf({ tokens, atMs }: Bucket, nowMs: number): number {
     return Math.min(this.#burst, tokens + Math.max(0, nowMs - atMs) * this.#perMs);
   }

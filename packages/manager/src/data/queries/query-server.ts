@@ -455,34 +455,34 @@ export class QueryServer implements RequestServer {
       });
   }
 
-  async #openWriter(named: string | null, peer: PeerContext, group?: number): Promise<number> {
-    const { deadline, owner, replica, via } = await this.#admitOpen(named, peer, group);
-    return (
-      replica?.proposer.openWriter(owner, deadline) ??
-      this.#options.paths.sessionOpener(via).openWriter(owner, deadline)
+  #openWriter(named: string | null, peer: PeerContext, group?: number): Promise<number> {
+    return this.#open(named, peer, group, ({ deadline, owner, replica, via }) =>
+      (replica?.proposer ?? this.#options.paths.sessionOpener(via)).openWriter(owner, deadline),
     );
   }
 
   async #openBound(named: string | null, peer: PeerContext, group?: number): Promise<BoundSession | null> {
     const { uniqueId } = this.#options.context;
     if (uniqueId === undefined) return null;
-    const { deadline, owner: identity, replica, via } = await this.#admitOpen(named, peer, group);
-    if (replica === null) return this.#options.paths.sessionOpener(via).openBound(identity, deadline);
-    const owner = boundOwner(identity, uniqueId());
-    return { clientId: await replica.proposer.openWriter(owner, deadline), owner };
+    return this.#open(named, peer, group, async ({ deadline, owner: identity, replica, via }) => {
+      if (replica === null) return this.#options.paths.sessionOpener(via).openBound(identity, deadline);
+      const owner = boundOwner(identity, uniqueId());
+      return { clientId: await replica.proposer.openWriter(owner, deadline), owner };
+    });
   }
 
-  /** Checks a request to open a client session. Without a replica, this node has to forward it, on the path of group `via`. */
-  async #admitOpen(
+  /** Checks a request to open a client session, and calls `open`. Without a replica, this node has to forward it, on the path of group `via`. */
+  async #open<T>(
     named: string | null,
     { role, from, signal }: PeerContext,
     requested: number | undefined,
-  ): Promise<{
-    readonly owner: string;
-    readonly replica: Replica | null;
-    readonly deadline: Deadline;
-    readonly via: number | undefined;
-  }> {
+    open: (admitted: {
+      readonly owner: string;
+      readonly replica: Replica | null;
+      readonly deadline: Deadline;
+      readonly via: number | undefined;
+    }) => Promise<T>,
+  ): Promise<T> {
     const {
       context: { clock, config },
       metrics,
@@ -495,7 +495,8 @@ export class QueryServer implements RequestServer {
     const owner = role === 'node' ? (named ?? sender) : sender;
     const group = requested ?? this.groupOf(owner);
     // A client needs a session in each shard, and each Raft group has its own session table to protect.
-    if (role === 'client' && !this.#writerOpens.take(`${group} ${sender}`, clock.nowMs())) {
+    const bucket = `${group} ${sender}`;
+    if (role === 'client' && !this.#writerOpens.take(bucket, clock.nowMs())) {
       metrics.add('session_opens_refused');
       throw managerError(
         'MANAGER_RATE_LIMITED',
@@ -510,9 +511,15 @@ export class QueryServer implements RequestServer {
         'MANAGER_NO_ENDPOINT',
         `This node has no usable replica of the database of ${owner}.`,
       );
-    await replica?.longWrites?.writable(new Deadline(clock, config.attemptTimeoutMs, signal), 0.5);
-    // The request carries no timeout. Its sender cancels it through the signal.
-    const timeoutMs = Math.max(config.queryTimeoutMs, openTimeoutMs);
-    return { owner, replica, via, deadline: new Deadline(clock, timeoutMs, signal) };
+    try {
+      await replica?.longWrites?.writable(new Deadline(clock, config.attemptTimeoutMs, signal), 0.5);
+      // The request carries no timeout. Its sender cancels it through the signal.
+      const timeoutMs = Math.max(config.queryTimeoutMs, openTimeoutMs);
+      return await open({ owner, replica, via, deadline: new Deadline(clock, timeoutMs, signal) });
+    } catch (error) {
+      // A client retries until the group has a leader, and must not use up its limit meanwhile.
+      if (ClusterError.is(error) && !error.stateChanged) this.#writerOpens.refund(bucket);
+      throw error;
+    }
   }
 }
