@@ -1,4 +1,5 @@
 // A document store on three SQLite nodes, with a client outside the cluster, a revision check and a watch.
+// It runs in one process. For separate ones, see ../guides/start.md and ../guides/clients.md.
 //
 //   npm install ../cluster/release/single/cluster-{balancer,core,health,leases,manager,raft,sessions,sql,swim,transactions,transport}-*.tgz
 //   npx tsx document-store.ts
@@ -66,25 +67,29 @@ async function create(id: string, body: string): Promise<boolean> {
   }
 }
 
-/** Resolves to false if the document is no longer at that revision. One statement is atomic. */
-async function update(id: string, revision: number, body: string): Promise<boolean> {
+/**
+ * Resolves to false if the document is no longer at that revision. One statement is atomic.
+ * A retry with the same `idempotencyKey` gets the first result.
+ */
+async function update(id: string, revision: number, body: string, idempotencyKey?: string): Promise<boolean> {
   const sql = 'UPDATE docs SET body = ?, revision = revision + 1 WHERE id = ? AND revision = ?';
-  const { rowsAffected } = await client.query(sql, { params: [body, id, revision] });
+  const { rowsAffected } = await client.query(sql, { params: [body, id, revision], idempotencyKey });
   return rowsAffected === 1;
 }
 
 console.log(await create('a', 'draft'), await create('a', 'again')); // → true false
 
-// A watch yields the existing rows, and then each committed change.
+// A watch yields a `reset` without a row, which clears your copy, then the existing rows, and then each committed change.
 const seen: string[] = [];
 let isUpdated = false;
 for await (const { changes, synced } of client.watch<Doc>()) {
   for (const { op, after } of changes) if (after !== null) seen.push(`${op} ${after.body}`);
   if (seen.length === 2) break;
-  if (synced && !isUpdated) isUpdated = await update('a', 1, 'final');
+  if (synced && !isUpdated) isUpdated = await update('a', 1, 'final', 'request-1');
 }
 console.log(seen.join(', ')); // → copy draft, update final
 
+console.log(await update('a', 1, 'final', 'request-1')); // → true
 console.log(await update('a', 1, 'outdated')); // → false
 console.log(await get('a')); // → { id: 'a', revision: 2, body: 'final' }
 
