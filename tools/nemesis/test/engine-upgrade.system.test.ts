@@ -121,6 +121,17 @@ describe.skipIf(!(await historyHas(previous.commit)))('an engine beside 0.10', (
     expect(await add(await start(current, 'a', voters), 'key')).toBe(3);
   });
 
+  it('leaves the message of an error unchanged for a caller of 0.10', async () => {
+    const { start } = await machines();
+    const leader = await start(current, 'a', ['a']);
+    const follower = await start(old, 'b', []);
+    await expect.poll(() => leader.getAliveMembers().length, patiently).toBe(2);
+    await leader.addNode({ id: 'b' }, wait);
+    const gateway = await start(old, 'c', ['a', 'b']);
+    for (const node of [follower, gateway, leader])
+      await expect(node.query('FAIL', wait)).rejects.toMatchObject({ code: 'CONFLICT', message: 'stale' });
+  });
+
   it('refuses the first key if a node of 0.10 has joined since the upgrade', async () => {
     const { databases, start, values } = await machines();
     const a = await start(current, 'a', ['a']);

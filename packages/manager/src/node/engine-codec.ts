@@ -137,6 +137,12 @@ export const thrownError = (error: unknown, convert: (error: unknown) => Cluster
 export class EngineCodec {
   // Raft applies its own limit to a command.
   readonly #packer = new RecordPacker({ structures: [], bytesMax: 256 * 1024 * 1024, copyBytes: true });
+  readonly #omitsDetails: () => boolean;
+
+  /** @param omitsDetails whether a node of 0.10 may decode a result. It would show the details as part of the message. */
+  constructor(omitsDetails: () => boolean = () => false) {
+    this.#omitsDetails = omitsDetails;
+  }
 
   encodeCommand(statement: string, params: readonly SqlValue[]): Uint8Array {
     return this.#packer.pack([statement, params], false);
@@ -188,7 +194,9 @@ export class EngineCodec {
     if (result instanceof Error) {
       const { code, message } = databaseError(result);
       const text = message.toWellFormed();
-      const details = detailsOf(result) ?? (text.includes(detailsSeparator) ? '{}' : null);
+      const own = detailsOf(result);
+      const none = text.includes(detailsSeparator) ? '{}' : null;
+      const details = own === null || this.#omitsDetails() ? none : own;
       return this.#packer.pack(
         [code.toWellFormed(), details === null ? text : text + detailsSeparator + details],
         false,

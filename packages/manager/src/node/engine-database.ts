@@ -39,7 +39,7 @@ export interface IdempotencyLimits {
   readonly retentionMs?: number | undefined;
   /**
    * With this many unexpired keys, a write with a new one fails with `MANAGER_IDEMPOTENCY_KEYS_FULL`. A key needs about 300 bytes.
-   * Default: 1,000,000. At most 10,000,000.
+   * Default: 1,000,000, which sustains 11 new keys per second, from all clients together. At most 10,000,000.
    */
   readonly keysMax?: number | undefined;
   /**
@@ -92,10 +92,10 @@ export function engineDatabase<Record extends SnapshotRecord>(
   calls.check('engineDatabase', { dir, open, classify });
   calls.check('engineDatabase.idempotency', {}, idempotency);
   const { retentionMs = dayMs, keysMax = 1_000_000, resultBytesMax = 64 * 1024 * 1024 } = idempotency;
-  const codec = new EngineCodec();
+  const codec = new EngineCodec(() => versions.hasPreviousMember);
   let opened: QueryEngine | undefined;
   let keyed: KeyedEngine | undefined;
-  const versions = new EngineVersions(() => packResults(stateMachine));
+  const versions: EngineVersions = new EngineVersions(() => packResults(stateMachine));
   const stateMachine = new EngineStateMachine({
     dir,
     open: async (path) => {

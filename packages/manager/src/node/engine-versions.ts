@@ -18,9 +18,14 @@ export class EngineVersions implements GuardedRules {
     this.#onNewest = onNewest;
   }
 
+  /** Whether a member of the Raft group is known to run 0.10. */
+  get hasPreviousMember(): boolean {
+    return this.#previous?.isMember() === true;
+  }
+
   /** A node of 0.10 that has joined since the version was raised must be upgraded before the first key, which would exclude it. */
   get acceptsKeys(): boolean {
-    return this.#usesKeys || (this.#current >= 1 && this.#previous?.isMember() !== true);
+    return this.#usesKeys || (this.#current >= 1 && !this.hasPreviousMember);
   }
 
   current(): number {
