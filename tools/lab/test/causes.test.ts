@@ -258,4 +258,41 @@ describe('real nodes', () => {
       why: 'No heartbeat arrived from the leader a.',
     });
   });
+
+  test.each(['a', 'b'])('a brief stall of %s during a long wait is not its cause', (node) => {
+    const log = logOf(leads(0), heartbeat(10), ...stall(680, node, 110), timeout(800), leads(830));
+    expect(causesOf(log).causeOf(timeoutIn(log))).toBe(-1);
+  });
+
+  test.each([
+    { stallsAtMs: 100, cause: 'b closed' },
+    { stallsAtMs: 15, cause: 'b stalls for 0.6 s' },
+  ])(
+    'of a lost connection and a stall at $stallsAtMs ms, the earlier is the cause',
+    ({ stallsAtMs, cause }) => {
+      const effects = [{ type: 'peerDown', peer: 'a', refusal: { code: 'TRANSPORT_CONNECTION_LOST' } }];
+      const closed: Draft = [20, 'b', 'transport', { type: 'CLOSED' }, { effects }];
+      const log = logOf(heartbeat(10), closed, ...stall(stallsAtMs, 'b', 600), timeout(800));
+      expect(nameOf(log, rootOf(log, timeoutIn(log)))).toBe(cause);
+    },
+  );
+
+  test('without the trace of the voter, a vote leads to its request', () => {
+    const request = (ms: number, term: number, pre: boolean): Draft => [
+      ms,
+      'b',
+      'raft:0',
+      { type: 'TICK' },
+      { effects: [{ type: 'send', to: 'c', message: { type: 'voteRequest', term, pre } }] },
+    ];
+    const vote = { type: 'MESSAGE', from: 'c', message: { type: 'voteResponse', term: 2, pre: false } };
+    const log = logOf(request(0, 2, false), request(10, 3, false), request(20, 2, true), [
+      30,
+      'b',
+      'raft:0',
+      vote,
+    ]);
+    expect(chainOf(log, 3)).toEqual([3, 0]);
+    expect(causesOf(log).effectsOf(0)).toEqual([3]);
+  });
 });

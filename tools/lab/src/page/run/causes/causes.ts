@@ -16,6 +16,16 @@ export type { Explanation, Place };
 const lateMsMin = 100;
 /** How many steps a search follows a chain. */
 const followedMax = 256;
+/** How many steps before a vote its request is searched. */
+const requestStepsMax = 5000;
+
+/** The input or effect of a Raft message. */
+interface Envelope {
+  readonly type: string;
+  readonly from?: string;
+  readonly to?: string;
+  readonly message?: { readonly type?: string; readonly term?: number; readonly pre?: boolean } | null;
+}
 
 /** By the input of a step of the world: the injected faults that make it. */
 const injectedAs: Readonly<Record<string, RegExp>> = {
@@ -27,6 +37,8 @@ const injectedAs: Readonly<Record<string, RegExp>> = {
   BLOCKED: /^FAULT_block$/,
   UNBLOCKED: /^FAULT_block$/,
 };
+
+const isVoteRequest = ({ message }: Envelope): boolean => message?.type === 'voteRequest';
 
 const known = new WeakMap<RunLog, Causes>();
 
@@ -54,7 +66,7 @@ class Causes {
   explain(index: number): Explanation | undefined {
     if (this.#log.steps[index] === undefined) return undefined;
     this.#history.update();
-    return this.#timeout(index) ?? this.#gossip(index) ?? this.#delay(index);
+    return this.#timeout(index) ?? this.#gossip(index) ?? this.#delay(index) ?? this.#vote(index);
   }
 
   /** @returns -1 at the end of the chain. */
@@ -87,6 +99,7 @@ class Causes {
       !isStep ||
       faults.beginnings.has(place) ||
       stepDowns.has(place) ||
+      (log.isReal && step?.effects.some(isVoteRequest) === true) ||
       (step && suspectOf(step)) !== undefined
     )
       this.#reverse();
@@ -172,6 +185,25 @@ class Causes {
       }
     }
     return { cause: sent, why: `The message took ${duration(tookMs)}.` };
+  }
+
+  /** Without the trace of the voter, a vote leads to the request for it. */
+  #vote(index: number): Explanation | undefined {
+    const log = this.#log;
+    const { node, core, input } = log.steps[index] as TraceStep;
+    const { from, message: vote } = input as Envelope;
+    if (vote?.type !== 'voteResponse' || log.causeOf(index) !== -1) return undefined;
+    const isRequest = (sent: Envelope): boolean =>
+      isVoteRequest(sent) &&
+      sent.to === from &&
+      sent.message?.pre === vote.pre &&
+      sent.message?.term === vote.term;
+    for (let at = index - 1; at >= Math.max(0, index - requestStepsMax); at--) {
+      const step = log.steps[at] as TraceStep;
+      if (step.node === node && step.core === core && step.effects.some(isRequest))
+        return { cause: at, why: `The step in which ${printable(String(from))} responded is in no trace.` };
+    }
+    return undefined;
   }
 
   /**

@@ -49,6 +49,8 @@ const hopsMax = 4;
 const searchedMax = 2000;
 /** The clocks of real nodes may differ by this much. */
 const clockSkewMs = 100;
+/** A busy machine stalls briefly all the time. A shorter stall of a real node counts only if it takes half of the wait. */
+const stallMsMin = 1000;
 
 export const timerOf = ({ input }: TraceStep): string | undefined =>
   input.type === 'TIMER' ? String((input as Fields)['timer']) : undefined;
@@ -244,6 +246,8 @@ function silencers(history: History, wait: Wait, isRequested: boolean): readonly
   return [...faults.on(peer, node, fromMs, toMs, silencing), ...outward].filter((fault) => {
     const { node: affected, input } = log.steps[fault.index] as TraceStep;
     if (fault.index >= index || (fault.kind === 'down' && affected === node)) return false;
+    if (fault.kind === 'held' && log.isReal)
+      return overlap(fault, wait) >= Math.min(stallMsMin, (toMs - fromMs) / 2);
     if (fault.kind !== 'silent' && fault.kind !== 'disconnected') return true;
     // A trace may end while its node runs on, and a node has several connections to a peer.
     const contact = history.lastContact(node, peer, core, index);
@@ -256,14 +260,18 @@ function silencers(history: History, wait: Wait, isRequested: boolean): readonly
 const overlap = (fault: Period, { fromMs, toMs }: Wait): number =>
   Math.min(fault.toMs, toMs) - Math.max(fault.fromMs, fromMs);
 
-/** The fault that accounts for most of a wait. A lost connection is only a symptom, so any other fault comes first. */
-const longest = (wait: Wait, faults: readonly Period[]): Period | undefined =>
-  faults.toSorted(
-    (a, b) =>
-      Number(a.kind === 'disconnected') - Number(b.kind === 'disconnected') ||
-      overlap(b, wait) - overlap(a, wait) ||
-      silencing.indexOf(a.kind) - silencing.indexOf(b.kind),
-  )[0];
+/** The fault that accounts for most of a wait. A lost connection is only a symptom, so any other fault comes first, except a later stall. */
+function longest(wait: Wait, faults: readonly Period[]): Period | undefined {
+  const lostAt = faults.find(({ kind, toMs }) => kind === 'disconnected' && toMs >= wait.toMs)?.index;
+  return faults
+    .filter(({ kind, index }) => kind !== 'held' || index < (lostAt ?? Infinity))
+    .toSorted(
+      (a, b) =>
+        Number(a.kind === 'disconnected') - Number(b.kind === 'disconnected') ||
+        overlap(b, wait) - overlap(a, wait) ||
+        silencing.indexOf(a.kind) - silencing.indexOf(b.kind),
+    )[0];
+}
 
 const hasArrived = ({ fates }: Sent, byMs: number): boolean =>
   fates.some(({ fate, at }) => fate === 'delivered' && at < byMs);
