@@ -12,9 +12,9 @@ import { useSimulator } from '../src/page/simulator.ts';
 useSimulator(lab);
 
 /** The faults without which the run passes, in the order in which they are tried. */
-function decidingFaults({ log, spec }: OpenRun): readonly string[] {
+function decidingFaults({ log, live }: OpenRun): readonly string[] {
   const broke = log.broke as TraceBreak;
-  return [...variationsOf(log, spec as lab.LabSpec, broke)].flatMap((variation) => {
+  return [...variationsOf(log, live as lab.WatchedRun, broke)].flatMap((variation) => {
     if (variation.dropped !== null) return [];
     const other = new OpenRun('', lab.openRun(variation.spec));
     other.advance(variation.untilMs);
@@ -41,4 +41,10 @@ test.each([1, 2, 3])('with seed %i, neither a decoy nor the end of a fault is th
   director.do({ type: 'cut', from: 'n1', to: 'n2' });
   director.pass(20_000);
   expect(decidingFaults(director.run)).toEqual(['slowdown of n3']);
+});
+
+test.each([{ faults: true }, { faults: [0, 1] }])('the faults of the seed are tried: %j', ({ faults }) => {
+  const run = new OpenRun('', lab.openRun({ world: 'balancer', seed: 1, mutant: 'queuesIgnored', faults }));
+  run.advanceToBreak();
+  expect(decidingFaults(run)).toEqual(['slowdown of n7']);
 });

@@ -8,6 +8,8 @@ export class Selection {
   readonly chosen: ReadonlySet<number> | null;
   /** With their times since the beginning of the run. */
   readonly kept: ScriptedFault[] = [];
+  /** The number of each kept fault. */
+  readonly numbers: number[] = [];
   offered = 0;
 
   constructor(chosen: ReadonlySet<number> | null) {
@@ -20,9 +22,10 @@ export class Selection {
 
   #keeps(fault: ScriptedFault, nowMs: number): boolean {
     if (fault.type === 'calm') return true;
-    const keeps = this.chosen === null || this.chosen.has(this.offered);
-    this.offered++;
-    if (keeps) this.kept.push({ ...fault, atMs: nowMs + fault.atMs });
-    return keeps;
+    const number = this.offered++;
+    if (this.chosen?.has(number) === false) return false;
+    this.kept.push({ ...fault, atMs: nowMs + fault.atMs });
+    this.numbers.push(number);
+    return true;
   }
 }

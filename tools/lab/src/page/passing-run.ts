@@ -32,12 +32,12 @@ export async function searchPassingRun(): Promise<void> {
   isStopped = false;
   search.value = 0;
   try {
+    const simulated = value.live ?? (await openWhole(spec));
     if (value.live === null) {
-      const again = await openWhole(spec);
-      again.advance({ untilMs: broke.t });
-      value.assertRepeated(again.records);
+      simulated.advance({ untilMs: broke.t });
+      value.assertRepeated(simulated.records);
     }
-    for await (const [other, end] of attempt(variationsOf(value.log, spec, broke))) {
+    for await (const [other, end] of attempt(variationsOf(value.log, simulated, broke))) {
       if (isStopped || run.value !== value) return;
       if (end.error !== null) throw new Error(end.error);
       search.value++;

@@ -35,6 +35,8 @@ export interface WatchedRun {
   readonly steps: number;
   readonly failure: TraceBreak | null;
   readonly isOver: boolean;
+  /** The faults that its seed has scheduled so far. A single machine has none. */
+  readonly selection?: Selection;
   /** Only of runs that cannot be continued event by event: resolves when they are over. */
   readonly ended?: Promise<void>;
   advance(how: Advance): boolean;

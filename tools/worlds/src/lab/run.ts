@@ -28,6 +28,8 @@ export const openWatched = (spec: LabSpec, options?: LabOptions): WatchedRun =>
   ownRuns.get(spec.world)?.open(spec, options) ?? openRun(spec, options);
 
 export class LabRun implements WatchedRun {
+  /** The faults that its seed has scheduled so far. */
+  readonly selection: Selection;
   readonly #spec: LabSpec;
   readonly #world: World;
   readonly #scenario: Scenario<SeedResult>;
@@ -44,10 +46,11 @@ export class LabRun implements WatchedRun {
     const needsTrace = this.#script.some(({ type, event }) => type === 'message' || event === undefined);
     const { seed, faults = false } = spec;
     const isWatched = faults === false;
+    this.selection = new Selection(typeof faults === 'object' ? new Set(faults) : null);
     let world: World | undefined;
     const started = (made: World): void => {
       world = made;
-      if (typeof faults === 'object') new Selection(new Set(faults)).attach(made);
+      if (!isWatched) this.selection.attach(made);
     };
     this.#scenario = labKind(spec).begin(seed, {
       trace: trace || needsTrace,

@@ -1,6 +1,7 @@
 /** The variations of a failing run that the search for its turning point tries, each without one message or one fault. */
 import type { TraceBreak } from '@cluster/core/support';
-import type { Choice, LabSpec } from '@cluster/worlds/lab';
+import type { Fault } from '@cluster/sim';
+import type { Choice, LabSpec, WatchedRun } from '@cluster/worlds/lab';
 import { firstDifference } from './difference.ts';
 import type { RunLog, Sent } from './run-log.ts';
 
@@ -20,8 +21,12 @@ const graceMs = 300;
 const scriptGraceMsMax = 10_000;
 const messagesMax = 300;
 
-/** First without each message, then without each fault, the latest first. */
-export function* variationsOf(log: RunLog, spec: LabSpec, broke: TraceBreak): Generator<Variation> {
+/**
+ * First without each message, then without each fault, the latest first.
+ * @param run the simulation of the log, up to its violation.
+ */
+export function* variationsOf(log: RunLog, run: WatchedRun, broke: TraceBreak): Generator<Variation> {
+  const { spec, selection: { kept = [], numbers = [] } = {} } = run;
   const untilMs = broke.t + graceMs;
   for (const sent of concerned(log, broke).take(messagesMax)) {
     const after = log.steps[log.indexAt(sent.sentAt)]?.seq ?? 0;
@@ -36,18 +41,21 @@ export function* variationsOf(log: RunLog, spec: LabSpec, broke: TraceBreak): Ge
   for (const [at, choice] of [...script.entries()].toReversed())
     if (choice.after <= broke.seq && isFault(choice))
       yield { spec: { ...spec, script: script.toSpliced(at, 1) }, untilMs: laterMs, dropped: null };
-  const faults = Array.isArray(spec.faults) ? (spec.faults as readonly number[]) : [];
-  for (const fault of faults.toReversed())
-    yield { spec: { ...spec, faults: faults.filter((one) => one !== fault) }, untilMs, dropped: null };
+  for (const [at, fault] of [...kept.entries()].toSorted(([, a], [, b]) => b.atMs - a.atMs))
+    if (fault.atMs <= broke.t && isFault(fault))
+      yield { spec: { ...spec, faults: numbers.toSpliced(at, 1) }, untilMs, dropped: null };
 }
 
 /** Without the end of a fault, a run has more of the fault and not less. */
-function isFault(choice: Choice): boolean {
+function isFault(choice: Choice | Fault): boolean {
   if (choice.type === 'slow') return choice.meanMs > 0;
+  if (choice.type === 'starve') return choice.stallMs > 0;
+  if (choice.type === 'diskFull') return choice.full;
+  if (choice.type === 'diskFailing') return choice.rate > 0;
   if (choice.type === 'block') return choice.blocked;
   if (choice.type === 'drift') return choice.rate !== 1;
   if ('options' in choice) return Object.keys(choice.options).length > 0;
-  return !['restart', 'resume', 'mend', 'heal', 'calm', 'chance'].includes(choice.type);
+  return !['restart', 'resume', 'mend', 'heal', 'calm', 'chance', 'copyDisk'].includes(choice.type);
 }
 
 /**
