@@ -8,6 +8,8 @@ import { gunzip, type GzipEnd, type Inflate, isGzip, webInflate } from './gunzip
 
 /** No record of a trace is nearly as long. */
 const lineLengthMax = 64 * 2 ** 20;
+/** A Blob in memory arrives as one chunk, whose text and records would all be in memory together. */
+const chunkBytesMax = 2 ** 18;
 const headerStart = '{"kind":"header"';
 const notATrace = 'its first line is not a valid trace header';
 
@@ -149,7 +151,7 @@ export class TraceReader {
       for (let next = await stream.read(); !next.done; next = await stream.read()) {
         const chunk = next.value as Uint8Array;
         this.bytes += chunk.length;
-        yield chunk;
+        for (let at = 0; at < chunk.length; at += chunkBytesMax) yield chunk.subarray(at, at + chunkBytesMax);
       }
     } finally {
       void stream.cancel().catch(() => undefined);
@@ -167,9 +169,10 @@ function withoutBytes(line: string): string {
   if (!line.startsWith('{"kind":"step"')) return line;
   let [text, from] = ['', 0];
   for (let at = line.indexOf('$'); at !== -1; at = line.indexOf('$', Math.max(from, at + 1))) {
+    if (!line.startsWith(bytesBegin, at - 2)) continue;
     const first = at - 2 + bytesBegin.length;
     const end = line.indexOf('"', first);
-    if (!line.startsWith(bytesBegin, at - 2) || line[end + 1] !== '}') continue;
+    if (line[end + 1] !== '}') continue;
     const padding = line[end - 1] !== '=' ? 0 : line[end - 2] === '=' ? 2 : 1;
     text += `${line.slice(from, at - 2)}"${((end - first) / 4) * 3 - padding} bytes"`;
     from = end + 2;

@@ -69,3 +69,10 @@ test('corrupt lines in the middle are skipped and counted', async () => {
   const cursor = traceOf(corrupt);
   expect([cursor.notice, cursor.positionOf(3)]).toEqual([`the trace ${notice}`, `6 of ${all}`]);
 });
+
+test('a large file in memory is read in chunks, which may end within a character', async () => {
+  const large = `${text}${'€'.repeat(2 ** 19)}`;
+  const chunks = await Array.fromAsync(new TraceReader('a').textOf(new Blob([large])));
+  expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThanOrEqual(2 ** 18);
+  expect(chunks.join('') === large).toBe(true);
+});
