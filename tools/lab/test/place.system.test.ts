@@ -323,14 +323,31 @@ describe.skipIf(executablePath === undefined)(
         'The breakpoint "state=leadr" is never hit. The run has no state "leadr"; did you mean "leader"?';
       expect(warnings).toBe(`Warning: ${says}\n`);
       await page.goto(url);
-      await shows('.missed', says);
+      await shows('.never-hit', says);
       await screenshot('never-hit');
       await page.getByRole('button', { name: 'state=leadr' }).click();
       await addBreakpoint('state=leader');
-      await shows('.missed', /^$/);
+      await shows('.never-hit', /^$/);
       await visit('#seed=1&world=raft&nodes=3&at=50');
       await addBreakpoint('machine=raft.rol event=election_due');
-      await shows('.missed', /is not hit so far.*did you mean "raft.role"\?.*did you mean "ELECTION_DUE"\?/);
+      await shows(
+        '.never-hit',
+        /is not hit so far.*did you mean "raft.role"\?.*did you mean "ELECTION_DUE"\?/,
+      );
+    });
+
+    test('the row of missing steps stays in its place', async () => {
+      const missed = realStep(2, {
+        core: 'world',
+        input: { type: 'MISSED', steps: 9 } as TraceStep['input'],
+      });
+      const steps = [realStep(1, {}), missed, realStep(3, {})];
+      await page.goto((await command(write('gap.cltrace', encodeTrace([traceHeader(), ...steps])))).url);
+      await page.locator('.row.missed').waitFor();
+      const tops = await page
+        .locator('.row')
+        .evaluateAll((rows) => rows.map((row) => row.getBoundingClientRect().top));
+      expect(tops.map((top) => top - (tops[0] ?? 0))).toEqual([0, 21, 42]);
     });
 
     test('a chart scrolls to the region that has changed, and a step has one number', async () => {

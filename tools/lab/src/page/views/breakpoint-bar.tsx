@@ -25,7 +25,7 @@ export function MissedBreakpoints(): JSX.Element | null {
   const { value: open } = run;
   const texts = open === null ? [] : breakpoints.value.flatMap((one) => whyMissed(open, one) ?? []);
   return texts.length === 0 ? null : (
-    <p class="missed" role="status" tabIndex={0}>
+    <p class="never-hit" role="status" tabIndex={0}>
       {texts.join(' ')}
     </p>
   );

@@ -116,7 +116,7 @@ function Cause({ log, at }: { log: RunLog; at: number }): JSX.Element {
   return (
     <>
       {why === undefined ? null : (
-        <p class="place missed">
+        <p class="place">
           {why}
           {cause === -1 ? ' The trace does not show why.' : ''}
         </p>
