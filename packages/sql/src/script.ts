@@ -4,15 +4,17 @@
  * A script travels as the only parameter of a query that ends with a marker, and its outcome as the only value of the result. So it is
  * routed, retried, deduplicated and batched like any other query. The SQL before the marker is only a label, for spans and routing
  * statistics. Any client can send such a query: the script is validated here, and each of its statements passes the authorizer.
+ * A node with a `Query` handler refuses the scripts of clients.
  */
 import { ClusterError } from '@cluster/core/thread/support';
 import type { QueryRows, SqlValue, Statement } from '@cluster/transactions';
+import { scriptMarker } from '@cluster/transactions/thread';
 import { pack, unpack } from './packed.ts';
 import { noRows, type SqlResult, type SqlSuccess } from './results.ts';
 import type { Seed } from './seed.ts';
 import type { Settings } from './settings.ts';
 
-const markers = { write: '\n-- @cluster/sql write script', read: '\n-- @cluster/sql read script' } as const;
+const markers = { write: `${scriptMarker}write script`, read: `${scriptMarker}read script` } as const;
 const labelLength = 4096;
 
 export const scriptSql = (kind: 'read' | 'write', label = 'BATCH'): string =>

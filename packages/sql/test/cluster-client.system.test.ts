@@ -1,7 +1,10 @@
 // libsqlClient() on a ClusterClient. orm.system.test.ts runs the ORMs through it.
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { inspect } from 'node:util';
 import type { ClusterClient, ClusterNetworkManager } from '@cluster/manager/node';
 import { startCluster, TestCluster } from '@cluster/manager/testing/cluster';
+import type { QueryResult } from '@cluster/transactions';
 import { sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/libsql';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -12,8 +15,9 @@ import {
   readRequest,
   readTransactionResponse,
 } from '../src/node/shell/shell-wire.ts';
+import { ShellConnection } from '../src/node/shell/shell-connection.ts';
 import { pack, unpack } from '../src/packed.ts';
-import { initialCounters, packScript, type Step } from '../src/script.ts';
+import { initialCounters, packScript, scriptSql, type Step } from '../src/script.ts';
 import { FailingCluster } from './support/failing-cluster.ts';
 
 const patient = { transactionMaxMs: 60_000 };
@@ -249,6 +253,100 @@ it('is refused by a node with a Query handler, which could not see the statement
     });
   expect(handler).not.toHaveBeenCalled();
   expect((await cluster.node('a').read('SELECT * FROM t')).rows).toEqual([]);
+});
+
+const readAll = packScript({
+  steps: [{ kind: 'sql', sql: 'SELECT * FROM t', params: [] }],
+  counters: initialCounters,
+  foreignKeys: 'on',
+});
+
+const resultOf = ({ columns, index, rows }: QueryResult) => ({
+  kind: 'QueryResult' as const,
+  nodeId: 'a',
+  columns: [...columns],
+  rows: rows.map((row) => [...row]),
+  index,
+});
+
+it('gets no script past a Query handler that was added later', async () => {
+  const cluster = await startCluster(['a'], (dir) => ({ database: sqlite({ dir }), ...slow }));
+  const node = cluster.node('a');
+  await node.query(
+    "CREATE TABLE t (k); INSERT INTO t VALUES ('secret'); CREATE VIEW shown AS SELECT 'public'",
+  );
+  const web = await cluster.connect('web', slow);
+  const client = libsqlClient(web);
+  expect(await keysOf(client)).toEqual(['secret']);
+  node.onMessage('Query', async ({ params, session, sql: text }) => {
+    if (/delete/i.test(text)) throw new Error('forbidden');
+    const filtered = text.replace('FROM t', 'FROM shown').trim();
+    return resultOf(await node.query(filtered, { params, session: session ?? undefined }));
+  });
+  const refused = { code: 'MANAGER_RIGHT_MISSING' };
+  await expect(client.batch(['SELECT 1', 'DELETE FROM t'])).rejects.toMatchObject(refused);
+  await expect(client.execute('SELECT * FROM t')).rejects.toMatchObject(refused);
+  for (const write of Object.values(writes))
+    await expect(write(client, 'DELETE FROM t')).rejects.toThrow(/./);
+  const params = [readAll];
+  for (const text of [scriptSql('read', 'SELECT 1'), `${scriptSql('read', 'SELECT 1')} `]) {
+    await expect(web.query(text, { params })).rejects.toMatchObject(refused);
+    await expect(Array.fromAsync(web.rows(text, { params }))).rejects.toMatchObject(refused);
+  }
+  // `cluster sql` falls back to an ordinary query.
+  const shell = new ShellConnection({ query: web.query.bind(web), connection: () => Promise.resolve(null) });
+  expect((await shell.query('SELECT * FROM t')).rows).toEqual([['public']]);
+  expect(await keysOf(libsqlClient(node))).toEqual(['secret']);
+});
+
+it("gets no transaction past a replica's Query handler through a gateway without one", async () => {
+  const cluster = await startCluster(['a'], (dir) => ({ database: sqlite({ dir }), ...slow }));
+  await cluster.node('a').query('CREATE TABLE t (k)');
+  const gateway = await cluster.join('gateway', { voters: ['a'] });
+  cluster.node('a').onMessage('Query', async ({ actor, params, session, sql: text }, from) => {
+    if ((actor ?? from) === 'client/web' && /insert/i.test(text)) throw new Error('forbidden');
+    return resultOf(await cluster.node('a').query(text, { params, session: session ?? undefined }));
+  });
+  const nodes = [{ nodeId: 'gateway', address: gateway.transportAddress }];
+  const web = await cluster.connect('web', { ...slow, nodes });
+  const client = libsqlClient(web, patient);
+  const refused = { code: 'MANAGER_RIGHT_MISSING' };
+  await expect(inTransaction(client, 'INSERT INTO t VALUES (1)')).rejects.toMatchObject(refused);
+  await expect(client.batch(['SELECT 1', 'INSERT INTO t VALUES (1)'])).rejects.toMatchObject(refused);
+  await inTransaction(libsqlClient(gateway, patient), 'INSERT INTO t VALUES (2)');
+  expect(await keysOf(libsqlClient(cluster.node('a')))).toEqual([2]);
+  // In a handler, the application's own scripts act for the client.
+  const own = libsqlClient(gateway);
+  await gateway.forClient('web', () => own.batch(['SELECT 1', 'INSERT INTO t VALUES (3)']));
+  expect(await gateway.forClient('web', () => keysOf(own))).toEqual([2, 3]);
+});
+
+it('fails an open transaction, and does not hang, when its node becomes silent', async () => {
+  const cluster = await startCluster(['a'], (dir) => ({ database: sqlite({ dir }), ...slow }));
+  const node = cluster.node('a');
+  await node.query('CREATE TABLE t (k)');
+  const sockets: Socket[] = [];
+  const proxy = createServer((near) => {
+    const far = connect(node.transportAddress.port, '127.0.0.1');
+    for (const socket of [near, far]) sockets.push(socket.on('error', () => undefined));
+    near.pipe(far).pipe(near);
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const nodes = [{ nodeId: 'a', address: `127.0.0.1:${(proxy.address() as AddressInfo).port}` }];
+  const client = libsqlClient(await cluster.connect('web', { ...slow, nodes }), patient);
+  cluster.defer(() => {
+    for (const socket of sockets) socket.destroy();
+    proxy.close();
+  });
+  const [reading, writing] = [await client.transaction('read'), await client.transaction()];
+  await writing.execute('INSERT INTO t VALUES (1)');
+  for (const socket of sockets) socket.unpipe();
+  expect(await Promise.allSettled([reading.execute('SELECT 1'), writing.commit()])).toMatchObject([
+    { reason: { code: 'SQLITE_BUSY' } },
+    { reason: { code: 'MANAGER_TRANSACTION_UNKNOWN', cause: { stateChanged: true } } },
+  ]);
+  await inTransaction(client, 'INSERT INTO t VALUES (2)');
+  expect([[2], [1, 2]]).toContainEqual(await keysOf(client));
 });
 
 describe('on three voters', () => {

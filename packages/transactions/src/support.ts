@@ -22,6 +22,7 @@ export { hasShardKey, shardKeyRule } from './ports/shard-selector.ts';
 export { volatileStateMachine } from './ports/state-machine.ts';
 export type { TransactionParts } from './service.ts';
 export { copyOptions } from './sql/call-options.ts';
+export { scriptMarker } from './sql/script-marker.ts';
 export { givenName, withCapturedParams, withNumbers } from './sql/sql-text.ts';
 export { sqlValueTypes } from './sql/sql-values.ts';
 export { rowObject, withRowsAs } from './sql/sql.ts';

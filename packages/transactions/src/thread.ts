@@ -1,5 +1,6 @@
 /** @packageDocumentation A small entry point for a database's worker threads, each of which loads its own copy. */
 export { applyTransactionEntry, type Holder, type LockOutcome, lockOutcomeOf } from './ports/held-data.ts';
+export { scriptMarker } from './sql/script-marker.ts';
 export { type SqlToken, sqlTokens } from './sql/sql-tokens.ts';
 export { enableWatchSql } from './ports/database-watch.ts';
 export { rowObject } from './sql/sql.ts';

@@ -12,6 +12,7 @@ import { asClusterError, askAnother, managerError } from '../../base/errors.ts';
 import type { LoadReport } from '../../base/types.ts';
 import { toNodeInfo } from '../../network/membership/node-info.ts';
 import { contextFor, isCancelled } from '../../network/messaging/cancellation.ts';
+import { isScript, tagScript } from '../../network/messaging/client-scripts.ts';
 import { handleControl } from '../../network/messaging/control.ts';
 import { controlMessages } from '../../network/messaging/control-messages.ts';
 import { messageTypeIds } from '../../network/messaging/messages.ts';
@@ -52,6 +53,12 @@ export interface QueryServerOptions extends QueryPathsOptions {
 
 /** As the transport limits the error of a handler. */
 const thrownLengthMax = 1024;
+
+/** This node may forward a client's read to one that has a `Query` handler. */
+const withTaggedScripts = (request: QueryRequest, { role }: PeerContext): QueryRequest =>
+  role === 'client' && request.kind === 'read' && request.calls.some(isScript)
+    ? { ...request, calls: request.calls.map((call) => ({ ...call, sql: tagScript(call.sql) })) }
+    : request;
 
 export class QueryServer implements RequestServer {
   /** Further queries are redirected to other nodes. */
@@ -112,7 +119,7 @@ export class QueryServer implements RequestServer {
       if (isDefault && (dispatcher.hasHandler('Query') || !this.#hasDatabase))
         return this.#passToHandler(request, peer, calls);
       if (this.isLeaving) throw askAnother(context.nodeId);
-      this.#route(request, peer, calls, isDefault ? null : request.group);
+      this.#route(withTaggedScripts(request, peer), peer, calls, isDefault ? null : request.group);
     } catch (error) {
       // No call has started yet.
       for (const at of request.calls.keys()) calls.finish(at, failedAt(context.nodeId, error));
@@ -239,7 +246,7 @@ export class QueryServer implements RequestServer {
       throw managerError('MANAGER_MESSAGE_INVALID', 'rows() accepts read-only statements only.', {
         advice: 'Use query() for statements that write.',
       });
-    const query = wideCodec.encode({ kind: 'Query', sql, params, timeoutMs, actor: client });
+    const query = wideCodec.encode({ kind: 'Query', sql: tagScript(sql), params, timeoutMs, actor: client });
     const response = await this.#askHandler(query, peer).catch((error: unknown) => {
       throw userError('The Query handler', error);
     });

@@ -5,6 +5,7 @@
 import type { ClusterError } from '@cluster/core';
 import { failureOf, isPromise } from '@cluster/core/support';
 import type { AsyncContext } from '@cluster/sessions/support';
+import { isClientScript, scriptRefused } from './client-scripts.ts';
 import type { Serve } from './dispatcher.ts';
 import type { ClusterMessage } from './messages.ts';
 import type { PeerContext } from './ports.ts';
@@ -154,16 +155,21 @@ export class Callers {
     this.#context?.disable?.();
   }
 
+  /** A response is final for the client. After an error it would retry on the other nodes. */
+  #refuse(refusal: ClusterError): ReturnType<Serve> {
+    return { kind: 'QueryResult', nodeId: this.#nodeId, failure: failureOf(refusal) };
+  }
+
   readonly serve: Serve = (message, context, handle, isBuiltIn, client) => {
     const refusal = this.#guard.refusalOf(message, context);
     if (message.kind !== 'Query') {
       if (refusal !== null) throw refusal;
       return handle();
     }
-    // A response is final for the client. After an error it would retry on the other nodes.
-    if (refusal !== null) return { kind: 'QueryResult', nodeId: this.#nodeId, failure: failureOf(refusal) };
+    if (refusal !== null) return this.#refuse(refusal);
     // Before Node 24, the first use of a context permanently slows down every promise in the process.
     if (isBuiltIn) return handle();
+    if (isClientScript(message, context, client)) return this.#refuse(scriptRefused(this.#nodeId));
     const actor = actorOf(message, context);
     const mark = markOf(message, actor) ?? undefined;
     // A handler may authorize by the actor, so it sees only plain identities that a node has named.

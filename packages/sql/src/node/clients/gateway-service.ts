@@ -2,7 +2,7 @@
 import type { DatabaseHost } from '@cluster/transactions/database';
 import { noRows, type SqlSuccess } from '../../results.ts';
 import { readScript, type Step } from '../../script.ts';
-import { ClusterAccess, type SqlCluster } from './cluster.ts';
+import { ClusterAccess, hostOf, type SqlCluster } from './cluster.ts';
 import {
   failureResponse,
   type GatewayRequest,
@@ -92,6 +92,11 @@ class GatewayService {
     client,
     timeoutMs,
   }: Extract<GatewayRequest, { type: 'begin' }>): Promise<GatewayResponse> {
+    if (client !== null && hostOf(this.#cluster)?.hasQueryHandler?.() === true)
+      throw new SqliteError(
+        'MANAGER_RIGHT_MISSING',
+        `a transaction of the client ${client} would bypass the Query handler of ${this.#cluster.nodeId}`,
+      );
     const access = ClusterAccess.of(this.#cluster);
     // A replica that is stopping, or is cut off from the leader, fails here. Another one may do better.
     const replica = await access.localReplica().catch(() => null);
