@@ -90,7 +90,7 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
   }
 
   async function expectNoSimulatorControls(page: Page): Promise<void> {
-    expect(await page.innerText('#page')).not.toMatch(/seed|Only the faults|Crash|Futures|Copy link/);
+    expect(await page.innerText('#page')).not.toMatch(/seed|Only the faults|Crash|Futures/);
   }
 
   test('live, with two URLs for each node, the killed leader is shown without data', async () => {
@@ -108,6 +108,7 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
     const page = await lab.open('--live', ...urls.flat());
     await page.getByText(/^Live: [abc, ]{7}; receiving from 6 of 6 URLs/).waitFor();
     await expectNoSimulatorControls(page);
+    expect(await page.getByRole('button', { name: 'Copy link' }).count()).toBe(0);
 
     killed = await leaderOtherThan('');
     traces.push(...(await call<readonly string[]>(killed, 'dump')));
@@ -130,6 +131,7 @@ describe.skipIf(executablePath === undefined)('three processes and a kill (skipp
     const page = await lab.open(...traces);
     await page.getByText(/^Trace of [abc, ]{7}, recorded from \d\d:/).waitFor();
     await expectNoSimulatorControls(page);
+    expect(await page.getByRole('button', { name: 'Copy link' }).count()).toBe(1);
     await page.getByRole('button', { name: 'Step through the machines' }).click();
     await page
       .getByRole('button', { name: new RegExp(`cause unknown: the trace of ${killed} ends at`) })
