@@ -4,6 +4,7 @@
  * It reads only local state, so it sends nothing and wakes no quiesced group.
  */
 import type { CallOptions, ClusterError } from '@cluster/core';
+import { formatDuration } from '@cluster/core/support';
 import type { NodeContext } from '../../base/context.ts';
 import { Deadline, retryPauseMs } from '../../base/deadline.ts';
 import { logMissing, managerError, splitBrain } from '../../base/errors.ts';
@@ -65,7 +66,10 @@ export async function untilReady(
     const failure = node && permanentFailureOf(node);
     if (failure !== null) throw failure;
     if (deadline.leftMs <= 0)
-      throw managerError('MANAGER_NOT_READY', `The call timed out after ${timeoutMs} ms.${summary}`);
+      throw managerError(
+        'MANAGER_NOT_READY',
+        `The call timed out after ${formatDuration(timeoutMs)}.${summary}`,
+      );
     const elapsedMs = clock.nowMs() - startedMs;
     if (elapsedMs >= warnAfterMs && !hasWarned) {
       hasWarned = true;
