@@ -146,6 +146,8 @@ describe('create()', () => {
     const tls = await issueNodeCertificate(authority, { clusterName, nodeId: 'n1' });
     expect(await refusal({ tls, gossipPlaintext: 'send' })).toMatch(/^TRANSPORT_CLUSTER_MISMATCH /);
     expect(await refusal({ tls, clusterName, gossipKeys: ['c2hvcnQ='] })).toMatch(/^SWIM_KEY_INVALID /);
-    expect(await refusal({ tls, gossipKeys: ['c2hvcnQ='] })).toMatch(/^TRANSPORT_CLUSTER_MISMATCH .*\(2\)/);
+    expect(await refusal({ tls, gossipKeys: ['c2hvcnQ='] })).toMatch(
+      /^SWIM_KEY_INVALID .*\(1\) Gossip key .*\(2\) tls.cert belongs to cluster/,
+    );
   });
 });

@@ -245,11 +245,13 @@ describe('in a batch', () => {
     const calls = [
       client.query('GET slow 5000', { ...local, signal: stop.signal }),
       client.query('GET slow 200', local),
+      // A batch without any response is hedged, depending on the latencies so far.
+      client.query('GET a', local),
     ];
     world.after(50, () => stop.abort());
     expect((await timed(calls))[0]).toBeCloseTo(50);
-    expect(await values(calls)).toEqual(['MANAGER_ABORTED', null]);
-    expect([sizes(), aborted]).toEqual([[2], ['GET slow 5000']]);
+    expect(await values(calls)).toEqual(['MANAGER_ABORTED', null, 7]);
+    expect([sizes(), aborted]).toEqual([[3], ['GET slow 5000']]);
   });
 
   it('all reads stop in the database when all are cancelled', async () => {
