@@ -7,6 +7,8 @@ const program = await buildArchive();
 
 test('every point restores after a paused uploader, clock steps, a flaky store and a restore', async () => {
   const rounds = [
+    // Enough history for the retention to delete some.
+    { action: 'work', store: 'healthy', hasNemesis: false },
     { action: 'pauseUploader', store: 'flaky', hasNemesis: false },
     { action: 'restoreCluster', store: 'healthy', hasNemesis: false },
   ] as const;
