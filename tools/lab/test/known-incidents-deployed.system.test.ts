@@ -164,6 +164,8 @@ describe.skipIf(executablePath === undefined || lacksNamespaces)(
         await Promise.all(['n1', 'n2'].flatMap((id) => [network.cut('n3', id), network.cut(id, 'n3')]));
         await noticed;
         await cluster.sql('n1', 'CREATE TABLE t (a)');
+        // Until n3 has traced its report, the headline says that it had no leader because of the partition.
+        await sleep(silenceMs);
         const cutOff =
           /n3 was cut off from n1, n2 .* kept a leader\)\W+(because of a|cause:) network partition/;
         const during = await investigate(`${kind}-partition`, 'n1', 'n3');
