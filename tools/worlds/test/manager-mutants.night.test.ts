@@ -63,7 +63,7 @@ describe('planted bugs are found', () => {
     { mutant: homesIgnored, first: 1, invariants: ['nothing is in doubt or orphaned after calm'] },
     { mutant: eventsLeftBehind, first: 1, invariants: heard },
     { mutant: replacedAtOnce, first: 10, invariants: ['a single fault loses no answered request'] },
-    { mutant: decisionReadFirst, first: 236, invariants: halved },
+    { mutant: decisionReadFirst, first: 223, invariants: halved },
     { mutant: commitWithoutLease, first: 1, invariants: halved },
     { mutant: strayCommitsKept, first: 4, invariants: ['nothing is in doubt or orphaned after calm'] },
     { mutant: abortRemovedAlone, first: 62, invariants: halved },
