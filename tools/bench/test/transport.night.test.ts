@@ -69,7 +69,7 @@ it('bench transport measures ours, the baseline and the peers in separate proces
     ).toEqual(keys.toSorted());
   expect(printed.config).toMatchObject({
     rounds: 1,
-    ours: { compression: 'off', messageBytesMax: 16_777_216 },
+    ours: { compression: 'auto', messageBytesMax: 16_777_216 },
   });
   expect(lines).toContain('peer grpc-js');
   expect(readdirSync(directory).filter((name) => name.startsWith('cluster-bench-'))).toEqual([]);
