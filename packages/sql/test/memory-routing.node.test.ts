@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { Reader } from '../src/node/reads/worker/read-worker.ts';
+import { readControlFlow } from '../src/node/sqlite/bytecode.ts';
+import { Connection } from '../src/node/sqlite/connection.ts';
 import { systemWorkerPorts } from '../src/node/threads/worker/system-worker-ports.ts';
 import { mayBeLong } from '../src/results.ts';
 import { initialCounters } from '../src/script.ts';
@@ -71,4 +73,50 @@ describe('large values', () => {
 
   it('send a stream with many copies to a process, because it cannot start again', () =>
     expect(reader.open({ sql: `SELECT ${copies(100)} FROM files`, params: [] })).toBe(mayBeLong));
+});
+
+describe('a long list of values', () => {
+  const list = (count: number, value = '2'): string => Array(count).fill(value).join();
+  const long = `SELECT id FROM t WHERE a IN (${list(40_000)})`;
+
+  it('sends a query to a process, also through a view', () => {
+    replica.run(`CREATE VIEW listed AS ${long}`);
+    for (const sql of [long, 'SELECT * FROM listed']) {
+      expect(reader.read({ sql, params: [] }, 1000)).toBe(mayBeLong);
+      expect(reader.open({ sql, params: [] })).toBe(mayBeLong);
+    }
+  });
+
+  it('runs in a process, and in the thread of a transaction', () => {
+    const unlimited = new Reader(replica.path);
+    expect(unlimited.read({ sql: long, params: [] }, 1000)).toMatchObject({ rows: [[2]] });
+    unlimited.beginSnapshot();
+    const result = unlimited.readBounded({ kind: 'sql', sql: long, params: [] }, initialCounters, 1000);
+    unlimited.close();
+    expect(result).toMatchObject({ rows: [[2n]] });
+  });
+
+  it('stays in a thread with as many parameters as SQLite allows', () => {
+    const query = {
+      sql: `SELECT id FROM t WHERE a IN (${list(32_766, '?')})`,
+      params: Array(32_766).fill(3),
+    };
+    expect(reader.read(query, 1000)).toMatchObject({ rows: [[3]] });
+  });
+
+  it.each([
+    ['DELETE FROM t WHERE a IN (…)', false],
+    ['INSERT INTO t (a) SELECT x.a FROM t x, t y WHERE x.a IN (…)', true],
+    ['INSERT INTO t (a) SELECT json_group_array(a) FROM t WHERE a IN (…)', true],
+  ])('does not change whether %s needs a dry run: %s', (sql, needs) =>
+    expect(!reader.isProportional(sql.replace('…', list(40_000)))).toBe(needs),
+  );
+
+  it('takes no object for each value when a write is classified', () => {
+    const connection = new Connection(replica.path, 'query', systemWorkerPorts);
+    const program = readControlFlow(connection.database.prepare(`EXPLAIN ${long}`));
+    connection.close();
+    expect(program.length).toBeGreaterThan(120_000);
+    expect(new Set(program).size).toBeLessThan(50);
+  });
 });

@@ -192,7 +192,11 @@ export class ShortReads {
     const sql = withoutInternalTables(query.sql);
     const { statement, sources } = this.#connection.prepareQuery(sql);
     const columns = statement.typedColumns;
-    const program = this.#connection.programOf(sql);
+    const program = this.#connection.programOf(sql, limits.operationsMax);
+    if (program === null) {
+      statement.close();
+      return null;
+    }
     const iterationsMax = Math.min(limits.iterationsMax, callsMax / program.filter(isFunction).length);
     const isWhole = isBoundedProgram(program, 'end', { ...limits, iterationsMax });
     if (isWhole || isBoundedProgram(program, 'row', { ...limits, iterationsMax }))

@@ -18,6 +18,7 @@ import {
   statistics,
   watchTriggerPrefix,
 } from './authorizer.ts';
+import { programLengthMax, readControlFlow, readProgram } from './bytecode.ts';
 import { storedMayNeedSort, withSortedViews } from './view-inlining.ts';
 import { cutAtNul } from './conversions.ts';
 import { wholeTables } from './cut-text.ts';
@@ -263,7 +264,7 @@ export class Connection {
       return statements.every(({ sql: whole, verb, readOnly }) => {
         if (verb === 'explain') return true;
         const sql = withFewRows(whole);
-        const [plan, program] = [this.#planOf(sql), this.programOf(sql)];
+        const [plan, program] = [this.#planOf(sql), this.#inspect(sql, 'EXPLAIN ', readControlFlow)];
         return isProportional(plan, program) && !mayNeedMuchMemory(sql, program, readOnly);
       });
     } catch {
@@ -282,9 +283,9 @@ export class Connection {
     }
   }
 
-  /** The bytecode of a user's statement. */
-  programOf(sql: string): readonly Operation[] {
-    return this.#inspect(sql, 'EXPLAIN ', rowsOf<Operation>);
+  /** The bytecode of a user's statement. Null: it has more operations than `lengthMax`. */
+  programOf(sql: string, lengthMax: number = programLengthMax): readonly Operation[] | null {
+    return this.#inspect(sql, 'EXPLAIN ', (explain) => readProgram(explain, lengthMax));
   }
 
   /** Compiles a user's query. Do not run it after a schema change, because SQLite then recompiles it without the authorizer. */
@@ -702,7 +703,8 @@ export class Connection {
 
   #insertsAtOnce(sql: string): boolean {
     try {
-      return insertsAtOnce(this.programOf(sql), watchTriggerPrefix);
+      const program = this.programOf(sql);
+      return program !== null && insertsAtOnce(program, watchTriggerPrefix);
     } catch {
       // Its table is gone, or only writes of its version may run it.
       return false;

@@ -123,7 +123,8 @@ export class RowMeter {
       const shadows = this.#shadowsOf(sources);
       const shadowed = shadows.length === 0 ? sql : withCommonTables(unqualified(sql), shadows);
       const metered = limits.allowsVirtualTables === true ? withMeteredLoops(shadowed) : shadowed;
-      return isBoundedProgram(this.#connection.programOf(metered), until, limits) ? metered : null;
+      const program = this.#connection.programOf(metered, limits.operationsMax);
+      return program !== null && isBoundedProgram(program, until, limits) ? metered : null;
     } catch {
       // For example, the query has a common table expression with the name of a table.
       return null;
@@ -144,7 +145,9 @@ export class RowMeter {
 
   #makesLargeValues(sql: string): boolean {
     try {
-      return largeValue.test(sql) && makesLargeValues(sql, this.#connection.programOf(sql));
+      if (!largeValue.test(sql)) return false;
+      const program = this.#connection.programOf(sql);
+      return program === null || makesLargeValues(sql, program);
     } catch {
       return true;
     }
@@ -177,10 +180,9 @@ export class RowMeter {
         : `WITH ${shadows.join(', ')} ${text}`;
       const program = connection.programOf(sql);
       // The table that it changes cannot be shadowed.
-      const isLimited = isProportionalApartFrom(program, isLimitedLoop);
-      return isLimited && haveSameAccess(program, connection.programOf(original))
-        ? { sql, columns: [] }
-        : null;
+      if (program === null || !isProportionalApartFrom(program, isLimitedLoop)) return null;
+      const unmetered = connection.programOf(original);
+      return unmetered !== null && haveSameAccess(program, unmetered) ? { sql, columns: [] } : null;
     } catch {
       return null;
     }

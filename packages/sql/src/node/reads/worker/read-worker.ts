@@ -218,15 +218,15 @@ export class Reader implements ReaderCalls {
   }
 
   #copiesOf({ sql }: Statement): number {
-    return (this.#verdictOf(sql).copies ??= copiesIn(this.#inSnapshot(() => this.#programOf(sql)) ?? []));
+    return (this.#verdictOf(sql).copies ??= copiesOf(this.#inSnapshot(() => this.#programOf(sql))));
   }
 
-  /** Null: it does not compile. */
+  /** Empty: it does not compile. Null: it is too long to read. */
   #programOf(sql: string): readonly Operation[] | null {
     try {
       return this.#connection.programOf(sql);
     } catch {
-      return null;
+      return [];
     }
   }
 
@@ -299,8 +299,8 @@ export class Reader implements ReaderCalls {
       return this.#inSnapshot(() => {
         // Reading the bytecode costs far more than compiling it, so one reading serves both verdicts.
         const program = this.#programOf(query.sql);
-        this.#verdictOf(query.sql).copies ??= copiesIn(program ?? []);
-        return program === null || this.#connection.isShort(query, program, isLarge);
+        this.#verdictOf(query.sql).copies ??= copiesOf(program);
+        return program !== null && this.#connection.isShort(query, program, isLarge);
       });
     };
     return queries.every((query) => (this.#verdictOf(query.sql).isShort ??= isShort(query)));
@@ -322,6 +322,9 @@ export class Reader implements ReaderCalls {
     this.#verdictsAsOf = { sinceMs: nowMs, schema };
   }
 }
+
+const copiesOf = (program: readonly Operation[] | null): number =>
+  program === null ? Infinity : copiesIn(program);
 
 const notReadOnly = { ok: false, error: 'the statement is not read-only' } as const;
 
