@@ -14,7 +14,7 @@ export const simCommand: MakeCommand = ({ out, err }, done) =>
     .description('simulate clusters under faults, and check safety after every step')
     .argument(
       '[worlds...]',
-      'raft, raft-groups, raft-moves, raft-repair, raft-restore, swim, swim-join, metadata, quorum, quorum-split, transport, manager, bootstrap, autopilot, divergence, comparison, leader-balance, catalogue, write-queue, balancer, balancer-failover, cluster; default: all; or a file that defines your own world',
+      'raft, raft-groups, raft-moves, raft-repair, raft-restore, swim, swim-join, metadata, quorum, quorum-split, transport, manager, bootstrap, autopilot, divergence, comparison, leader-balance, catalogue, write-queue, balancer, balancer-failover, cluster, placement, archive, engine; default: all; or a file that defines your own world',
     )
     .option('--seeds <range>', 'a range of seeds, A..B, or a single one', '1..500')
     .option(
