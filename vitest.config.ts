@@ -58,6 +58,12 @@ const tags = [
   { name: 'night', description: 'Too slow for CI: the release suite and `pnpm night` run it.' },
 ];
 
+/**
+ * Node loads the bundles of the simulations by itself. Vitest would transform each one and keep it, and with one for each planted bug,
+ * its heap would run out.
+ */
+const server = { deps: { external: [/\/cluster-(?:sim|worlds)-\w+\/[^/]+\.mjs$/] } };
+
 export default defineConfig(({ mode }) => ({
   resolve,
   ssr: { resolve },
@@ -67,6 +73,7 @@ export default defineConfig(({ mode }) => ({
       ? {
           ...timeouts,
           tags,
+          server,
           include: files('.test.ts'),
           exclude: files('.night.test.ts'),
           setupFiles: [tool('test-setup/fixed-seed.ts')],
@@ -74,6 +81,7 @@ export default defineConfig(({ mode }) => ({
       : {
           ...timeouts,
           tags,
+          server,
           expect: { poll },
           reporters: ['default', tool('count-reporter.ts')],
           // Tests with processes and sockets often wait: on two cores three files at a time keep both busy.
