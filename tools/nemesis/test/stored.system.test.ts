@@ -1,13 +1,13 @@
 /** What each release stored opens whole with the current code. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { decodeTrace } from '@cluster/core';
 import type { ClusterNetworkManager } from '@cluster/manager/node';
 import { restoreBackup } from '@cluster/raft/node';
 import { encode } from '@cluster/sim/testing';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { currentPackages, type Packages, type Release, releases } from './released.ts';
 import * as fixture from './stored/fixture.ts';
 
@@ -27,6 +27,7 @@ function unpack(release: Release) {
   return {
     directory,
     facts: JSON.parse(readFileSync(join(directory, 'facts.json'), 'utf8')) as fixture.Facts,
+    recordedMs: Math.floor(statSync(join(directory, 'facts.json')).mtimeMs),
   };
 }
 
@@ -38,7 +39,11 @@ async function start(release: Release, directory: string) {
 }
 
 /** A retry of a write or a job of the release is not applied again, and fencing tokens keep rising. */
-async function expectExactlyOnce(manager: ClusterNetworkManager, facts: fixture.Facts): Promise<void> {
+async function expectExactlyOnce(
+  manager: ClusterNetworkManager,
+  facts: fixture.Facts,
+  recordedMs: number,
+): Promise<void> {
   const { numberedWrite, keyedRows, fencingToken } = facts;
   if (numberedWrite === undefined) return;
   const session = { clientId: numberedWrite.clientId, sequence: 1 };
@@ -46,20 +51,23 @@ async function expectExactlyOnce(manager: ClusterNetworkManager, facts: fixture.
   expect((await manager.query(insert, numbered)).rows).toEqual(numberedWrite.rows);
   if (fencingToken === undefined) return;
   const keyed = { params: ['keyed'], idempotencyKey: 'order 7', ...patiently };
-  expect((await manager.query(insert, keyed)).rows).toEqual(keyedRows);
+  // A key expires after 24 hours, so the retry is made an hour after the recording.
+  const now = vi.spyOn(Date, 'now').mockReturnValue(recordedMs + 3_600_000);
+  const retried = await manager.query(insert, keyed).finally(() => now.mockRestore());
+  expect(retried.rows).toEqual(keyedRows);
   expect(await manager.locks.once('report', 1, () => undefined)).toEqual({ ran: false });
   expect((await manager.locks.acquire('job', patiently)).fencingToken).toBeGreaterThan(fencingToken);
 }
 
 it.for(releases)('the nodes of $version have every acknowledged write, and accept more', async (release) => {
-  const { directory, facts } = unpack(release);
+  const { directory, facts, recordedMs } = unpack(release);
   // One node applies the old log entries again, which must give the same times and random values.
   rmSync(join(directory, 'n2/main'), { recursive: true, force: true });
   const nodes = await start(release, directory);
   for (const { contents } of nodes) await expect.poll(contents).toEqual(facts.contents);
 
   const [{ manager, contents }] = nodes;
-  await expectExactlyOnce(manager, facts);
+  await expectExactlyOnce(manager, facts, recordedMs);
   expect(await contents()).toEqual(facts.contents);
 
   await (release.binding === null
