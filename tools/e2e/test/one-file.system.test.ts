@@ -106,9 +106,7 @@ describe('the installed code', () => {
   it('has source maps that lead to the line in src', () => {
     const frame = /\.create \(\S+@cluster\/(manager\/src\/node\/create\.ts):(\d+):/;
     const [, path = '', line] = frame.exec(uncaught('--enable-source-maps')) ?? [];
-    expect(readFileSync(installed(path), 'utf8').split('\n')[Number(line) - 1]).toContain(
-      'parseGivenSettings(',
-    );
+    expect(readFileSync(installed(path), 'utf8').split('\n')[Number(line) - 1]).toContain('checkedSettings(');
   });
 
   it('is in files without a hash in their name, and without what would waste heap', () => {
