@@ -32,10 +32,10 @@ beforeEach(async () => {
     INSERT INTO t SELECT key FROM json_each('[${Array(500).fill(0).join()}]')`);
 });
 
-/** Takes about this much CPU time. */
+/** Takes about this much CPU time. With a third function of the large value, it would need a dry run. */
 const rebuild = (seconds: number): string[] => [
   'CREATE TABLE u (n, size)',
-  `INSERT INTO u SELECT n, length(replace(hex(zeroblob(${seconds * 70_000} + n % 2)), '0', '1')) FROM t`,
+  `INSERT INTO u SELECT n, instr(zeroblob(${seconds * 600_000} + n % 2), x'0001') FROM t`,
   'DROP TABLE t',
   'ALTER TABLE u RENAME TO t',
 ];
